@@ -7,7 +7,7 @@ import { build } from 'esbuild';
 const files = readdirSync('src', { recursive: true }).map((name) => `src/${name}`).filter((name) => statSync(name).isFile());
 const sources = createHash('sha256');
 for (const name of [...files, 'build.mjs', 'package-lock.json'].sort()) sources.update(name + '\n').update(readFileSync(name));
-const banner = `built by \`make page\` from sources with a hash of ${sources.digest('hex')}`;
+const banner = `built by \`make -C page bundles\` from sources with a hash of ${sources.digest('hex')}`;
 const notice = readFileSync('node_modules/preact/LICENSE', 'utf8').trim().replaceAll('\n', '\n  ');
 
 const common = { bundle: true, minify: true, charset: 'utf8', target: 'es2022', logLevel: 'warning' };

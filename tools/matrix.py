@@ -1,4 +1,4 @@
-"""Compare the digests of all scenarios across Pythons and versions of the libraries (`make matrix`).
+"""Compare the digests of all scenarios across Pythons and versions of the libraries (`make -C tools matrix`).
 
 For each CPython found on this machine, leadersim is installed twice into virtual environments under
 .matrix/: with every library that a run needs at its lower bound in pyproject.toml, and at its newest.

@@ -10,8 +10,8 @@ jobs:
       - uses: actions/setup-python@v5
         with: {python-version: "3.11"}
       - run: make lint
-      - run: make wheel
-      - run: make browser
+      - run: make -C tools wheel
+      - run: make -C page browser
       - run: make test
       - run: sudo apt-get update && sudo apt-get install --yes strace
       - run: make slow

@@ -13,7 +13,9 @@ jobs:
       - uses: actions/setup-python@v5
         with: {python-version: "3.11"}
       - run: sudo apt-get update && sudo apt-get install --yes strace
-      - run: make lint wheel test slow site
+      - run: make lint test slow
+      - run: make -C tools wheel
+      - run: make -C page site
       - name: The tag is the version
         run: test "v$(.venv/bin/python -c 'from importlib.metadata import version; print(version("leadersim"))')" = "$GITHUB_REF_NAME"
       - uses: actions/upload-artifact@v4

@@ -1,4 +1,4 @@
-/* built by `make page` from sources with a hash of d3ddb778c0e395052a8ba7a3f710f15a20f055b45019a235cc254f893eed05c4
+/* built by `make -C page bundles` from sources with a hash of 607ae78cbcc804b221492b22a68de9255bc5a89e15e8b1f829ec1f4a9953b497
   With Preact:
   The MIT License (MIT)
   

@@ -14,7 +14,7 @@ import pytest
 
 CHROMIUM = next(filter(None, map(shutil.which, ("chromium", "chromium-browser", "google-chrome"))), None)
 FLAGS = ["--headless", "--no-sandbox", "--disable-gpu", "--disable-background-networking", "--no-first-run"]
-INSTALL_HINT = "these tests need playwright and chromium: make browser"
+INSTALL_HINT = "these tests need playwright and chromium: make -C page browser"
 
 
 @pytest.fixture(scope="session")

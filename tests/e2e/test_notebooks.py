@@ -78,6 +78,6 @@ def test_claims_are_quoted_from_the_notebook(name: str) -> None:
 
 @pytest.mark.parametrize("path", NOTEBOOKS, ids=lambda path: path.stem)
 def test_notebook_has_no_outputs_and_no_test_code(path: Path) -> None:
-    """Without outputs, a change is a diff that can be read. (nbstripout in `make verify` knows more.)"""
+    """Without outputs, a change is a diff that can be read. (nbstripout in `make lint test` knows more.)"""
     assert [cell for cell in cells_of(path, "code") if cell["outputs"] or cell["execution_count"]] == []
     assert re.findall(r"\b(?:assert|tempfile|schema)\b", text_of(path, "code")) == []

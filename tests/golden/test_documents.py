@@ -41,7 +41,9 @@ FILE = re.compile(r"^`([\w./-]+)`:\n\n```\w+\n(.*?)^```$", re.MULTILINE | re.DOT
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 COMMAND = re.compile(r"^\$ ((?:leadersim|pytest) (?:.*\\\n)*.*)\n((?:(?!\$ ).*\n)*)", re.MULTILINE)
 FENCED = re.compile(r"^( *```+)(.*)\n((?s:.*?))^\1$", re.MULTILINE)
-MENTION = re.compile(r"(?:^ *|^\$ |`|\| |run: )(leadersim|make) ([a-z]+\b(?:\\\n|[^`|\n])*)", re.MULTILINE)
+MENTION = re.compile(
+    r"(?:^ *|^\$ |`|\| |run: )(leadersim|make) ((?:-C|[a-z]+)\b(?:\\\n|[^`|\n])*)", re.MULTILINE
+)
 OMITTED = re.compile(r"^\.\.\.\n", re.MULTILINE)
 TOOK = re.compile(r"\b[0-9.]+s$", re.MULTILINE)  # what pytest says of its own time
 
@@ -166,11 +168,11 @@ def test_mentioned_commands_exist(page: Path) -> None:
     text = page.read_text("utf-8")
     blocks = [content for _, language, content in FENCED.findall(text) if language in ("sh", "yaml")]
     code = [*blocks, *re.findall(r"`[^`\n]+`|(?<=\n\n)(?:    .*\n)+", FENCED.sub("", text))]
-    targets = re.findall(r"^([a-z]+):", (ROOT / "Makefile").read_text("utf-8"), re.MULTILINE)
     for program, arguments in MENTION.findall("\n".join(code)):
         name, *words = arguments.partition("#")[0].split()
         if program == "make":
-            assert name in targets
+            folder, target = words[:2] if name == "-C" else (".", name)
+            assert f"\n{target}:" in (ROOT / folder / "Makefile").read_text("utf-8"), arguments
         elif name != "help":
             command = cli.get_command(click.Context(cli), name)
             assert command, arguments

@@ -95,7 +95,7 @@ def test_the_docstrings_are_complete() -> None:
 
 @pytest.mark.parametrize("name", [name for name, value in OBJECTS.items() if ">>>" in (value.__doc__ or "")])
 def test_the_examples_run(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Examples use only what they import. `make wheel` runs them against the installed wheel too."""
+    """Examples use only what they import. `make -C tools wheel` runs them against the installed wheel too."""
     monkeypatch.setattr("protocols.registry._registered", {})  # examples register protocols
 
     assert failed_examples(name, OBJECTS[name]) == ""

@@ -1,4 +1,4 @@
-"""The wheel's modules import `leadersim._sim` where the checkout's import `sim` (`make wheel` uses one)."""
+"""The wheel's modules import `leadersim._sim` where the checkout's import `sim`."""
 
 from __future__ import annotations
 

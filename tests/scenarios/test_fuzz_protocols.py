@@ -8,7 +8,7 @@ import leadersim
 from validation.corpus.alarms import PROTOCOLS
 
 DATABASES = ("patroni", "redis-sentinel")
-"""Their test cases are slow and have few elections, so only `make alarms` fuzzes them."""
+"""Their test cases are slow and have few elections, so only `make -C validation alarms` fuzzes them."""
 
 
 @pytest.mark.slow

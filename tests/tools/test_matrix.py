@@ -1,4 +1,4 @@
-"""What `make matrix` installs and how it judges."""
+"""What `make -C tools matrix` installs and how it judges."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The pictures of the README show what the simulator gives now. `make pictures` renews them."""
+"""The pictures of the README show what the simulator gives now. `make -C tools pictures` renews them."""
 
 from __future__ import annotations
 

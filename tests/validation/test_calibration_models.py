@@ -387,7 +387,7 @@ def test_a_leader_that_acknowledges_before_it_commits_is_found_out() -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("share", [0.2, pytest.param(1, marks=pytest.mark.soak)])
 def test_models_agree_with_what_was_measured(share: float) -> None:
-    """Every measured group is simulated, with this share of the runs that `make calibrate` makes."""
+    """Every measured group is simulated, with this share of the runs of a full calibration."""
     experiments = []
     for group in (*read(OWN), *read(UNSEEN), *read(CONSUL)):
         whole = experiment(group)

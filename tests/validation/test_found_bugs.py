@@ -1,4 +1,4 @@
-"""The catalogue of bugs that leadersim found agrees with its files and its page. `make bugs` runs them."""
+"""The catalogue of bugs that leadersim found agrees with its files and its page."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The models behave like the Go libraries, whose results `make conformance` has recorded."""
+"""The models behave like the Go libraries, whose results `make -C validation conformance` has recorded."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The recordings of `make bugs` show what their page claims. Only the tests of the soak need Go."""
+"""The recordings in `validation/bugs` show what their page claims. Only the tests of the soak need Go."""
 
 from __future__ import annotations
 

@@ -352,7 +352,7 @@ def drags(rounds: int) -> Iterator[Measurement]:
     run = Turns({"run": lambda: playground.draw(setup)}, rounds)
     yield Measurement("run and drawing for the page, ms of CPU", 1000 * run.median("run"), "<= 100")
     if find_spec("playwright") is None or CHROMIUM is None:
-        print("drags: left out, there is no browser (make browser)", file=sys.stderr)
+        print("drags: left out, there is no browser (make -C page browser)", file=sys.stderr)
         return
     from playwright.sync_api import sync_playwright
 

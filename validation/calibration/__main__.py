@@ -1,4 +1,4 @@
-"""`make calibrate`: repeat published experiments, and compare the results."""
+"""`make -C validation calibrate`: repeat published experiments, and compare the results."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Measures how long real etcd takes to replace a leader, for `make calibrate DATA=FILE`.
+"""Measures how long real etcd takes to replace a leader, for `make -C validation calibrate DATA=FILE`.
 
 python -m validation.calibration.measure_etcd FILE --members 5 --heartbeat 50 --election 500 --trials 30
 

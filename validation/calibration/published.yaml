@@ -1,4 +1,4 @@
-# What others published of leader election: `make calibrate` repeats it.
+# What others published of leader election: `make -C validation calibrate` repeats it.
 #
 # A series runs a scenario (by default the one that it is named like) with the settings `set`, under seeds from 0 on,
 # and takes `measure` of each run (measures.py). `changed` are settings that the baseline of "change" lacks.

@@ -1,4 +1,4 @@
-"""`make corpus`: which mutants the fuzzer finds, by which property, and how fast.
+"""`make -C validation corpus`: which mutants the fuzzer finds, by which property, and how fast.
 
 python -m validation.corpus R01 X02 --for 20                     # print the results for these mutants
 python -m validation.corpus --write tests/mutants/corpus.md R01  # also update their rows in the table
@@ -26,7 +26,7 @@ not claim that a real system had them. The IDs are those in `tests/mutants`.
 
 Each mutant was fuzzed on one core with the same seed, until the first counterexample or for the CPU seconds
 in its row. The fuzzer was tuned on all of them except N01 to N16, and another seed would miss somewhat
-different ones. `make corpus` regenerates the table.
+different ones. `make -C validation corpus` regenerates the table.
 
 {found} of {all} were found. {harmless} others should be harmless or unreachable here.
 Of the rest, {percent:.0f} % were found.

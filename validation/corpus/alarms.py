@@ -1,4 +1,4 @@
-"""`make alarms`: fuzz the correct protocols further, and add the time to tests/mutants/alarms.md.
+"""Fuzz the correct protocols further, and add the time to tests/mutants/alarms.md.
 
 python -m validation.corpus.alarms raft etcd-election --for 60  # one turn of 60 CPU seconds for each
 python -m validation.corpus.alarms --minutes 20                 # turns for 20 minutes of elapsed time

@@ -1,6 +1,6 @@
 """Libraries that elect leaders, as their documentation uses them and hardened, under three faults.
 
-`make gallery` runs them all, in minutes, and writes the table in docs/reference/gallery.md.
+`make -C validation gallery` runs them all, in minutes, and writes the table in docs/reference/gallery.md.
 """
 
 from __future__ import annotations

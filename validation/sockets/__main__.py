@@ -159,7 +159,7 @@ def record(timeline: dict[str, Any], number: int) -> dict[str, Any]:
 
 def main() -> None:
     if sys.platform != "linux" or os.geteuid() or not shutil.which("ip"):
-        sys.exit("make sockets needs Linux, root and iproute2: apt install iproute2")
+        sys.exit("make -C validation sockets needs Linux, root and iproute2: apt install iproute2")
     timelines = yaml.safe_load((FOLDER / "timelines.yaml").read_text("utf-8"))
     with ExitStack() as cleanup:
         sysctls = ip(f"netns exec {new_namespace(cleanup)} sysctl --all --pattern ipv4.tcp_({SYSCTLS})")
@@ -172,7 +172,9 @@ def main() -> None:
         "recordings": recordings,
     }
     text = yaml.safe_dump(document, sort_keys=False, default_flow_style=None, width=110)
-    (FOLDER / "recorded.yaml").write_text(f"# Written by `make sockets`. Times are seconds.\n{text}", "utf-8")
+    (FOLDER / "recorded.yaml").write_text(
+        f"# Written by `make -C validation sockets`. Times are seconds.\n{text}", "utf-8"
+    )
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-# Written by `make sockets`. Times are seconds.
+# Written by `make -C validation sockets`. Times are seconds.
 kernel: 7.3.0
 congestion control: cubic
 sysctls: {net.ipv4.tcp_early_retrans: 3, net.ipv4.tcp_fin_timeout: 60, net.ipv4.tcp_orphan_retries: 0, net.ipv4.tcp_retries2: 15,

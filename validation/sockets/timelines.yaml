@@ -1,5 +1,5 @@
 # What a client (n1) and a server (n2) do, and what happens to them. The steps are methods of `program.Program`,
-# and the faults are those of scenarios, in whole seconds. Run `make sockets` after a change.
+# and the faults are those of scenarios, in whole seconds. Run `make -C validation sockets` after a change.
 #
 # A segment from 3 s is retransmitted at about 10, 16, 30, 56, 110 and 215 s. No fault ends close to those times,
 # because the rounding of timers would then decide the outcome.

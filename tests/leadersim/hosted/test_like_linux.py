@@ -1,4 +1,4 @@
-"""Under faults, programs see on simulated sockets what `make sockets` recorded on those of Linux."""
+"""Under faults, programs see on simulated sockets what `validation/sockets` recorded on those of Linux."""
 
 from __future__ import annotations
 
@@ -65,7 +65,9 @@ def simulate(timeline: dict[str, Any]) -> dict[str, list[Any]]:
 @pytest.mark.parametrize("name", TIMELINES)
 def test_both_sides_observe_what_they_do_on_linux(name: str) -> None:
     """A call that never returned on Linux must not return in the simulation either."""
-    assert RECORDINGS[name]["timeline"] == TIMELINES[name], "the timeline has changed: run `make sockets`"
+    assert RECORDINGS[name]["timeline"] == TIMELINES[name], (
+        "the timeline has changed: run `validation/sockets`"
+    )
 
     for node, simulated in simulate(TIMELINES[name]).items():
         real = RECORDINGS[name]["observed"][node]

@@ -1,4 +1,4 @@
-"""What `make page` built: of these sources, small, with its licence, in colours that all can tell apart."""
+"""The bundles are current and small, have their licence, and use colours that all can tell apart."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def made_of() -> str:
 
 @pytest.mark.parametrize("name", BUNDLES)
 def test_bundles_are_made_of_these_sources(name: str) -> None:
-    """After a change in page/src, run `make page`."""
+    """After a change in page/src, run `make -C page bundles`."""
     text = (ROOT / name).read_text("utf-8")
 
     assert f"of {made_of()}" in text.partition("\n")[0]

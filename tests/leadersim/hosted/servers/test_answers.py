@@ -1,4 +1,4 @@
-"""The servers give the answers that `make servers` recorded from the real ones."""
+"""The servers give the answers that `make -C validation servers` recorded from the real ones."""
 
 from __future__ import annotations
 

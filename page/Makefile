@@ -1,0 +1,19 @@
+# `make -C page` lists the targets.
+include ../tools/common.mk
+
+.PHONY: bundles browser site
+
+bundles: ## build the pages of `leadersim play` and of reports from page/src; needs Node
+	@command -v npm >/dev/null || { echo "make -C page bundles needs Node 20 or newer: apt install nodejs npm" >&2; exit 1; }
+	npm ci --no-audit --no-fund && npm run build
+
+browser: installed ## run the tests of pages; installs what they need: playwright, and Debian's chromium
+	cd .. && $(PIP) --editable '.[browser]'
+	@command -v chromium || command -v google-chrome || { apt-get update -qq && apt-get install --yes -qq --no-install-recommends chromium; } \
+	  || { echo "The tests of pages need chromium: apt install chromium" >&2; exit 1; }
+	cd .. && $(PYTEST) --numprocesses $(WORKERS) --dist worksteal -m browser tests/e2e
+
+site: installed ## build the documentation with `leadersim play` in it, which runs in any browser; needs npm
+	$(MAKE) -C .. docs WITH='--tag playground'
+	cd .. && $(BIN)/python page/playground.py out/site/play
+	@echo "To play, serve it: python3 -m http.server --directory out/site"

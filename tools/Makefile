@@ -1,0 +1,20 @@
+# `make -C tools` lists the targets.
+include ../tools/common.mk
+
+.PHONY: constraints matrix wheel pictures
+
+# This installs only uv, because the changed dependencies may conflict with the old pins.
+constraints: ## renew constraints.txt after a change of the dependencies; UPGRADE=1 raises all versions
+	@$(MAKE) --silent --no-print-directory -C .. .venv/.created
+	cd .. && $(PIP) uv
+	cd .. && $(BIN)/uv pip compile pyproject.toml --all-extras --universal --python-version 3.11 --no-annotate --quiet \
+	  $(if $(UPGRADE),--upgrade) --custom-compile-command 'make -C tools constraints' --output-file constraints.txt
+
+matrix: installed ## compare digests across Pythons, with oldest and newest dependencies
+	cd .. && $(BIN)/python -m tools.matrix
+
+wheel: installed ## build dist/*.whl; test it and `make setup` beside a user's own sim.py
+	cd .. && $(BIN)/python -m tools.wheel
+
+pictures: installed ## draw the pictures of the README from new runs (a minute)
+	cd .. && $(BIN)/python -m tools.pictures
