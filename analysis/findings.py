@@ -18,7 +18,7 @@ from analysis.measures.election_time import TIMES
 from analysis.measures.expectations import ConditionOutcome
 from analysis.measures.facts import Facts
 from analysis.measures.metrics import NEEDS_WORKLOAD, Metrics, anomaly_metric
-from analysis.measures.timeline import OutageReason
+from analysis.measures.outage_reasons import OutageReason
 from analysis.render.finding import CODE_OF_ANOMALY, MODEL_LIMIT, Finding, violation_code
 from protocols.api import SECOND
 from sim.trace.expectation import PERCENTILES, VIOLATION_PREFIX
@@ -202,7 +202,7 @@ def _describe_missing_promotion(facts: Facts) -> str:
     Whether a replica is eligible also depends on its data, such as its lag, which the timeline does not see.
     """
     line = facts.timeline
-    is_vacant = all(spans and spans[-1][1] == line.to_ns for spans in (line.unclaimed, line.unobstructed))
+    is_vacant = line.ends_in(line.unclaimed) and line.ends_in(line.unobstructed)
     if not (facts.start.replication and facts.leader_changes and is_vacant):
         return ""
     since_ns, old = line.unclaimed[-1][0], facts.leader_changes[-1].old.node

@@ -16,7 +16,7 @@ from analysis.formatting import (
     listed,
 )
 from analysis.grouping import group_by
-from analysis.measures.metrics import headlines
+from analysis.measures.metrics import list_headlines
 from analysis.render import (
     LABELS,
     Answer,
@@ -485,7 +485,7 @@ class Comparison(Displayed):
                 key(summary)
                 | {
                     "to": key(first),
-                    "means": {m: estimate_as_dict(summary.minus(first, m)) for m in headlines()},
+                    "means": {m: estimate_as_dict(summary.minus(first, m)) for m in list_headlines()},
                 }
                 for first, *others in self._groups
                 for summary in others

@@ -1,1 +1,1 @@
-"""Measurements of one run: failovers, split brain, availability, metrics and expectations."""
+"""Measurements of one run. Start with `timeline`, then `election_time`, `split_brain` and `availability`."""

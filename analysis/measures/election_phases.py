@@ -39,8 +39,8 @@ class Phases(NamedTuple):
 class Campaigns:
     """The candidacies, announcements and first answers of a run, each in time order."""
 
-    def __init__(self, records: Sequence[Record], line: Timeline) -> None:
-        self._line = line
+    def __init__(self, records: Sequence[Record], timeline: Timeline) -> None:
+        self._timeline = timeline
         self._campaigned = [record for record in records if type(record) is Campaigned]
         self._answered = [record for record in records if type(record) is Answered]
         self._announced = list(_announcements(records))
@@ -49,7 +49,7 @@ class Campaigns:
 
     def phases(self, onset_ns: int, old: Leader, new: Leader) -> Phases:
         """Return the phases of the election in which `new` replaced `old`."""
-        elapsed_ns, elected_ns = self._line.electable_ns, new.since_ns
+        elapsed_ns, elected_ns = self._timeline.electable_ns, new.since_ns
         announced_ns = answered_ns = None
         if (new.node, new.term) != (old.node, old.term):  # both are recorded only once for each term
             announced_ns = _delay(self._announced, onset_ns, new.term)

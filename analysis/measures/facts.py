@@ -4,18 +4,29 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from functools import cached_property
+from typing import TypeVar
 
 from analysis.grouping import group_by
 from analysis.measures import linearizability
-from analysis.measures.election_time import LeaderChange, leader_changes
+from analysis.measures.availability import Availability, find_first_leader_ns, measure_availability
+from analysis.measures.election_time import LeaderChange, find_leader_changes
 from analysis.measures.interruptions import Interruption
-from analysis.measures.leaderships import Leadership, leaderships
-from analysis.measures.outages import Outage, outages
-from analysis.measures.split_brain import SplitBrain, is_split, split_brain
-from analysis.measures.state_history import FaultSpan, ListedFault, fault_spans, listed_faults, started
-from analysis.measures.timeline import Interval, Timeline, timeline
+from analysis.measures.leaderships import Leadership, find_leaderships
+from analysis.measures.outages import Outage, find_outages
+from analysis.measures.split_brain import SplitBrain, find_split_brain, is_split
+from analysis.measures.state_history import (
+    FaultHistory,
+    FaultSpan,
+    ListedFault,
+    fault_spans,
+    list_faults,
+    started,
+)
+from analysis.measures.timeline import Timeline, build_timeline
 from sim.trace.records import AnomalyTotal, FaultStarted, Record, RunEnded, WriteJudged
 from sim.trace.run_data import Run
+
+_Kind = TypeVar("_Kind")
 
 
 class Facts:
@@ -29,7 +40,7 @@ class Facts:
         for record in run.records:
             self._by_kind[type(record)].append(record)
 
-    def of(self, kind: type) -> list[Record]:
+    def of(self, kind: type[_Kind]) -> list[_Kind]:
         """Return the trace events of one record class, in time order."""
         return self._by_kind[kind]
 
@@ -47,37 +58,23 @@ class Facts:
     @cached_property
     def timeline(self) -> Timeline:
         """Which clients were served, and which nodes were leader, at each time."""
-        return timeline(self.run.records)
+        return build_timeline(self.run.records)
 
     @cached_property
     def first_leader_ns(self) -> int | None:
         """When the first leader became effective, or None if none ever did."""
-        return next((moment.at_ns for moment in self.timeline.moments if moment.effective), None)
+        return find_first_leader_ns(self.timeline)
 
     @cached_property
-    def period(self) -> Interval:
-        """The period of `availability`: from the first effective leader to the scenario's `duration`.
-
-        If no leader became effective by then, it is the whole of that duration.
-        """
-        end_ns, first_ns = min(self.duration_ns, self.start.duration_ns), self.first_leader_ns
-        return 0 if first_ns is None or first_ns > end_ns else first_ns, end_ns
-
-    @property
-    def period_ns(self) -> int:
-        """The length of `period`."""
-        return self.period[1] - self.period[0]
-
-    @cached_property
-    def downtime_ns(self) -> int:
-        """For how long in `period` the average client was not served."""
-        return self.timeline.downtime_ns(*self.period)
+    def availability(self) -> Availability:
+        """The period from the first effective leader to the scenario's `duration`, and its downtime."""
+        return measure_availability(self.timeline, self.start.duration_ns)
 
     @cached_property
     def time_by_leaders_ns(self) -> Counter[str]:
-        """The time in `period` with "none", "one" and "several" leaders. A released lock counts as one."""
+        """The time of `availability` with "none", "one" and "several" leaders. An idle lock has one."""
         times: Counter[str] = Counter()
-        for moment, duration_ns in self.timeline.between(*self.period):
+        for moment, duration_ns in self.timeline.between(self.availability.from_ns, self.availability.to_ns):
             if is_split(self.start, moment):
                 times["several"] += duration_ns
             else:
@@ -107,13 +104,13 @@ class Facts:
         """Whether requests and writes were too rare to show the harm of a fault such as loss or latency."""
         lengths_ns = [span.to_ns - span.from_ns for span in self.unseen_faults]
         if self.start.background_faults:
-            lengths_ns.append(self.period[1])
+            lengths_ns.append(self.availability.to_ns)
         # A service's write to its own server is timed only until that has read it, so a slow reply is unseen.
         sees_replies = not set(self.start.resources) <= set(self.start.servers)
         count = self.run.tally.ended or (self.run.writes_accepted if sees_replies else 0)
         if not (lengths_ns and count):
             return bool(lengths_ns)
-        return self.period[1] / count > max(min(lengths_ns), self.start.client_timeout_ns)
+        return self.availability.to_ns / count > max(min(lengths_ns), self.start.client_timeout_ns)
 
     @cached_property
     def client_history(self) -> linearizability.Decision:
@@ -126,30 +123,34 @@ class Facts:
         return fault_spans(self.run.records)
 
     @cached_property
+    def _history(self) -> FaultHistory:
+        return FaultHistory(self.start, self.faults)
+
+    @cached_property
     def listed_faults(self) -> list[ListedFault]:
         """The entries of `faults:`, each with how often it struck."""
-        return list(listed_faults(self.start, self.of(FaultStarted)))
+        return list(list_faults(self.start, self.of(FaultStarted)))
 
     @cached_property
     def leader_changes(self) -> list[LeaderChange]:
         """The elections that replaced a leader, and the one that was still due at the end, if any."""
-        return list(leader_changes(self.run.records, self.timeline, self.faults))
+        return list(find_leader_changes(self.run.records, self.timeline, self._history))
 
     @cached_property
     def outages(self) -> list[Outage]:
         """The periods after the first effective leader in which some client was not served."""
-        return list(outages(self.start, self.timeline, self.faults, self.leader_changes))
+        return list(find_outages(self.start, self.timeline, self._history, self.leader_changes))
 
     @cached_property
     def leaderships(self) -> list[Leadership]:
         """The intervals in which a node considered itself leader."""
-        return leaderships(self.run.records)
+        return find_leaderships(self.run.records)
 
     @cached_property
     def split_brain(self) -> list[SplitBrain]:
         """The split-brain incidents."""
         writes = self.of(WriteJudged)
-        return list(split_brain(self.start, self.timeline, self.faults, self.leader_changes, writes))
+        return find_split_brain(self.start, self.timeline, self._history, self.leader_changes, writes)
 
     @cached_property
     def anomaly_totals(self) -> dict[str, int]:

@@ -28,7 +28,7 @@ class Leadership:
         return self.to_ns - self.from_ns
 
 
-def leaderships(records: Sequence[Record]) -> list[Leadership]:
+def find_leaderships(records: Sequence[Record]) -> list[Leadership]:
     """Return the leaderships of a run, ordered by their start.
 
     A crash ends a leadership. A pause does not, because the process may resume in the middle of an action. A

@@ -1,15 +1,15 @@
-"""The metrics of a run: the name, unit, description and computation of each.
+"""The metrics: each reduces what happened in a run to one number.
+
+A metric is a function of `Facts`, which has the leader changes, the availability and the split-brain
+incidents of a run. The three results come first. The metrics after them whose names start with `detail.` are
+shown only with `--verbose`. A metric is None if the run had nothing to measure, such as `failover_time` in a
+run without a leader change. `Metrics`, at the end, is the mapping through which users read them.
 
 To add a metric, write one function in this module and decorate it with `metric`. It then appears in
 `leadersim show metrics`, `expect:`, sweeps, tables and reports, in the order of declaration.
 
 `facts.of(Led)` gives the trace events of a class. Messages, timers and client operations are not among them,
 because a metric must be the same at every trace level; `facts.run.costs` and `facts.run.tally` count those.
-
-Headline metrics have short names. All other names start with `detail.` and are shown with `--verbose`. A
-metric is None if the run had nothing to measure, such as `failover_time` in a run without a leader change.
-
-The descriptions use the terms that `timeline`, `leader_changes` and `outages` in `analysis.measures` define.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from analysis.formatting import format_value
 from analysis.measures import linearizability
 from analysis.measures.distribution import Observed, longest_of
 from analysis.measures.facts import Facts
-from analysis.measures.outages import recovery_timeouts
+from analysis.measures.outages import find_recovery_timeouts
 from analysis.measures.timeline import Interval, overlap_ns, total_ns
 from protocols.api import SECOND
 from sim.trace.expectation import DETAIL, VIOLATION_PREFIX, MetricInfo, MetricUnit
@@ -43,10 +43,6 @@ from sim.trace.run_data import Run
 from sim.workloads.registry import BUILT_IN, LOST_WRITE_PERIOD
 
 Value = float | int | None
-LIVENESS = frozenset({"convergence", "progress", "stability"})
-"""The liveness properties. `detail.violations` does not count their violations."""
-
-
 Measurement = Value | Observed
 """What a metric's function returns. A duration that the end of the run may cut short is `Observed`."""
 _Compute = TypeVar("_Compute", bound=Callable[[Facts], Measurement])
@@ -59,23 +55,21 @@ class Metric(MetricInfo):
     compute: Callable[[Facts], Measurement]
     censored: bool = False  # whether the function may return a censored `Observed`
     label: str = ""  # its name among the main results, or "" if it is not one
+    is_growing: Callable[[Facts], bool] | None = None
 
 
-UNFINISHED = {"split_brain_time": "detail.at_end.split_brain"}
-"""The metrics that keep their value when it is only a lower bound, each with the metric that says so."""
-NEEDS_WORKLOAD = {"outages": inf, "longest_outage": inf, "downtime": inf, "availability": 0}
-"""The metrics that are only a bound if a run `may_miss_outages`, each with its worst possible value."""
-INTERVALS: dict[str, Callable[[Facts], Sequence[Interval]]] = {
-    "detail.gaps.with_majority": lambda facts: facts.timeline.gaps,
-    "detail.gaps.no_majority": lambda facts: facts.timeline.gaps,
-}
-"""The intervals from which a duration is computed. It is a lower bound if the last ends with the run."""
 METRICS: dict[str, Metric] = {}
 """All metrics by name, as registered by `metric`."""
 
 
 def metric(
-    name: str, *, unit: MetricUnit, doc: str = "", censored: bool = False, label: str = ""
+    name: str,
+    *,
+    unit: MetricUnit,
+    doc: str = "",
+    censored: bool = False,
+    label: str = "",
+    is_growing: Callable[[Facts], bool] | None = None,
 ) -> Callable[[_Compute], _Compute]:
     """Return a decorator that registers a function of `Facts` as a metric.
 
@@ -85,6 +79,7 @@ def metric(
         doc: The description for users. The default is the first paragraph of the function's docstring.
         censored: Whether the function may return a censored `Observed`. The runs table has a column for it.
         label: A name under which the main table of a run, of many runs and of a comparison shows it.
+        is_growing: Tells whether the value was still growing when a run ended, and so is only a lower bound.
 
     Raises:
         ValueError: The unit is unknown, or a metric of that name already exists.
@@ -97,137 +92,32 @@ def metric(
             raise ValueError(f"the metric {name} is declared twice")
         summary = (compute.__doc__ or "").partition("\n\n")[0]
         summary = " ".join(summary.split()).removesuffix(".")
-        METRICS[name] = Metric(unit, doc or summary[:1].lower() + summary[1:], compute, censored, label)
+        description = doc or summary[:1].lower() + summary[1:]
+        METRICS[name] = Metric(unit, description, compute, censored, label, is_growing)
         return compute
 
     return register
 
 
-def headlines() -> list[str]:
-    """Return the names of the metrics that are not details."""
-    return [name for name in METRICS if not name.startswith(DETAIL)]
-
-
-def labelled() -> list[str]:
-    """Return the names of the metrics that are declared with a `label`."""
-    return [name for name, declared in METRICS.items() if declared.label]
-
-
-def format_metric(name: str, value: float | None) -> str:
-    """Format the value of a metric in its unit. Names outside the catalogue are counts of violations."""
-    return format_value(value, METRICS[name].unit if name in METRICS else "count")
-
-
-class Metrics(Mapping[str, Value]):
-    """A read-only mapping from metric names to their values in one run. `Result.metrics` returns it.
-
-    `leadersim show metrics` lists the names, units and definitions. Durations are in seconds, fractions lie
-    between 0 and 1, and counts are integers. A value is None if the run had nothing to measure, or if it
-    ended before the measured interval did (see `at_least`). Values are computed on first access.
-
-    `detail.violations.<property>` counts the violations of one property. It can be read for any property,
-    but iteration includes it only for those that were violated. It is None if the run did not check that
-    property. Any other unknown name raises KeyError.
-
-    Args:
-        run: The result to measure.
-
-    Example:
-        >>> from leadersim import examples
-        >>> metrics = examples.three_elections().metrics
-        >>> metrics["startup_time"], metrics["leader_changes"]
-        (0.18, 1)
-    """
-
-    def __init__(self, run: Run) -> None:
-        self.facts = Facts(run)
-        self._measured: dict[str, Measurement] = {}
-
-    def __getitem__(self, name: str) -> Value:
-        if name not in self._measured:
-            declared = METRICS.get(name)
-            self._measured[name] = declared.compute(self.facts) if declared else self._violations(name)
-        measured = self._measured[name]
-        if isinstance(measured, Observed):
-            return None if measured.censored else measured.value
-        return measured
-
-    def __iter__(self) -> Iterator[str]:
-        yield from METRICS
-        yield from sorted({VIOLATION_PREFIX + violation.property for violation in self.facts.of(Violated)})
-
-    def __len__(self) -> int:
-        return sum(1 for _ in self)
-
-    def at_least(self, name: str) -> float | None:
-        """Return a lower bound for a duration that is None because the run ended without a new leader.
-
-        Args:
-            name: The name of a metric.
-
-        Returns:
-            The seconds that had passed when the run ended, or None if the metric was not cut short.
-
-        Example:
-            >>> from leadersim import examples
-            >>> metrics = examples.three_elections().metrics
-            >>> metrics["failover_time"], metrics.at_least("failover_time")
-            (None, 5.0)
-        """
-        measured = self._measured[name] if name in METRICS and self[name] is None else None
-        return measured.value if isinstance(measured, Observed) else None
-
-    def _violations(self, name: str) -> Value:
-        """Return the value of `detail.violations.<property>`."""
-        if not name.startswith(VIOLATION_PREFIX):
-            raise KeyError(f"unknown metric '{name}'")
-        count = sum(VIOLATION_PREFIX + violation.property == name for violation in self.facts.of(Violated))
-        if not count and not _is_property(name.removeprefix(VIOLATION_PREFIX)):
-            raise KeyError(f"unknown metric '{name}'; `leadersim show properties` lists the properties")
-        if name == linearizability.METRIC and not count:
-            # No invariant watches this property during the run, so the lack of a violation proves nothing.
-            if isinstance(self.facts.client_history, linearizability.Undecided):
-                return None
-            return int(isinstance(self.facts.client_history, linearizability.Conflict))
-        return count if count or name.removeprefix(VIOLATION_PREFIX) in self.facts.end.checked else None
-
-
-def is_unfinished(metrics: Metrics, name: str) -> bool:
-    """Return whether the value of a metric would have grown if the run had gone on."""
-    if name in UNFINISHED:
-        return bool(metrics[UNFINISHED[name]])
-    if name in ("stale_leader_time", "detail.stale_leaders.longest"):
-        # A run that stops at an election may have a stale leader that has had no time yet.
-        return sum(each.ended_by == "end" for each in metrics.facts.leaderships) > 1
-    intervals = INTERVALS[name](metrics.facts) if name in INTERVALS else ()
-    return any(to_ns == metrics.facts.duration_ns for _, to_ns in intervals)
-
-
-def _is_property(name: str) -> bool:
-    from sim.invariants import PROPERTIES  # imported late: nothing else here needs the checkers
-
-    return name in PROPERTIES
-
-
-# Headline metrics --------------------------------------------------------------------------------
+# Election time -----------------------------------------------------------------------------------
 
 
 @metric("election_time", unit="seconds", censored=True)
 def election_time(facts: Facts) -> Measurement:
     """Longest time from the failure of a leader until the next one was elected."""
-    return longest_of(change.observed("election_time") for change in facts.leader_changes)
+    return longest_of(change.get_time("election_time") for change in facts.leader_changes)
 
 
 @metric("failover_time", unit="seconds", censored=True)
 def failover_time(facts: Facts) -> Measurement:
     """Longest time from the failure of a leader until a new leader was effective."""
-    return longest_of(change.observed("failover_time") for change in facts.leader_changes)
+    return longest_of(change.get_time("failover_time") for change in facts.leader_changes)
 
 
 @metric("handover_time", unit="seconds", censored=True)
 def handover_time(facts: Facts) -> Measurement:
     """Longest time from a graceful stop or a leadership transfer until a new leader was effective."""
-    return longest_of(change.observed("handover_time") for change in facts.leader_changes)
+    return longest_of(change.get_time("handover_time") for change in facts.leader_changes)
 
 
 @metric("acquire_time", unit="seconds", censored=True)
@@ -237,7 +127,7 @@ def acquire_time(facts: Facts) -> Measurement:
     for at_ns, due_ns, acquired_ns in facts.timeline.releases:
         if acquired_ns is not None:
             waits.append(Observed((acquired_ns - at_ns) / SECOND))
-        elif due_ns < facts.duration_ns:
+        elif due_ns < facts.duration_ns:  # the next holder was overdue when the run ended
             waits.append(Observed((facts.duration_ns - at_ns) / SECOND, censored=True))
     return longest_of(waits)
 
@@ -247,6 +137,9 @@ def startup_time(facts: Facts) -> Measurement:
     """Time from the start of the run to the first effective leader."""
     first_ns = facts.first_leader_ns
     return Observed(facts.duration_ns / SECOND, censored=True) if first_ns is None else first_ns / SECOND
+
+
+# Availability ------------------------------------------------------------------------------------
 
 
 @metric("outages", unit="count")
@@ -259,10 +152,9 @@ def outages(facts: Facts) -> Value:
 def longest_outage(facts: Facts) -> Measurement:
     """Duration of the longest outage, whether or not the leader changed; 0 if there was none."""
     if facts.first_leader_ns is None:
-        return startup_time(facts)
-    return (
-        longest_of(Observed(each.duration_ns / SECOND, not each.recovered) for each in facts.outages) or 0.0
-    )
+        return startup_time(facts)  # the whole run
+    durations = (Observed(outage.duration_ns / SECOND, not outage.recovered) for outage in facts.outages)
+    return longest_of(durations) or 0.0
 
 
 @metric("downtime", unit="seconds")
@@ -272,21 +164,20 @@ def downtime(facts: Facts) -> Value:
     If no leader came by the scenario's duration, it is all of that.
     """
     if facts.first_leader_ns is None and facts.was_stopped:
-        return None
-    return facts.downtime_ns / SECOND
+        return None  # the cluster had no chance to start
+    return facts.availability.downtime_ns / SECOND
 
 
 @metric("availability", unit="fraction")
 def availability(facts: Facts) -> Value:
     """Fraction of the time in which the average client was served; without a workload, had a leader."""
-    down_s = downtime(facts)
-    return 1 - down_s / (facts.period_ns / SECOND) if down_s is not None and facts.period_ns else None
+    return None if downtime(facts) is None else facts.availability.fraction
 
 
-def _leader_share(leaders: str, facts: Facts) -> Value:
+def _measure_leader_share(leaders: str, facts: Facts) -> Value:
     if availability(facts) is None:
         return None
-    return facts.time_by_leaders_ns[leaders] / facts.period_ns
+    return facts.time_by_leaders_ns[leaders] / facts.availability.period_ns
 
 
 for _name, _leaders, _doc in (
@@ -295,7 +186,7 @@ for _name, _leaders, _doc in (
     ("split_brain_share", "several", "there was split brain"),
 ):
     metric(_name, unit="fraction", doc=f"fraction of the period of availability in which {_doc}")(
-        partial(_leader_share, _leaders)
+        partial(_measure_leader_share, _leaders)
     )
 
 
@@ -306,25 +197,27 @@ def not_recovered(facts: Facts) -> Value:
 
 
 @metric("recovery_timeouts", unit="count")
-def recoveries_timed_out(facts: Facts) -> Value:
+def recovery_timeouts(facts: Facts) -> Value:
     """Times that no leader became effective within the recovery bound, although no fault prevented one."""
-    return sum(1 for _ in recovery_timeouts(facts.start, facts.timeline, facts.faults))
+    return sum(1 for _ in find_recovery_timeouts(facts.start, facts.timeline, facts.faults))
 
 
 @metric("leadership_lost", unit="count")
 def leadership_lost(facts: Facts) -> Value:
     """Times that a leader lost its leadership, even if it regained it; releasing a lock does not count."""
     ended = sum(leadership.ended_by != "end" for leadership in facts.leaderships)
-    stale_at_end = (
-        bool(facts.timeline.stale_leader) and facts.timeline.stale_leader[-1][1] == facts.duration_ns
-    )
-    return ended + stale_at_end - len(facts.timeline.releases)
+    if facts.timeline.ends_in(facts.timeline.stale_leader):
+        ended += 1  # it has lost its leadership, although it does not know yet
+    return ended - len(facts.timeline.releases)
 
 
 @metric("leader_changes", unit="count")
 def leader_changes(facts: Facts) -> Value:
     """Elections that replaced a leader, even by the same node; acquiring a released lock does not count."""
     return sum(change.new is not None for change in facts.leader_changes)
+
+
+# Split brain, and its harm -----------------------------------------------------------------------
 
 
 @metric("split_brain_time", unit="seconds")
@@ -339,7 +232,12 @@ def split_brain_incidents(facts: Facts) -> Value:
     return len(facts.split_brain)
 
 
-@metric("stale_leader_time", unit="seconds")
+def _ends_with_stale_leader(facts: Facts) -> bool:
+    # The intervals would not show it in a run that stops at an election, since it has had no time yet.
+    return sum(leadership.ended_by == "end" for leadership in facts.leaderships) > 1
+
+
+@metric("stale_leader_time", unit="seconds", is_growing=_ends_with_stale_leader)
 def stale_leader_time(facts: Facts) -> Value:
     """Time in which a node, paused or not, still considered itself leader after a successor was elected."""
     return total_ns(facts.timeline.stale_leader) / SECOND
@@ -359,7 +257,8 @@ def lost_writes(facts: Facts) -> Value:
     """
     updates = facts.anomaly_totals.get("updates_lost")
     count = sum(violation.property in LOST_STATE for violation in facts.of(Violated)) + (updates or 0)
-    return count if count or updates is not None or facts.run.tally.ended else None
+    could_lose_writes = updates is not None or facts.run.tally.ended > 0
+    return count if count or could_lose_writes else None
 
 
 @metric("lost_write_period", unit="seconds")
@@ -368,14 +267,18 @@ def lost_write_period(facts: Facts) -> Value:
 
     It lasts from the first of these confirmations to the last, so it is 0 for a single lost write.
     """
-    return _anomaly_total(LOST_WRITE_PERIOD, facts)
+    return _read_anomaly_total(LOST_WRITE_PERIOD, facts)
 
 
 @metric("same_term", unit="count")
 def same_term(facts: Facts) -> Value:
     """Terms with two leaders, simultaneous or not; always a bug."""
-    leaders = Counter(term for term, _ in {(led.term, led.node) for led in facts.of(Led)})
-    return sum(count > 1 for count in leaders.values())
+    claims = {(led.term, led.node) for led in facts.of(Led)}
+    leaders_by_term = Counter(term for term, _ in claims)
+    return sum(count > 1 for count in leaders_by_term.values())
+
+
+# Requests and messages ---------------------------------------------------------------------------
 
 
 @metric("failed_writes", unit="fraction")
@@ -390,7 +293,7 @@ def messages_per_second(facts: Facts) -> Value:
     return facts.run.costs.messages * SECOND / facts.duration_ns if facts.duration_ns else None
 
 
-# Elections ---------------------------------------------------------------------------------------
+# Details: elections ------------------------------------------------------------------------------
 
 
 @metric("detail.missed_faults", unit="count")
@@ -446,33 +349,23 @@ def highest_term(facts: Facts) -> Value:
     return max((record.term for record in facts.of(Led) + facts.of(Campaigned)), default=0)
 
 
-# Split brain and anomalies -----------------------------------------------------------------------
+# Details: stale leaders and anomalies ------------------------------------------------------------
 
 
-def _interval_metrics(
-    name: str, doc: str, intervals_of: Callable[[Facts], Sequence[Interval]], total: bool = True
-) -> None:
-    """Declare `name`, `name.longest` and `name.total`."""
-    INTERVALS.update(dict.fromkeys((f"{name}.longest", f"{name}.total"), intervals_of))
-
-    @metric(name, unit="count", doc=f"intervals in which {doc}")
-    def count(facts: Facts) -> Value:
-        return len(intervals_of(facts))
-
-    @metric(f"{name}.longest", unit="seconds", doc="duration of the longest of these intervals")
-    def longest(facts: Facts) -> Value:
-        return max((to - since for since, to in intervals_of(facts)), default=0) / SECOND
-
-    def summed(facts: Facts) -> Value:
-        return total_ns(intervals_of(facts)) / SECOND
-
-    if total:
-        metric(f"{name}.total", unit="seconds", doc="total duration of these intervals")(summed)
+@metric("detail.stale_leaders", unit="count")
+def stale_leaders(facts: Facts) -> Value:
+    """Intervals in which there was a stale leader."""
+    return len(facts.timeline.stale_leader)
 
 
-_interval_metrics(
-    "detail.stale_leaders", "there was a stale leader", lambda facts: facts.timeline.stale_leader, total=False
-)
+@metric("detail.stale_leaders.longest", unit="seconds", is_growing=_ends_with_stale_leader)
+def longest_stale_leader(facts: Facts) -> Value:
+    """Duration of the longest of these intervals."""
+    return _measure_longest(facts.timeline.stale_leader)
+
+
+def _measure_longest(intervals: Sequence[Interval]) -> float:
+    return max((to_ns - from_ns for from_ns, to_ns in intervals), default=0) / SECOND
 
 
 @metric("detail.writes.accepted", unit="count")
@@ -495,7 +388,7 @@ def anomalies(facts: Facts) -> Value:
 
 
 ANOMALIES: dict[str, MetricInfo] = {
-    name: MetricInfo("seconds" if "." in name else "count", doc)
+    name: MetricInfo("seconds" if "." in name else "count", doc)  # only durations have a dot in their name
     for declared in BUILT_IN.values()
     for name, doc in declared.items()
 }
@@ -513,45 +406,70 @@ def anomaly_metric(anomaly: str) -> str:
     return HEADLINE_ANOMALIES.get(anomaly, f"detail.anomalies.{anomaly}")
 
 
-def _anomaly_total(anomaly: str, facts: Facts) -> Value:
+def _read_anomaly_total(anomaly: str, facts: Facts) -> Value:
     value = facts.anomaly_totals.get(anomaly)
     return value / SECOND if value is not None and ANOMALIES[anomaly].unit == "seconds" else value
 
 
 for _name, _info in ANOMALIES.items():
     if _name not in HEADLINE_ANOMALIES:
-        metric(anomaly_metric(_name), unit=_info.unit, doc=_info.doc)(partial(_anomaly_total, _name))
+        metric(anomaly_metric(_name), unit=_info.unit, doc=_info.doc)(partial(_read_anomaly_total, _name))
 
 
-# Gaps --------------------------------------------------------------------------------------------
+# Details: time without a leader ------------------------------------------------------------------
 
 
-_interval_metrics(
+def _declare_gaps(name: str, doc: str, get_gaps: Callable[[Facts], Sequence[Interval]]) -> None:
+    """Declare the metrics `name`, `name.longest` and `name.total`."""
+
+    def is_growing(facts: Facts) -> bool:
+        return facts.timeline.ends_in(get_gaps(facts))
+
+    @metric(name, unit="count", doc=f"intervals in which {doc}")
+    def count(facts: Facts) -> Value:
+        return len(get_gaps(facts))
+
+    @metric(f"{name}.longest", unit="seconds", is_growing=is_growing)
+    def longest(facts: Facts) -> Value:
+        """Duration of the longest of these intervals."""
+        return _measure_longest(get_gaps(facts))
+
+    @metric(f"{name}.total", unit="seconds", is_growing=is_growing)
+    def total(facts: Facts) -> Value:
+        """Total duration of these intervals."""
+        return total_ns(get_gaps(facts)) / SECOND
+
+
+_declare_gaps(
     "detail.gaps.effective",
     "there was no effective leader, including at the start of the run and while a lock was free",
     lambda facts: facts.timeline.gaps,
 )
-_interval_metrics(
+_declare_gaps(
     "detail.gaps.claimed", "no running node considered itself leader", lambda facts: facts.timeline.unclaimed
 )
 
 
-@metric("detail.gaps.with_majority", unit="seconds")
+def _ends_in_gap(facts: Facts) -> bool:
+    return facts.timeline.ends_in(facts.timeline.gaps)
+
+
+@metric("detail.gaps.with_majority", unit="seconds", is_growing=_ends_in_gap)
 def gaps_with_majority(facts: Facts) -> Value:
     """Time without an effective leader in which one could be elected."""
     return sum(facts.timeline.electable_ns(*gap) for gap in facts.timeline.gaps) / SECOND
 
 
-@metric("detail.gaps.no_majority", unit="seconds")
+@metric("detail.gaps.no_majority", unit="seconds", is_growing=_ends_in_gap)
 def gaps_without_majority(facts: Facts) -> Value:
     """Time without an effective leader in which none could be elected."""
     return sum(overlap_ns(facts.timeline.blocked, *gap) for gap in facts.timeline.gaps) / SECOND
 
 
-# Clients -----------------------------------------------------------------------------------------
+# Details: clients --------------------------------------------------------------------------------
 
 
-def _tally(counter: str, facts: Facts) -> Value:
+def _read_tally(counter: str, facts: Facts) -> Value:
     return int(getattr(facts.run.tally, counter)) if facts.run.tally.ended else None
 
 
@@ -562,7 +480,7 @@ for _name, _counter, _doc in (
     ("detail.operations.info", "info", "client commands with an unknown outcome, or still open at the end"),
     ("detail.operations.attempts", "attempts", "client requests sent, including retries"),
 ):
-    metric(_name, unit="count", doc=_doc)(partial(_tally, _counter))
+    metric(_name, unit="count", doc=_doc)(partial(_read_tally, _counter))
 
 
 @metric("detail.operations.interval", unit="seconds")
@@ -570,10 +488,10 @@ def request_interval(facts: Facts) -> Value:
     """Mean time between two commands of one client, which is the resolution of downtime."""
     if not facts.run.tally.ended:
         return None
-    return facts.period[1] * len(facts.start.clients) / facts.run.tally.ended / SECOND
+    return facts.availability.to_ns * len(facts.start.clients) / facts.run.tally.ended / SECOND
 
 
-def _latency(percent: int, facts: Facts) -> Value:
+def _measure_latency(percent: int, facts: Facts) -> Value:
     """Return a nearest-rank percentile from the histogram of latencies."""
     histogram = facts.run.tally.latencies
     rank, covered = percent * sum(histogram.values()), 0
@@ -590,11 +508,11 @@ for _name, _percent, _doc in (
     ("longest", 100, "maximum"),
 ):
     metric(f"detail.latency.{_name}", unit="seconds", doc=f"{_doc} latency of successful client commands")(
-        partial(_latency, _percent)
+        partial(_measure_latency, _percent)
     )
 
 
-# Cost and violations -----------------------------------------------------------------------------
+# Details: cost and violations --------------------------------------------------------------------
 
 
 @metric("detail.messages", unit="count")
@@ -615,19 +533,138 @@ def disk_syncs(facts: Facts) -> Value:
     return facts.run.costs.fsyncs
 
 
+LIVENESS = frozenset({"convergence", "progress", "stability"})
+"""The liveness properties. `detail.violations` does not count their violations."""
+
+
 @metric("detail.violations", unit="count")
 def violations(facts: Facts) -> Value:
     """Violations of safety properties while the protocol's assumptions held."""
-    count = sum(not each.broken_assumption and each.property not in LIVENESS for each in facts.of(Violated))
-    return _if_checked(count, facts)
+    of_safety = [violation for violation in facts.of(Violated) if violation.property not in LIVENESS]
+    count = sum(not violation.broken_assumption for violation in of_safety)
+    return _drop_unchecked(count, facts)
 
 
 @metric("detail.violations.assumptions_broken", unit="count")
 def violations_beyond_assumptions(facts: Facts) -> Value:
     """Violations after one of the protocol's assumptions was broken."""
-    return _if_checked(sum(bool(violation.broken_assumption) for violation in facts.of(Violated)), facts)
+    return _drop_unchecked(sum(bool(violation.broken_assumption) for violation in facts.of(Violated)), facts)
 
 
-def _if_checked(count: int, facts: Facts) -> Value:
+def _drop_unchecked(count: int, facts: Facts) -> Value:
     """Return a count of violations, or None if it is 0 and no invariant has watched the run."""
     return None if facts.run.level == "off" and not count else count
+
+
+# Reading the metrics of a run --------------------------------------------------------------------
+
+
+class Metrics(Mapping[str, Value]):
+    """A read-only mapping from metric names to their values in one run. `Result.metrics` returns it.
+
+    `leadersim show metrics` lists the names, units and definitions. Durations are in seconds, fractions lie
+    between 0 and 1, and counts are integers. A value is None if the run had nothing to measure, or if it
+    ended before the measured interval did (see `at_least`). Values are computed on first access.
+
+    `detail.violations.<property>` counts the violations of one property. It can be read for any property,
+    but iteration includes it only for those that were violated. It is None if the run did not check that
+    property. Any other unknown name raises KeyError.
+
+    Args:
+        run: The result to measure.
+
+    Example:
+        >>> from leadersim import examples
+        >>> metrics = examples.three_elections().metrics
+        >>> metrics["startup_time"], metrics["leader_changes"]
+        (0.18, 1)
+    """
+
+    def __init__(self, run: Run) -> None:
+        self.facts = Facts(run)
+        self._measured: dict[str, Measurement] = {}
+
+    def __getitem__(self, name: str) -> Value:
+        if name not in self._measured:
+            declared = METRICS.get(name)
+            self._measured[name] = declared.compute(self.facts) if declared else self._count_violations(name)
+        measured = self._measured[name]
+        if isinstance(measured, Observed):
+            return None if measured.censored else measured.value
+        return measured
+
+    def __iter__(self) -> Iterator[str]:
+        yield from METRICS
+        yield from sorted({VIOLATION_PREFIX + violation.property for violation in self.facts.of(Violated)})
+
+    def __len__(self) -> int:
+        return sum(1 for _ in self)
+
+    def at_least(self, name: str) -> float | None:
+        """Return a lower bound for a duration that is None because the run ended without a new leader.
+
+        Args:
+            name: The name of a metric.
+
+        Returns:
+            The seconds that had passed when the run ended, or None if the metric was not cut short.
+
+        Example:
+            >>> from leadersim import examples
+            >>> metrics = examples.three_elections().metrics
+            >>> metrics["failover_time"], metrics.at_least("failover_time")
+            (None, 5.0)
+        """
+        measured = self._measured[name] if name in METRICS and self[name] is None else None
+        return measured.value if isinstance(measured, Observed) else None
+
+    def _count_violations(self, name: str) -> Value:
+        """Return the value of `detail.violations.<property>`."""
+        if not name.startswith(VIOLATION_PREFIX):
+            raise KeyError(f"unknown metric '{name}'")
+        property_name = name.removeprefix(VIOLATION_PREFIX)
+        if count := sum(violation.property == property_name for violation in self.facts.of(Violated)):
+            return count
+        if not _is_property(property_name):
+            raise KeyError(f"unknown metric '{name}'; `leadersim show properties` lists the properties")
+        if name == linearizability.METRIC:
+            # No invariant watches this property during the run, so the lack of a violation proves nothing.
+            if isinstance(self.facts.client_history, linearizability.Undecided):
+                return None
+            return int(isinstance(self.facts.client_history, linearizability.Conflict))
+        return 0 if property_name in self.facts.end.checked else None
+
+
+def _is_property(name: str) -> bool:
+    from sim.invariants import PROPERTIES  # imported late: nothing else here needs the checkers
+
+    return name in PROPERTIES
+
+
+UNFINISHED = {"split_brain_time": "detail.at_end.split_brain"}
+"""The metrics that keep their value when it is only a lower bound, each with the metric that says so."""
+NEEDS_WORKLOAD = {"outages": inf, "longest_outage": inf, "downtime": inf, "availability": 0}
+"""The metrics that are only a bound if a run `may_miss_outages`, each with its worst possible value."""
+
+
+def is_unfinished(metrics: Metrics, name: str) -> bool:
+    """Return whether the value of a metric would have grown if the run had gone on."""
+    if name in UNFINISHED:
+        return bool(metrics[UNFINISHED[name]])
+    is_growing = METRICS[name].is_growing if name in METRICS else None
+    return is_growing is not None and is_growing(metrics.facts)
+
+
+def list_headlines() -> list[str]:
+    """Return the names of the metrics that are not details."""
+    return [name for name in METRICS if not name.startswith(DETAIL)]
+
+
+def list_labelled() -> list[str]:
+    """Return the names of the metrics that are declared with a `label`."""
+    return [name for name, declared in METRICS.items() if declared.label]
+
+
+def format_metric(name: str, value: float | None) -> str:
+    """Format the value of a metric in its unit. Names outside the catalogue are counts of violations."""
+    return format_value(value, METRICS[name].unit if name in METRICS else "count")

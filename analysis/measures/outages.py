@@ -14,9 +14,11 @@ from dataclasses import dataclass
 from itertools import dropwhile
 from operator import attrgetter
 
+from analysis.measures.availability import measure_downtime_by_reason, measure_downtime_ns
 from analysis.measures.election_time import LeaderChange
+from analysis.measures.outage_reasons import OutageReason
 from analysis.measures.state_history import FaultHistory, FaultSpan
-from analysis.measures.timeline import Interval, OutageReason, Timeline
+from analysis.measures.timeline import Interval, Timeline
 from protocols.api import SECOND
 from sim.trace.records import FaultStarted, RunStarted
 
@@ -52,42 +54,43 @@ class Outage:
         return self.reason if 2 * self.reason_downtime_ns > self.downtime_ns else None
 
 
-def outages(
-    start: RunStarted, line: Timeline, faults: Sequence[FaultSpan], changes: Sequence[LeaderChange]
+def find_outages(
+    start: RunStarted, timeline: Timeline, history: FaultHistory, changes: Sequence[LeaderChange]
 ) -> Iterator[Outage]:
     """Yield the outages that began within the scenario's `duration`, in time order."""
     # A stall is dated from the start of its write, which may be that much earlier than the fault.
     margin_ns = start.client_timeout_ns
-    history = FaultHistory(start, faults)
     was_healthy = True  # whether the run was free of outages until the first fault
-    for from_ns, end_ns in _listed(line, start.client_timeout_ns):
+    for from_ns, end_ns in _select_outages(timeline, start.client_timeout_ns):
         if from_ns > start.duration_ns:
             return
-        to_ns = line.to_ns if end_ns is None else end_ns
+        to_ns = timeline.to_ns if end_ns is None else end_ns
         latest_ns = min(to_ns, from_ns + margin_ns)
         first = bisect_left(changes, from_ns, key=attrgetter("to_ns"))
         during = changes[first : bisect_right(changes, latest_ns, lo=first, key=attrgetter("from_ns"))]
         is_within = any(to_ns <= change.to_ns + margin_ns for change in during)
-        fault = next((each.fault for each in during if each.fault and each.fault.at_ns <= latest_ns), None)
-        fault = fault or line.first_harmful_fault(from_ns, latest_ns)
+        causes = (change.fault for change in during if change.fault)
+        fault = next((cause for cause in causes if cause.at_ns <= latest_ns), None)
+        fault = fault or timeline.first_harmful_fault(from_ns, latest_ns)
         was_healthy = was_healthy and history.has_hit(latest_ns)
         if fault is None and not during and was_healthy:
-            fault = history.suspect(from_ns, latest_ns)
+            fault = history.find_suspect(from_ns, latest_ns)
         if fault and during and not is_within:
             # It has outlasted the change, which another fault that began in the meantime may explain.
-            meanwhile = history.started(from_ns, during[-1].to_ns)
+            meanwhile = history.select_started(from_ns, during[-1].to_ns)
             if any(span.start.fault != fault.fault for span in meanwhile):
                 fault = None
-        reasons = line.reasons_ns(from_ns, min(to_ns, start.duration_ns))
-        reason = max(reasons, key=reasons.__getitem__, default=None)
+        whole_downtime_ns = measure_downtime_ns(timeline, from_ns, to_ns)
+        reasons = measure_downtime_by_reason(timeline, from_ns, min(to_ns, start.duration_ns))
+        reason = max(filter(None, reasons), key=reasons.__getitem__, default=None)
         yield Outage(
             from_ns,
             to_ns,
             recovered=end_ns is not None,
-            unserved=line.downtime_ns(from_ns, to_ns) / (to_ns - from_ns) if to_ns > from_ns else 1.0,
-            downtime_ns=line.downtime_ns(from_ns, min(to_ns, start.duration_ns)),
+            unserved=whole_downtime_ns / (to_ns - from_ns) if to_ns > from_ns else 1.0,
+            downtime_ns=reasons.total(),
             fault=fault,
-            cause=history.cause(fault, latest_ns),
+            cause=history.name_cause(fault, latest_ns),
             leader_change=is_within,
             reason=reason,
             reason_downtime_ns=reasons[reason] if reason else 0,
@@ -104,9 +107,9 @@ class _UnservedPeriod:
     has_failures: bool = False
 
 
-def _unserved(line: Timeline) -> list[_UnservedPeriod]:
+def _find_unserved_periods(timeline: Timeline) -> list[_UnservedPeriod]:
     periods: list[_UnservedPeriod] = []
-    for moment in dropwhile(lambda moment: not moment.effective, line.moments):
+    for moment in dropwhile(lambda moment: not moment.effective, timeline.moments):
         is_open = bool(periods) and periods[-1].to_ns is None
         if moment.served < 1:
             if not is_open:
@@ -120,10 +123,10 @@ def _unserved(line: Timeline) -> list[_UnservedPeriod]:
     return periods
 
 
-def _listed(line: Timeline, timeout_ns: int) -> Iterator[tuple[int, int | None]]:
+def _select_outages(timeline: Timeline, timeout_ns: int) -> Iterator[tuple[int, int | None]]:
     """Yield the start of each outage, and its end or None."""
     merged: list[_UnservedPeriod] = []
-    for period in _unserved(line):
+    for period in _find_unserved_periods(timeline):
         last = merged[-1] if merged and merged[-1].has_failures and period.has_failures else None
         if last and last.to_ns is not None and period.from_ns - last.to_ns < timeout_ns:
             last.to_ns = period.to_ns
@@ -136,10 +139,12 @@ def _listed(line: Timeline, timeout_ns: int) -> Iterator[tuple[int, int | None]]
             yield period.from_ns, period.to_ns
 
 
-def recovery_timeouts(start: RunStarted, line: Timeline, faults: Sequence[FaultSpan]) -> Iterator[Interval]:
+def find_recovery_timeouts(
+    start: RunStarted, timeline: Timeline, faults: Sequence[FaultSpan]
+) -> Iterator[Interval]:
     """Yield each period of at least the recovery bound with no effective leader, and no fault to blame."""
     others = [span for span in faults if not span.is_in_timeline and not span.start.missed]
-    for since, to in line.unobstructed:
+    for since, to in timeline.unobstructed:
         if to - since < start.recovery_bound_ns:
             continue
         for span in others:

@@ -1,92 +1,111 @@
-"""Find the intervals of split brain, and describe each as an incident.
+"""Split brain: two running leaders, of which the older can act without anyone's consent.
 
-*Split brain* is two running leaders, of which the older can act without anyone's consent.
+    n1   ===== leads ===== . . . . paused . . . . ==== leads ====| steps down
+    n2                              | elected =================================
+                                    |<------ stale leader ------>|
+                                                  | split brain  |
+
+Two nodes that consider themselves leader are not enough. A deposed Raft leader may not know of its successor,
+but no majority will accept its entries, so it is only a *stale leader*. So is one that is paused. It becomes
+split brain if the older one runs and needs no quorum to act, like the holder of a lease, or any leader that
+writes to an external store.
+
+`is_split` decides this for one moment of the timeline, and consecutive such moments are one *incident*. Its
+harm is counted apart from its duration: a store that checks fencing tokens rejects the older leader's writes,
+and any other store accepts them, as *stale writes*.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import partial
 from operator import attrgetter
 
 from analysis.measures.election_time import LeaderChange
-from analysis.measures.state_history import FaultHistory, FaultSpan
+from analysis.measures.state_history import FaultHistory
 from analysis.measures.timeline import Moment, Timeline
 from sim.trace.records import FaultStarted, RunStarted, WriteJudged
 
 
-@dataclass(frozen=True, slots=True)
+def is_split(start: RunStarted, moment: Moment) -> bool:
+    """Return whether there is split brain in a moment of the run that began with `start`."""
+    if len(moment.leaders) < 2:
+        return False
+    # A quorum tells leaders apart by their terms, so it cannot stop two that have the same.
+    terms = {leader.term for leader in moment.leaders}
+    share_a_term = len(terms) < len(moment.leaders)
+    return start.leaders_act_alone or share_a_term
+
+
+@dataclass(slots=True)
 class SplitBrain:
-    """A maximal interval of split brain. `analysis.measures.columns` describes the attributes."""
+    """One incident, and a row of the table `split_brain`."""
 
     from_ns: int
     to_ns: int
-    recovered: bool
-    nodes: tuple[str, ...]
-    terms: tuple[int, ...]
+    recovered: bool  # whether it ended before the run did
+    nodes: tuple[str, ...]  # the leaders, the oldest first
+    terms: tuple[int, ...]  # the term of each of them
     fault: FaultStarted | None
-    cause: str
-    stale_writes: int
-    rejected_writes: int
+    cause: str  # the name of the fault, or "none" or "unknown"
+    stale_writes: int = 0
+    rejected_writes: int = 0
 
     @property
     def duration_ns(self) -> int:
-        """The duration of the incident."""
+        """The duration, which is only a lower bound unless the cluster `recovered`."""
         return self.to_ns - self.from_ns
 
 
-def is_split(start: RunStarted, moment: Moment) -> bool:
-    """Return whether there is split brain. Two leaders in one term can both commit, in any protocol."""
-    leaders = moment.leaders
-    return len(leaders) > 1 and (start.leaders_act_alone or len(dict(leaders)) < len(leaders))
-
-
-def split_brain(
+def find_split_brain(
     start: RunStarted,
-    line: Timeline,
-    faults: Sequence[FaultSpan],
+    timeline: Timeline,
+    history: FaultHistory,
     changes: Sequence[LeaderChange],
     writes: Sequence[WriteJudged],
-) -> Iterator[SplitBrain]:
-    """Yield the incidents in time order. `writes` are the stale and the rejected writes of the run.
-
-    A write may arrive after its incident has ended, so it belongs to the latest one that its leader was in.
-    """
-    intervals = line.intervals(partial(is_split, start))
-    starts = [since for since, _ in intervals]
-    rivals: list[set[tuple[int, str]]] = []
-    for since, to in intervals:
-        moments = line.moments[line.index_at(since) : line.index_at(to) + 1]
-        rivals.append({leader for each in moments if is_split(start, each) for leader in each.leaders})
-    counts: Counter[tuple[int, bool]] = Counter()
+) -> list[SplitBrain]:
+    """Return the incidents in time order. `writes` are the stale and the rejected writes of the run."""
+    incidents = []
+    for from_ns, to_ns in timeline.intervals(partial(is_split, start)):
+        # The last of these moments is the one that ended the incident, unless the run ended first.
+        moments = timeline.moments[timeline.index_at(from_ns) : timeline.index_at(to_ns) + 1]
+        recovered = not is_split(start, moments[-1])
+        rivals = {leader for moment in moments if is_split(start, moment) for leader in moment.leaders}
+        terms, nodes = zip(*sorted(rivals), strict=True)
+        fault = _find_fault(nodes, from_ns, timeline, changes) or history.find_suspect(from_ns, from_ns)
+        cause = history.name_cause(fault, from_ns)
+        incidents.append(SplitBrain(from_ns, to_ns, recovered, nodes, terms, fault, cause))
     for write in writes:
-        earlier = range(bisect_right(starts, write.at_ns) - 1, -1, -1)
-        index = next((i for i in earlier if (write.term, write.node) in rivals[i]), -1)
-        counts[index, write.accepted] += 1
-    history = FaultHistory(start, faults)
-    for index, (since, to) in enumerate(intervals):
-        terms, nodes = zip(*sorted(rivals[index]), strict=True)
-        fault = _fault_of(nodes, since, line, changes) or history.suspect(since, since)
-        cause = history.cause(fault, since)
-        recovered = to < line.to_ns or not is_split(start, line.moments[-1])
-        yield SplitBrain(
-            since, to, recovered, nodes, terms, fault, cause, counts[index, True], counts[index, False]
-        )
+        _count_write(write, incidents)
+    return incidents
 
 
-def _fault_of(
-    nodes: Sequence[str], since_ns: int, line: Timeline, changes: Sequence[LeaderChange]
+def _count_write(write: WriteJudged, incidents: Sequence[SplitBrain]) -> None:
+    """Add a write to the latest incident that its leader was in. It may arrive long after that has ended."""
+    begun = bisect_right(incidents, write.at_ns, key=attrgetter("from_ns"))
+    for incident in reversed(incidents[:begun]):
+        if (write.node, write.term) in zip(incident.nodes, incident.terms, strict=True):
+            if write.accepted:
+                incident.stale_writes += 1
+            else:
+                incident.rejected_writes += 1
+            return
+
+
+def _find_fault(
+    rivals: Sequence[str], at_ns: int, timeline: Timeline, changes: Sequence[LeaderChange]
 ) -> FaultStarted | None:
-    """Return the fault that impairs one of the rivals, or else the one that got one of them replaced."""
-    for node in nodes:
-        impairment = line.impairments.latest(node, since_ns)
-        if impairment and impairment.fault and impairment.lasts_until(since_ns):
+    """Return the fault behind an incident that began at `at_ns`, if its rivals show which it was."""
+    # A fault may still impair one of them, as a partition does.
+    for node in rivals:
+        impairment = timeline.impairments.latest(node, at_ns)
+        if impairment and impairment.fault and impairment.lasts_until(at_ns):
             return impairment.fault
-    for index in reversed(range(bisect_right(changes, since_ns, key=attrgetter("from_ns")))):
-        change = changes[index]
-        if change.new and change.new.since_ns <= since_ns and change.old.node in nodes:
-            return change.fault if change.new.node in nodes else None
+    # Or it is over, but has had one of them replaced by another.
+    begun = bisect_right(changes, at_ns, key=attrgetter("from_ns"))
+    for change in reversed(changes[:begun]):
+        if change.old.node in rivals and change.new and change.new.since_ns <= at_ns:
+            return change.fault if change.new.node in rivals else None
     return None

@@ -226,7 +226,7 @@ class ListedFault:
         return not self.hits and not self.random
 
 
-def listed_faults(start: RunStarted, occurrences: Sequence[FaultStarted]) -> Iterator[ListedFault]:
+def list_faults(start: RunStarted, occurrences: Sequence[FaultStarted]) -> Iterator[ListedFault]:
     """Yield each entry of the scenario's `faults:`, and then any other fault that occurred."""
     struck: dict[int, list[FaultStarted]] = {index: [] for index in range(len(start.faults))}
     for record in occurrences:
@@ -251,7 +251,7 @@ class FaultHistory:
         self._starts_ns = [span.from_ns for span in self._spans]
         self._start = start
 
-    def started(self, from_ns: int, to_ns: int) -> list[FaultSpan]:
+    def select_started(self, from_ns: int, to_ns: int) -> list[FaultSpan]:
         """Return the faults that started between two times, inclusive, in order."""
         return self._spans[bisect_left(self._starts_ns, from_ns) : bisect_right(self._starts_ns, to_ns)]
 
@@ -259,20 +259,20 @@ class FaultHistory:
         """Return whether any fault had hit a node by then."""
         return bool(self._starts_ns) and self._starts_ns[0] <= at_ns
 
-    def suspect(self, from_ns: int, to_ns: int) -> FaultStarted | None:
+    def find_suspect(self, from_ns: int, to_ns: int) -> FaultStarted | None:
         """Return the only entry of `faults:` that was in effect between two times, in its latest occurrence.
 
         If none was, it is the only one that had ended within the recovery bound before. Background faults can
         strike at any time, so beside them a fault must be in effect, and have begun within that bound.
         """
         recent_ns = from_ns - self._start.recovery_bound_ns
-        spans = self.started(recent_ns if self._start.background_faults else 0, to_ns)
+        spans = self.select_started(recent_ns if self._start.background_faults else 0, to_ns)
         suspects = [span.start for span in spans if span.to_ns >= from_ns]
         if not suspects and not self._start.background_faults:
             suspects = [span.start for span in spans if span.to_ns >= recent_ns]
-        return suspects[-1] if len({each.fault for each in suspects}) == 1 else None
+        return suspects[-1] if len({suspect.fault for suspect in suspects}) == 1 else None
 
-    def cause(self, fault: FaultStarted | None, at_ns: int) -> str:
+    def name_cause(self, fault: FaultStarted | None, at_ns: int) -> str:
         """Return a fault's description or else its action; without a fault, "none" or "unknown"."""
         if fault is not None:
             return fault.description or fault.action

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from analysis.formatting import format_duration
+from analysis.measures.outage_reasons import OutageReason
 from analysis.measures.outages import Outage
-from analysis.measures.timeline import OutageReason
 
 NOTABLE = 1.1
 """A duration that is this many times as long as another is worth showing beside it."""

@@ -19,8 +19,8 @@ from analysis.formatting import counted, format_percent, format_seconds, format_
 from analysis.grouping import group_by
 from analysis.measures.columns import Row, times_of
 from analysis.measures.distribution import Distribution, Observed, format_observed
-from analysis.measures.metrics import METRICS, labelled
-from analysis.measures.timeline import OutageReason
+from analysis.measures.metrics import METRICS, list_labelled
+from analysis.measures.outage_reasons import OutageReason
 from analysis.render.downtime import NOTABLE, REASONS, part_of
 from analysis.summary.goal import Goal
 from analysis.summary.runs import Runs, anomaly_title
@@ -412,5 +412,5 @@ FIGURES = (
     Figure("failover time", _failovers, _change_lines, _change_columns),
     Figure("writes", _writes, _write_lines, _write_columns),
     Figure("workload", _anomalies),  # for many runs, anomalies are among the writes and the `harm_columns`
-    *map(_of_metric, labelled()),
+    *map(_of_metric, list_labelled()),
 )

@@ -180,13 +180,13 @@ def _downtime(metrics: Metrics) -> Iterator[Block]:
     if metrics["availability"] is None:
         yield Paragraph("The downtime was not measured.")
         return
-    period = f"from {_time(facts.period[0], facts)} to {_time(facts.period[1], facts)}"
-    if not facts.downtime_ns and not outages:
+    period = f"from {_time(facts.availability.from_ns, facts)} to {_time(facts.availability.to_ns, facts)}"
+    if not facts.availability.downtime_ns and not outages:
         yield Paragraph(f"There was no downtime {period}.")
         return
-    total = f"The downtime was {format_duration(facts.downtime_ns)}"
+    total = f"The downtime was {format_duration(facts.availability.downtime_ns)}"
     if outages and not outages[-1].recovered:
-        total = f"The downtime was at least {format_duration(facts.downtime_ns)}"
+        total = f"The downtime was at least {format_duration(facts.availability.downtime_ns)}"
     if outages:
         total += f", in {counted(len(outages), 'outage')}"
     share = format_percent(metrics["availability"])

@@ -8,7 +8,7 @@ from textwrap import wrap
 
 from analysis.formatting import format_seconds, listed
 from analysis.measures.distribution import Distribution
-from analysis.measures.timeline import OutageReason
+from analysis.measures.outage_reasons import OutageReason
 from analysis.render import Block, Column, Paragraph, Table
 from analysis.summary.figures import DOWNTIME, FIGURES, Compared, harm_columns, has_partial_outages
 from analysis.summary.goal import Goal

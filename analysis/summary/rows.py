@@ -39,7 +39,7 @@ def rows_of(metrics: Metrics, verdict: Verdict, names: Iterable[str], tables: It
         "start_s": None if start.time_of_day_ns is None else start.time_of_day_ns / 1e9,
         "timeout_s": start.client_timeout_ns / 1e9,
         "duration_s": facts.duration_ns / 1e9,
-        "period_s": facts.period_ns / 1e9,
+        "period_s": facts.availability.period_ns / 1e9,
     }
     for name in names:
         run[name] = metrics[name]

@@ -21,7 +21,7 @@ from analysis.measures.expectations import (
     outcome_of,
     outcome_of_percentile,
 )
-from analysis.measures.metrics import headlines, labelled
+from analysis.measures.metrics import list_headlines, list_labelled
 from analysis.render import (
     LABELS,
     Answer,
@@ -55,7 +55,7 @@ from sim.trace.expectation import Condition
 
 SUMMARY_METRICS = tuple(
     dict.fromkeys((
-        *headlines(), *labelled(), *ANOMALY_CODES,
+        *list_headlines(), *list_labelled(), *ANOMALY_CODES,
         "detail.anomalies", "detail.early_faults", "detail.missed_faults",
         "detail.writes.refused", "detail.latency.p50", "detail.latency.p99", "detail.leaderships",
         "detail.at_end.paused_leaders", "detail.at_end.pending_writes", "detail.at_end.split_brain",
@@ -299,7 +299,7 @@ class Summary(Runs, Displayed):
             "runs": self.runs,
             "verdicts": {status: self.verdicts[status] for status in reversed(LABELS)},
             "distributions": [row.as_dict() for row in self.distributions],
-            "means": {name: estimate_as_dict(self.mean(name)) for name in headlines()},
+            "means": {name: estimate_as_dict(self.mean(name)) for name in list_headlines()},
             "runs_with": {name: self.runs_with(name) for name in counted},
             "expectations": [outcome.as_dict() for outcome in self.expectations],
             "not_passed": self.not_passed,

@@ -108,7 +108,7 @@ def _tell_end(span: FaultSpan) -> ChainStep:
 
 def unlisted_steps(facts: Facts, from_ns: int, to_ns: int) -> Iterator[ChainStep]:
     """Yield the crashes and cuts that no entry of `faults:` made, such as those of the liveness check."""
-    listed_ns = {record.at_ns for kind in (FaultStarted, FaultContinued) for record in facts.of(kind)}
+    listed_ns = {record.at_ns for record in facts.of(FaultStarted) + facts.of(FaultContinued)}
     by_faults = {(hit.node, hit.from_ns) for hit in facts.timeline.interruptions if hit.fault}
     for crash in between(facts.of(Crashed), from_ns, to_ns):
         if crash.cause in _CRASHES and (crash.node, crash.at_ns) not in by_faults:

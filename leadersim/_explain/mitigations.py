@@ -11,7 +11,7 @@ from dataclasses import Field, dataclass, fields, replace
 from typing import Any
 
 from analysis.formatting import format_duration, format_seconds, listed
-from analysis.measures.timeline import OutageReason
+from analysis.measures.outage_reasons import OutageReason
 from analysis.render import Severity
 from analysis.render.downtime import NOTABLE
 from analysis.result import Result

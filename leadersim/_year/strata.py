@@ -11,6 +11,7 @@ from functools import partial
 from typing import Any
 
 from analysis.findings import ANOMALY_CODES
+from analysis.measures.availability import measure_downtime_ns
 from analysis.measures.columns import AT_LEAST, Row, Rows
 from analysis.measures.metrics import HEADLINE_ANOMALIES, METRICS, Metrics, anomaly_metric
 from analysis.render import Severity
@@ -319,7 +320,7 @@ def figures_of(metrics: Metrics, since_ns: int) -> Row:
         "recovery_timeouts": metrics["recovery_timeouts"],
         "outages": len(outages),
         "leader_changes": len(changes),
-        "downtime": facts.timeline.downtime_ns(from_ns, to_ns) / SECOND,
+        "downtime": measure_downtime_ns(facts.timeline, from_ns, to_ns) / SECOND,
     }
 
 

@@ -15,8 +15,8 @@ from hypothesis import strategies as st
 
 from analysis.measures.distribution import Observed
 from analysis.measures.facts import Facts
-from analysis.measures.leaderships import leaderships
-from analysis.measures.timeline import timeline
+from analysis.measures.leaderships import find_leaderships
+from analysis.measures.timeline import build_timeline
 from sim.trace.records import (
     Campaigned,
     Crashed,
@@ -178,7 +178,7 @@ def intervals(records: list[Record], holds: Callable[[Truth], bool]) -> list[tup
 @given(records=runs())
 def test_timeline_is_the_predicate_asked_at_every_moment(records: list[Record]) -> None:
     """The times without an effective leader, without any leader, with a quorum and with split brain."""
-    line = timeline(records)
+    line = build_timeline(records)
 
     assert list(line.gaps) == intervals(records, lambda truth: not truth.system())
     assert list(line.unclaimed) == intervals(records, lambda truth: not truth.leadership())
@@ -206,7 +206,7 @@ def test_outages_are_the_gaps_after_the_first_leader(records: list[Record]) -> N
 @given(records=runs())
 def test_leaderships_are_the_beliefs_at_every_moment(records: list[Record]) -> None:
     """The leaderships agree with the records at each instant, and each lies within the run."""
-    found = leaderships(records)
+    found = find_leaderships(records)
 
     for moment in moments(records):
         covering = [(one.node, one.term) for one in found if one.from_ns <= moment < one.to_ns]
@@ -219,7 +219,7 @@ def test_leaderships_are_the_beliefs_at_every_moment(records: list[Record]) -> N
 @given(records=runs())
 def test_there_is_a_stale_leader_whenever_two_nodes_lead(records: list[Record]) -> None:
     """It can remain after its successor has gone, but not after its own leadership has ended."""
-    stale = timeline(records).stale_leader
+    stale = build_timeline(records).stale_leader
 
     for moment in moments(records):
         leaders = len(Truth(records, moment).beliefs())

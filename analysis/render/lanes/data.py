@@ -17,7 +17,7 @@ from typing import Any, Literal
 from analysis.formatting import format_duration
 from analysis.grouping import group_by
 from analysis.measures.facts import Facts
-from analysis.measures.leaderships import Leadership, leaderships
+from analysis.measures.leaderships import Leadership, find_leaderships
 from analysis.measures.metrics import Metrics
 from analysis.measures.state_history import end_ns, fault_spans, nodes_of, started, state_spans
 from analysis.render.downtime import downtime_of, remarks_on
@@ -74,7 +74,7 @@ def parts(records: Sequence[Record]) -> list[LaneSegment]:
 
     A follower belongs to the last leader that it heard of, until it campaigns, leads or crashes.
     """
-    places = leadership_numbers(leaderships(records))
+    places = leadership_numbers(find_leaderships(records))
     heard: dict[str, list[tuple[int, int]]] = {}
     for record in records:
         if type(record) is LeaderKnown and record.leader != record.node:

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 import leadersim
-from analysis.measures.timeline import OutageReason
+from analysis.measures.outage_reasons import OutageReason
 from protocols.api import SECOND
 from tests.support.answers import figures_of
 

@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from analysis.measures.metrics import Metrics
+from analysis.measures.outage_reasons import OutageReason
 from analysis.measures.outages import Outage
-from analysis.measures.timeline import OutageReason
 from protocols.quorum_rules import NoQuorum, QuorumRules
 from sim.trace.records import (
     ClientFailed,

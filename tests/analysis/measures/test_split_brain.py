@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from analysis.measures.leaderships import Leadership, leaderships
+from analysis.measures.leaderships import Leadership, find_leaderships
 from analysis.measures.split_brain import SplitBrain
 from sim.trace.records import (
     FaultEnded,
@@ -39,7 +39,7 @@ def test_leaderships_end_by_reason_crash_new_term_or_end() -> None:
         *crash(7, "b", 3), Led(8, "c", 4), *crash(9, "c"), Led(10, "a", 5),
     )  # fmt: skip
 
-    assert leaderships(records) == [
+    assert find_leaderships(records) == [
         Leadership("a", 1, 1, 3, "higher term"),
         Leadership("b", 2, 4, 5, "new term"),
         Leadership("b", 3, 5, 7, "crash"),
@@ -52,26 +52,28 @@ def test_a_belief_is_frozen_while_paused() -> None:
     """The process may wake up in mid-step, so the pause ends no leadership."""
     records = recorded(Led(1, "a", 1), Paused(2, "a"), Resumed(8, "a"), Followed(9, "a", 1, "x"))
 
-    assert leaderships(records) == [Leadership("a", 1, 1, 9, "x")]
+    assert find_leaderships(records) == [Leadership("a", 1, 1, 9, "x")]
 
 
 def test_saying_twice_that_one_leads_is_one_leadership() -> None:
     """A second `Led` begins no leadership, and a second `Followed` ends none."""
     records = recorded(Led(1, "a", 1), Led(2, "a", 1), Followed(3, "a", 1, "x"), Followed(4, "a", 1, "y"))
 
-    assert leaderships(records) == [Leadership("a", 1, 1, 3, "x")]
+    assert find_leaderships(records) == [Leadership("a", 1, 1, 3, "x")]
 
 
 def test_a_leadership_of_one_instant_has_length_zero() -> None:
     """Its term was won."""
-    assert leaderships(recorded(Led(1, "a", 1), Followed(1, "a", 1, "x"))) == [Leadership("a", 1, 1, 1, "x")]
+    assert find_leaderships(recorded(Led(1, "a", 1), Followed(1, "a", 1, "x"))) == [
+        Leadership("a", 1, 1, 1, "x")
+    ]
 
 
 def test_a_leader_that_leaves_the_other_way_round_is_no_crash() -> None:
     """Only a Followed of the very instant of the crash belongs to it."""
     records = recorded(Led(1, "a", 1), Followed(3, "a", 1, "x"), *crash(4, "a"))
 
-    assert leaderships(records) == [Leadership("a", 1, 1, 3, "x")]
+    assert find_leaderships(records) == [Leadership("a", 1, 1, 3, "x")]
 
 
 def incidents(*events: Record) -> list[SplitBrain]:

@@ -6,8 +6,10 @@ from typing import Any
 
 import pytest
 
-from analysis.measures.succession import Impairment, Leader, LockRelease, Replacement
-from analysis.measures.timeline import Timeline, timeline
+from analysis.measures.fault_effects import Impairment
+from analysis.measures.released_locks import LockRelease
+from analysis.measures.succession import Leader, Replacement
+from analysis.measures.timeline import Timeline, build_timeline
 from protocols.quorum_rules import QuorumRules
 from sim.trace.records import Crashed, Followed, Paused, Record, Resumed, Started
 from tests.support.handmade_runs import (
@@ -31,7 +33,7 @@ B_IS_ELECTED = elected(30, "b", 2)
 def replayed(*events: Record, **cluster: Any) -> Timeline:
     """Return the timeline of a run whose leaders can act alone, unless `cluster` says otherwise."""
     cluster.setdefault("rules", TO_ELECT)
-    return timeline(recorded(*elected(5, "a", 1), *events, **cluster))
+    return build_timeline(recorded(*elected(5, "a", 1), *events, **cluster))
 
 
 def replacements(*events: Record, **cluster: Any) -> list[Replacement]:
@@ -41,7 +43,7 @@ def replacements(*events: Record, **cluster: Any) -> list[Replacement]:
 
 def test_the_first_election_replaces_nobody() -> None:
     assert replacements() == []
-    assert timeline(recorded()).replacements == []
+    assert build_timeline(recorded()).replacements == []
 
 
 def test_a_leader_is_lost_when_it_steps_down_or_else_when_it_is_superseded() -> None:

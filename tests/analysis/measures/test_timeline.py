@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from analysis.measures.facts import Facts
-from analysis.measures.timeline import overlap_ns, timeline, total_ns
+from analysis.measures.timeline import build_timeline, overlap_ns, total_ns
 from protocols.quorum_rules import IndependentServers, QuorumRules
 from sim.trace.records import (
     Followed,
@@ -31,14 +31,14 @@ def split(records: list[Record]) -> list[tuple[int, int]]:
 
 def gaps(*events: Record) -> list[tuple[int, int]]:
     """Return when the system was missing after a came into service at 8."""
-    first, *others = timeline(recorded(*SERVICE, *events)).gaps
+    first, *others = build_timeline(recorded(*SERVICE, *events)).gaps
     assert first == (0, 8)
     return others
 
 
 def test_service_begins_with_the_first_commit_and_leadership_with_belief() -> None:
     """A node leads from 5 and serves from 8 to the end, so the only gaps are at the start."""
-    line = timeline(recorded(*SERVICE))
+    line = build_timeline(recorded(*SERVICE))
 
     assert (line.gaps, line.unclaimed, line.intervals(lambda moment: moment.can_elect)) == (
         [(0, 8)],
@@ -49,7 +49,7 @@ def test_service_begins_with_the_first_commit_and_leadership_with_belief() -> No
 
 def test_a_run_without_a_leader_is_one_outage() -> None:
     """From the start to the end, no leader is effective and no node considers itself leader."""
-    line = timeline(recorded())
+    line = build_timeline(recorded())
 
     assert (line.gaps, line.unclaimed) == ([(0, END)], [(0, END)])
 
@@ -71,14 +71,14 @@ def test_crash_pause_and_partition_of_the_leader_end_service() -> None:
 
 def test_a_paused_believer_is_no_leadership() -> None:
     """Only a running node counts as claiming the leadership."""
-    line = timeline(recorded(*SERVICE, Paused(20, "a"), Resumed(24, "a")))
+    line = build_timeline(recorded(*SERVICE, Paused(20, "a"), Resumed(24, "a")))
 
     assert line.unclaimed == [(0, 5), (20, 24)]
 
 
 def test_a_leader_without_a_majority_of_running_servers_does_not_serve() -> None:
     """It leads, but nothing commits; and no quorum exists anywhere."""
-    line = timeline(recorded(*SERVICE, *crash(20, "b"), *crash(21, "c"), Started(30, "c", 1)))
+    line = build_timeline(recorded(*SERVICE, *crash(20, "b"), *crash(21, "c"), Started(30, "c", 1)))
 
     assert line.gaps == [(0, 8), (21, 30)]
     assert line.unclaimed == [(0, 5)]
@@ -103,7 +103,7 @@ def test_a_stall_ends_when_its_client_gives_up() -> None:
     stall = Stalled(60, "a", 1, 22, 30)
     stopped = [*recorded(*SERVICE, stall)[:-1], RunEnded(70, "stop_when")]
 
-    assert gaps(stall) == timeline(stopped).gaps[1:] == [(22, 30)]
+    assert gaps(stall) == build_timeline(stopped).gaps[1:] == [(22, 30)]
 
 
 @pytest.mark.parametrize(("reason", "served"), [("duration", 1), ("no leader", 0)])
@@ -112,15 +112,15 @@ def test_the_end_of_the_run_does_not_end_a_stall_unless_a_leader_was_effective(
 ) -> None:
     records = recorded(*SERVICE, Stalled(END, "a", 1, 90, END))[:-1]
 
-    assert timeline([*records, RunEnded(END, reason)]).moments[-1].served == served
+    assert build_timeline([*records, RunEnded(END, reason)]).moments[-1].served == served
 
 
 def test_a_fenced_store_shuts_out_the_old_leader_once_its_successor_is_effective() -> None:
     """b is elected at 25, is ready at 27 and crashes at 40. a considers itself leader throughout."""
     events = [*SERVICE, Led(25, "b", 2), Served(27, "b", 2), *crash(40, "b", 2)]
 
-    assert timeline(recorded(*events, resources="r")).gaps == [(0, 8)]
-    assert timeline(recorded(*events, resources="r", fenced=True)).gaps == [(0, 8), (40, END)]
+    assert build_timeline(recorded(*events, resources="r")).gaps == [(0, 8)]
+    assert build_timeline(recorded(*events, resources="r", fenced=True)).gaps == [(0, 8), (40, END)]
 
 
 def test_what_is_over_within_an_instant_takes_no_time() -> None:
@@ -141,7 +141,7 @@ def test_a_leader_that_is_no_server_needs_a_resource_and_nobody_else() -> None:
     ]
 
     def missing(*resources: str) -> list[tuple[int, int]]:
-        return timeline(recorded(*events, contenders=("x",), resources=resources)).gaps
+        return build_timeline(recorded(*events, contenders=("x",), resources=resources)).gaps
 
     assert missing() == [(0, 8), (20, END)]
     assert missing("r") == [(0, 8), (30, 40), (50, END)]
@@ -152,7 +152,7 @@ def test_a_contender_could_lead_while_it_reaches_a_service_with_a_quorum() -> No
     events = [LinksCut(20, isolation("x", "bc")), *crash(30, "b"), *crash(40, "c"), Paused(50, "x")]
 
     def quorum(rules: QuorumRules) -> list[tuple[int, int]]:
-        return timeline(recorded(*events, contenders=("x",), rules=rules)).intervals(
+        return build_timeline(recorded(*events, contenders=("x",), rules=rules)).intervals(
             lambda moment: moment.can_elect
         )
 
@@ -180,7 +180,7 @@ OVERLAP = [
 
 def test_split_brain_needs_two_running_leaders_that_act_alone() -> None:
     """A leader that needs a quorum is only stale, unless the workload writes to a store."""
-    consensus = timeline(recorded(*SERVICE, *OVERLAP))
+    consensus = build_timeline(recorded(*SERVICE, *OVERLAP))
 
     assert (split(recorded(*SERVICE, *OVERLAP)), consensus.stale_leader) == ([], [(25, 60)])
     assert split(recorded(*SERVICE, *OVERLAP, resources=["r"])) == [(40, 60)]
@@ -194,7 +194,7 @@ def test_two_leaders_in_one_term_are_split_brain_in_any_protocol() -> None:
 
 def test_a_leader_stays_stale_when_its_successor_fails() -> None:
     """It was replaced all the same."""
-    assert timeline(recorded(*SERVICE, Led(20, "b", 2), *crash(30, "b", 2))).stale_leader == [(20, END)]
+    assert build_timeline(recorded(*SERVICE, Led(20, "b", 2), *crash(30, "b", 2))).stale_leader == [(20, END)]
 
 
 def test_a_leader_loses_its_quorum_to_its_successor() -> None:

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from analysis.examples import split_brain, three_elections
-from analysis.measures.timeline import OutageReason
+from analysis.measures.outage_reasons import OutageReason
 from analysis.render.downtime import REASONS
 from analysis.render.finding import Finding
 from analysis.render.lanes import build_drawing, first_anomalies, outages, parts, roles, strikes

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from analysis.measures.leaderships import leaderships
+from analysis.measures.leaderships import find_leaderships
 from leadersim import run
 from leadersim._run.loading import from_dict
 from protocols.api import MS, EmptyStorage, Group, Handler, Host, ProtocolSpec, Role
@@ -150,7 +150,7 @@ def test_terms_without_order_are_counted() -> None:
     assert found(cluster, ServiceLed) == [ServiceLed(6 * MS, "s1", 4)]
     assert cluster.nodes["n2"].leading_term == 2
     assert cluster.nodes["n2"].leads() == 17
-    assert [row.term for row in leaderships(cluster.trace.events)] == [1, 2]
+    assert [row.term for row in find_leaderships(cluster.trace.events)] == [1, 2]
 
 
 def test_unordered_terms_are_numbered_in_order_of_acquisition() -> None:

@@ -1,0 +1,52 @@
+"""When the writes of a leader, and the requests of a client, took longer than the client timeout.
+
+That a request is late is known only afterwards, so `Stalled` and `ClientFailed` each describe a period in the
+past. This module lets a replay know of each period from its start.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Collection, Sequence
+
+from sim.trace.records import ClientFailed, Record, RunEnded, Stalled
+
+_Sender = tuple[str, int] | str
+"""A leader with its term, or a client."""
+
+
+class LateRequests:
+    """Tells which leaders are stalled, and which clients are failing, as a replay advances."""
+
+    def __init__(self, records: Sequence[Record]) -> None:
+        self._open_periods: Counter[_Sender] = Counter()  # those of one sender can overlap
+        self._changes: defaultdict[int, Counter[_Sender]] = defaultdict(Counter)  # by time
+        end = records[-1]
+        ends_with_leader = type(end) is RunEnded and end.reason == "duration"
+        # A period that the end of the run has merely cut short stays open.
+        for record in records:
+            if type(record) is Stalled:
+                self._changes[record.since_ns][record.node, record.term] += 1
+                if record.until_ns < end.at_ns or ends_with_leader:
+                    self._changes[record.until_ns][record.node, record.term] -= 1
+            elif type(record) is ClientFailed:
+                self._changes[record.since_ns][record.node] += 1
+                if record.until_ns < end.at_ns:
+                    self._changes[record.until_ns][record.node] -= 1
+
+    @property
+    def times_ns(self) -> Collection[int]:
+        """When a period begins or ends. `advance` must be called with each of these times, in order."""
+        return self._changes.keys()
+
+    def advance(self, at_ns: int) -> None:
+        """Begin and end the periods of an instant."""
+        self._open_periods.update(self._changes.get(at_ns))
+
+    def is_stalled(self, leader: str, term: int) -> bool:
+        """Return whether a leader is waiting for a write that will be late."""
+        return bool(self._open_periods[leader, term])
+
+    def is_failing(self, client: str) -> bool:
+        """Return whether a client has had no timely success since it sent a request that had none."""
+        return bool(self._open_periods[client])

@@ -1,0 +1,156 @@
+"""The onset of a leader change: when its clock starts, and which fault is its cause.
+
+The first of these rules that applies decides:
+
+1. A fault impaired the leader, as a crash, a pause or a partition does. The onset is when it did so.
+2. The leader was asked to leave, as by a leadership transfer. The onset is the request.
+3. The liveness check crashed the leader, without any fault. The onset is the crash.
+4. Nothing marks the failure, as under packet loss. The onset is the leader's last contact with the servers
+   that it needs.
+
+The first two rules also give the cause. Otherwise a fault is named only if it is the single suspect, and it
+does not move the onset.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from analysis.measures.fault_effects import Impairment
+from analysis.measures.state_history import FaultHistory, FaultSpan, started
+from analysis.measures.succession import Leader, Replacement
+from analysis.measures.timeline import Timeline
+from sim.trace.records import FaultStarted, LastContact, Record, RunStarted, Stalled
+
+
+class Onset(NamedTuple):
+    """When the clock of a change starts.
+
+    Attributes:
+        fault: The cause, if it is known.
+        planned: Whether the leader itself was stopped or asked to leave on purpose.
+        from_last_contact: Whether rule 4 applied.
+    """
+
+    at_ns: int
+    fault: FaultStarted | None
+    planned: bool = False
+    from_last_contact: bool = False
+
+
+class Onsets:
+    """Finds the onsets of the leader changes of one run."""
+
+    def __init__(self, records: Sequence[Record], timeline: Timeline, history: FaultHistory) -> None:
+        self._start, self._timeline, self._history = started(records), timeline, history
+        contacts = (record for record in records if type(record) is LastContact)
+        self._contacts_ns = {(contact.at_ns, contact.node): contact.contact_ns for contact in contacts}
+        # Only a stall of the protocol's own log shows that the leader has lost touch with its quorum.
+        uses_log = not (self._start.resources or self._start.replication)
+        self._stalls = [record for record in records if type(record) is Stalled] if uses_log else []
+
+    def find(self, replacement: Replacement) -> Onset:
+        """Return the onset of a replacement."""
+        onset = self._apply_rules(replacement)
+        if onset.fault:
+            # Stopping the servers on which a leader depends is not a handover.
+            return onset._replace(planned=onset.fault.planned and replacement.old.node in onset.fault.targets)
+        # If a leader was lost before the first fault, later losses need not be due to faults either.
+        if not self._history.has_hit(self._timeline.replacements[0].lost_ns):
+            return onset
+        return onset._replace(fault=self._history.find_suspect(onset.at_ns, replacement.lost_ns))
+
+    def get_last_contact_ns(self, replacement: Replacement) -> int:
+        """Return when the old leader was last in contact with the servers that it needs."""
+        old, _, lost_ns = replacement
+        # The record is missing only if an exception ended the run.
+        return self._contacts_ns.get((lost_ns, old.node), lost_ns)
+
+    def _apply_rules(self, replacement: Replacement) -> Onset:
+        old, new, lost_ns = replacement
+        impairment = self._timeline.impairments.latest(old.node, lost_ns)
+        request = self._find_request_to_leave(old, lost_ns)
+        if impairment and impairment.fault and _explains_loss(impairment, replacement, request, self._start):
+            onset = Onset(max(impairment.from_ns, old.since_ns), impairment.fault)
+            elected_ns = new.since_ns if new else self._timeline.to_ns
+            faults = self._history.select_started(old.since_ns, lost_ns)
+            return _resolve_overlap(onset, impairment, old, elected_ns, faults)
+        if request:
+            return Onset(request.at_ns, request)
+        if impairment and impairment.from_ns == lost_ns:
+            return Onset(lost_ns, None)
+        return Onset(self._find_silence_ns(replacement), None, from_last_contact=True)
+
+    def _find_request_to_leave(self, leader: Leader, lost_ns: int) -> FaultStarted | None:
+        """Return the last fault within the recovery bound that asked a leader to leave, if any."""
+        recent_ns = max(leader.since_ns, lost_ns - self._start.recovery_bound_ns)
+        recent = self._history.select_started(recent_ns, lost_ns)
+        return next((span.start for span in reversed(recent) if _asks_to_leave(span.start, leader)), None)
+
+    def _find_silence_ns(self, replacement: Replacement) -> int:
+        """Return since when the old leader had been out of contact, or had committed nothing in time."""
+        old, _, lost_ns = replacement
+        silent_ns = min(self.get_last_contact_ns(replacement), _find_stall_ns(self._stalls, old, lost_ns))
+        if silent_ns > old.since_ns:
+            return silent_ns
+        # A leader that has heard from nobody since its election may not need to, as in Bully. Its last
+        # contact then does not tell when it failed, and the latest fault is the best estimate.
+        faults = self._history.select_started(old.since_ns, lost_ns)
+        return max((span.from_ns for span in faults if span.start.category != "clock"), default=old.since_ns)
+
+
+def _explains_loss(
+    impairment: Impairment, replacement: Replacement, request: FaultStarted | None, start: RunStarted
+) -> bool:
+    """Return whether an impairment explains the end of a leadership.
+
+    A lease that was not renewed during a pause may expire only after the pause. An impairment that lasted
+    4 s therefore also explains a loss in the 4 s after its end, but none after the recovery bound or after a
+    request to leave.
+    """
+    to_ns = impairment.to_ns
+    if to_ns is None:
+        return True
+    if to_ns <= replacement.old.since_ns or (request and request.at_ns > to_ns):
+        return False
+    return replacement.lost_ns - to_ns <= min(to_ns - impairment.from_ns, start.recovery_bound_ns)
+
+
+def _resolve_overlap(
+    onset: Onset, impairment: Impairment, old: Leader, elected_ns: int, faults: Sequence[FaultSpan]
+) -> Onset:
+    """Return the onset of an impairment that one fault began, and a second one may have prolonged.
+
+    If a leader is paused for 0.1 s and crashes meanwhile, the crash is what gets it replaced. The first fault
+    explains an election that follows its end by no more than its own duration, as in `_explains_loss`.
+    Otherwise the onset is the start of the second fault, if only one qualifies.
+    """
+    first = next((span for span in faults if span.start is onset.fault), None)
+    if first is None or not impairment.lasts_until(first.to_ns + 1):
+        return onset
+    if elected_ns - first.to_ns <= first.to_ns - onset.at_ns:
+        return onset
+    overlapping = [span for span in faults if onset.at_ns <= span.from_ns <= first.to_ns < span.to_ns]
+    candidates = [span for span in overlapping if span.can_impair]
+    if not candidates:  # the leader stayed down by itself, as after a full disk
+        return onset
+    if len(candidates) > 1:
+        candidates = [span for span in candidates if old.node in span.start.targets]
+    if len(candidates) != 1 or candidates[0].start.intermittent:
+        return Onset(onset.at_ns, None)
+    second = Onset(candidates[0].from_ns, candidates[0].start)
+    return _resolve_overlap(second, impairment, old, elected_ns, faults)
+
+
+def _asks_to_leave(fault: FaultStarted, leader: Leader) -> bool:
+    """Return whether a fault is a request to a leader to leave, or restarts one of its programs."""
+    return fault.at_once and (fault.planned or fault.category == "daemon") and leader.node in fault.targets
+
+
+def _find_stall_ns(stalls: Sequence[Stalled], leader: Leader, at_ns: int) -> int:
+    """Return since when a leader had committed nothing in time, or `at_ns` if it was not stalled then."""
+    for stall in reversed(stalls):
+        if stall.node == leader.node and stall.since_ns < at_ns <= stall.until_ns:
+            at_ns = stall.since_ns
+    return at_ns

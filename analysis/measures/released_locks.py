@@ -1,0 +1,88 @@
+"""Locks that are released on purpose, as by a job that takes one for each of its runs.
+
+Such a lock often has no holder, and nothing is wrong with that. Its next acquisition is therefore no change
+of leader, and clients count as served until the next holder is overdue.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from statistics import median_low
+from typing import NamedTuple
+
+from analysis.measures.state_history import started
+from protocols.api import RELEASED
+from sim.trace.cluster_state import State
+from sim.trace.records import FaultStarted, Followed, Led, Record
+
+USUAL_WAITS = 3
+"""How many times the usual wait for a released lock is allowed, in addition to the acquire bound."""
+
+
+class LockRelease(NamedTuple):
+    """A holder gave up its lock on purpose.
+
+    Attributes:
+        due_ns: The time by which the next holder normally has it.
+        acquired_ns: When the next holder acquired it, or None if there was none.
+    """
+
+    at_ns: int
+    due_ns: int
+    acquired_ns: int | None
+
+
+def find_releases(records: Sequence[Record]) -> dict[tuple[int, str], LockRelease]:
+    """Return a `LockRelease` for each event with which a leader gave up on purpose, by its time and node."""
+    start, waits = started(records), list(_find_waits(records))
+    allowed_ns = start.acquire_bound_ns
+    if not start.clients:  # clients would not wait for longer than the bound
+        allowed_ns += USUAL_WAITS * _measure_usual_wait_ns(records, waits)
+    releases = {}
+    for held_ns, released, acquired_ns in waits:
+        due_ns = released.at_ns + allowed_ns
+        if start.schedule_ns and not start.clients:
+            # The next run is due a whole number of intervals after this one began.
+            due_ns = released.at_ns + (held_ns - released.at_ns) % start.schedule_ns + start.client_timeout_ns
+        releases[released.at_ns, released.node] = LockRelease(released.at_ns, due_ns, acquired_ns)
+    return releases
+
+
+def has_freed_the_lock(cluster: State, node: str, release: LockRelease) -> bool:
+    """Return whether a release has freed the lock. That of an impaired holder may never reach the server.
+
+    For a scheduled job, even such a release counts if the next run of the job begins on time.
+    """
+    if not cluster.is_impaired(node):
+        return True
+    is_on_time = release.acquired_ns is not None and release.acquired_ns <= release.due_ns
+    return bool(cluster.start.schedule_ns) and is_on_time and node not in cluster.stopping
+
+
+class _Wait(NamedTuple):
+    """When a holder had acquired its lock, its release, and when the next holder acquired it."""
+
+    held_ns: int
+    released: Followed
+    acquired_ns: int | None
+
+
+def _find_waits(records: Sequence[Record]) -> Iterator[_Wait]:
+    held_ns: dict[str, int] = {}
+    waiting: list[_Wait] = []
+    for record in records:
+        if type(record) is Led:
+            held_ns[record.node] = record.at_ns
+            yield from (wait._replace(acquired_ns=record.at_ns) for wait in waiting)
+            waiting = []
+        elif type(record) is Followed and record.reason in RELEASED:
+            waiting.append(_Wait(held_ns[record.node], record, None))
+    yield from waiting
+
+
+def _measure_usual_wait_ns(records: Sequence[Record], waits: Sequence[_Wait]) -> int:
+    """Return the median wait before the first fault, which shows what the network and the disks cost."""
+    hits = (record.at_ns for record in records if type(record) is FaultStarted and not record.missed)
+    first_ns = next(hits, records[-1].at_ns)
+    usual = [end - released.at_ns for _, released, end in waits if end is not None and end <= first_ns]
+    return median_low(usual) if usual else 0
