@@ -32,10 +32,6 @@ from protocols.raft.parameters import (
     timeouts,
 )
 
-RETRY_WAIT = 500 * MS
-"""The shortest interval between keep-alives, and the delay before a session opens a new stream."""
-RENEWALS = 3
-"""The number of keep-alives that a client sends per TTL."""
 PING_INTERVAL_MIN = 10 * SECOND
 """grpc-go: `KeepaliveMinPingTime`."""
 
@@ -224,7 +220,7 @@ def conditions(parameters: EtcdParameters) -> dict[str, Assumptions | None]:
     """Return the conditional guarantees for these parameters.
 
     Exclusive leadership requires that a session ends at the client before it expires in etcd. Convergence is
-    not guaranteed if etcd's servers may fail to elect a leader, or if batching delays renewals too much.
+    not guaranteed if etcd's servers may fail to elect a leader.
     """
     exclusive = (
         parameters.deadline == "request"
@@ -236,20 +232,12 @@ def conditions(parameters: EtcdParameters) -> dict[str, Assumptions | None]:
         clock_rate_ppm=round(parameters.rate_bound * 1_000_000), pause_ns=parameters.pause_bound
     )
     guarantees = {"exclusive_leadership": bounds if exclusive else None, **service_conditions(parameters)}
-    guarantees |= lessor_conditions(parameters)
-    return guarantees | ({"convergence": None} if _batches_end_sessions(parameters) else {})
+    return guarantees | lessor_conditions(parameters)
 
 
 def lessor_conditions(parameters: EtcdParameters) -> dict[str, Assumptions | None]:
     """Return the guarantee that lapses if a renewal overtakes a checkpoint; see `Lessor._renew`."""
     return {"session_lifetime": Assumptions()} if parameters.lease_checkpoint_interval else {}
-
-
-def _batches_end_sessions(parameters: EtcdParameters) -> bool:
-    """Return whether the batching delay can make a session expire between two renewals."""
-    ttl = parameters.granted(parameters.ttl)
-    lasts = parameters.validity if parameters.deadline == "request" else ttl
-    return 2 * parameters.batch_delay > max(0, lasts - ttl // RENEWALS - RETRY_WAIT)
 
 
 def check(parameters: EtcdParameters) -> Iterator[str]:
@@ -260,8 +248,6 @@ def check(parameters: EtcdParameters) -> Iterator[str]:
         yield f"ttl must be a whole number of seconds in etcd, not {seconds(parameters.ttl)}"
     if not parameters.obey_done:
         yield "obey_done: a leader that ignores the end of its session causes split brain"
-    if parameters.request_timeout <= parameters.batch_delay:
-        yield "request_timeout must be longer than batch_delay, or every write comes too late"
     yield from check_timers(parameters.heartbeat_interval, parameters.election_timeout)
 
 

@@ -154,10 +154,10 @@ class Reads(Extension):
             # The round serves as the heartbeat and renews the lease, so only lagging followers get entries.
             last_index = server.log.last_index
             lagging = [peer for peer in server.peers if server.match_index[peer] < last_index]
-            server.send_entries(lagging, beat=True)
+            server.send_entries(lagging)
             self._begin_round()
         else:
-            server.send_entries(server.peers, beat=True)
+            server.send_entries(server.peers)
             if self._waiting:
                 # The previous round may have been lost; a later one also confirms the reads.
                 self._begin_round()

@@ -28,8 +28,6 @@ class Snapshots(Extension):
     def take(self) -> None:
         """Save a snapshot of the state machine, and discard the entries that it covers."""
         server = self._server
-        if server.pipeline is not None:
-            server.pipeline.send_batch()
         index, state = server.last_applied, server.machine.snapshot()
         if server.membership is not None:
             state = server.membership.snapshot(state)

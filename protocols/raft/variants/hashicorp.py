@@ -130,9 +130,7 @@ class AsyncHeartbeats(Heartbeats):
     def _append(self, peer: NodeId) -> None:
         if peer in self._server.peers:
             self._schedule_append(peer)
-            if self._server.pipeline is not None:
-                self._server.pipeline.forget(peer)
-            self._server.send_entries((peer,), beat=True)
+            self._server.send_entries((peer,))
 
     def _on_heartbeat(self, source: NodeId, message: AsyncHeartbeat) -> None:
         if self._server.follow(source, message.term):

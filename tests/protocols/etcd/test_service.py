@@ -9,7 +9,7 @@ import pytest
 
 from protocols.api import MS
 from protocols.etcd.messages import Get, KeepAlive, KeepAliveReply, LeaseRevoke, Put, PutResponse, Unary
-from protocols.etcd.parameters import EtcdParameters, check
+from protocols.etcd.parameters import EtcdParameters
 from protocols.etcd.service import EtcdService
 from protocols.testing import RecordingHost
 from tests.support.etcd import EtcdBench, S, store
@@ -260,10 +260,3 @@ def test_a_server_that_was_not_added_yet_takes_no_connection() -> None:
     endpoints = bench.contender("n1").client._endpoints
 
     assert {each.name for each in endpoints if each.connection is not None} == {"s1", "s2"}
-
-
-def test_a_client_must_wait_for_a_batch() -> None:
-    """If requests time out before their batch is sent, no lock is ever taken."""
-    (sentence,) = check(EtcdParameters(batch_delay=S, request_timeout=S))
-
-    assert "every write comes too late" in sentence

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from protocols import registry
-from protocols.api import MS, SECOND
+from protocols.api import MS
 from sim.trace.records import Followed, Led, Violated
 from tests.support.faults import at, of, world
 
@@ -67,26 +67,6 @@ def test_repeated_votes_must_leave_a_silence(name: str, size: str) -> None:
     """In 600 ms the votes of two others leave a gap of 300 ms. Those of four may leave 150 ms, not 200."""
     assert guarantees_a_leader(name, notification_max=600 * MS, **{size: 3})
     assert not guarantees_a_leader(name, notification_max=600 * MS, **{size: 5})
-
-
-def test_batches_must_leave_time_to_renew_a_session_of_etcd() -> None:
-    """Of 3 s a client waits up to 1.5 s until it renews; two batches must fit into the rest."""
-    assert guarantees_a_leader("etcd-election", ttl=3 * SECOND, batch_delay=700 * MS)
-    assert not guarantees_a_leader("etcd-election", ttl=3 * SECOND, batch_delay=800 * MS)
-
-
-@pytest.mark.parametrize(("batch_delay", "is_lost"), [("700ms", False), ("2100ms", True)])
-def test_long_batches_end_a_session_of_etcd(batch_delay: str, is_lost: bool) -> None:
-    """A renewal leaves after 1 s at the earliest. With 2.1 s in a batch it is late for a lease of 3 s."""
-    settings = {"ttl": "3s", "reads": "log", "deadline": "request", "batch_delay": batch_delay}
-    cluster = at(
-        world(protocol={"name": "etcd-election", "nodes": 1, "servers": 1, **settings}, duration="60s"),
-        59_000,
-    )
-
-    assert of(cluster, Led)
-    assert bool(of(cluster, Followed)) == is_lost
-    assert of(cluster, Violated) == []
 
 
 def test_redlock_guarantees_no_holder_without_its_quorum() -> None:
