@@ -26,7 +26,7 @@ from leadersim._arguments import Overrides, checked, settings
 from leadersim._steps.diagram import Diagram
 from leadersim._steps.names import KnownNames
 from leadersim._steps.verdict import judged
-from protocols import api
+from protocols import registry
 from protocols.common import tcp
 from sim.errors import format_place, is_our_module
 from sim.scenario.loading import read_document, validate
@@ -232,4 +232,4 @@ class Replayer:
 
 
 def _is_built_in(module: str) -> bool:
-    return module.startswith(f"{api.__package__}.")
+    return module.startswith(f"{registry.__package__}.")

@@ -21,7 +21,7 @@ from threading import current_thread, main_thread
 from types import FrameType
 from typing import ClassVar
 
-from protocols import api
+from protocols import registry
 from sim.errors import format_place, is_our_module
 
 with suppress(ImportError):  # these names stay the real functions while a hosted program runs
@@ -211,6 +211,6 @@ def _is_suspect(frame: FrameType) -> bool:
     """Return whether a frame runs the code of a protocol, of the user or of a library of theirs."""
     module = str(frame.f_globals.get("__name__"))
     if is_our_module(module):
-        return module.startswith(f"{api.__package__}.")
+        return module.startswith(f"{registry.__package__}.")
     package = module.partition(".")[0]
     return package != "simpy" and package not in sys.stdlib_module_names

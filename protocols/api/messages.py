@@ -1,0 +1,215 @@
+"""How to declare messages and disk records, and the messages that all protocols have in common."""
+
+from __future__ import annotations
+
+import re
+import sys
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from typing import (
+    Any,
+    ClassVar,
+    Literal,
+    TypeVar,
+    dataclass_transform,
+)
+
+NodeId = str
+T = TypeVar("T")
+
+# Frozen dataclasses cost a third of a run's time, so they are used only under `python -X dev`. The tests run
+# every scenario once in that mode, to show that no code mutates a message.
+_FROZEN = sys.flags.dev_mode
+
+
+@dataclass_transform(frozen_default=True)
+def message(cls: type[T]) -> type[T]:
+    """Class decorator for values passed to `Host.send`.
+
+    Instances must not be mutated, because sender and receiver share them. `python -X dev` enforces this.
+
+    `explain` and the message diagrams call a message by its `label`: a few words for the operation, such as
+    "request vote". It is a class attribute without an annotation, or a property if it depends on the
+    content. Without one, the name of the class is put into words.
+
+    A leader that loses its role for no visible reason is timed from its last contact with its servers. An
+    error reply, or a ping that only tests a connection, may set `is_contact` to False in the same way.
+
+    Args:
+        cls: A class with annotated fields.
+
+    Returns:
+        The class as a slotted dataclass.
+
+    Example:
+        >>> from leadersim.protocol import message
+        >>> @message
+        ... class Heartbeat:
+        ...     term: int
+        ...     label = "still leading"
+        >>> Heartbeat(3)
+        Heartbeat(term=3)
+    """
+    return dataclass(slots=True, frozen=_FROZEN)(cls)
+
+
+@dataclass_transform(frozen_default=True, field_specifiers=(field,))
+def record(cls: type[T]) -> type[T]:
+    """Class decorator for values passed to `Host.save`. Instances must not be mutated.
+
+    Args:
+        cls: A class with annotated fields.
+
+    Returns:
+        The class as a slotted dataclass.
+
+    Example:
+        >>> from leadersim.protocol import record
+        >>> @record
+        ... class Voted:
+        ...     term: int
+        ...     candidate: str
+        >>> Voted(3, "n1").candidate
+        'n1'
+    """
+    return message(cls)
+
+
+def label_of(message: Any) -> str:
+    """Return the label of a message, or else the name of its class in words."""
+    label = getattr(message, "label", None)
+    if isinstance(label, str):
+        return label
+    return re.sub("(?<=[a-z0-9])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])", " ", type(message).__name__).lower()
+
+
+@record
+class Entry:
+    """An entry of a replicated log.
+
+    Attributes:
+        term: The term of the leader that created the entry.
+        command: The command for the state machine.
+    """
+
+    term: int
+    command: Any
+
+
+# Clients ---------------------------------------------------------------------------------------
+
+
+@message
+class Request:
+    """A client's command, which servers execute at most once (Raft paper, §8).
+
+    Attributes:
+        client: The client's name. Together with `serial` it identifies the command.
+        serial: The client's sequence number, from 1. Several commands may be outstanding at a time.
+        oldest: The lowest outstanding serial. Servers may forget the replies to lower ones.
+        command: `("put", key, value)`, `("get", key)` or `("cas", key, old, new)`.
+    """
+
+    client: NodeId
+    serial: int
+    oldest: int
+    command: tuple[Any, ...]
+
+    @property
+    def label(self) -> str:
+        """The operation and its key."""
+        return " ".join(map(str, self.command[:2]))
+
+
+@message
+class Reply:
+    """The answer to a `Request`.
+
+    Attributes:
+        client: The client of the request.
+        serial: The serial of the request.
+        outcome: "ok" if the command was executed, "not_leader" if this server certainly did not execute it,
+            and "unknown" if the server lost its leadership before it knew the result.
+        value: The result, if the outcome is "ok".
+        leader: A hint at the current leader, if the server has one.
+        term: The server's term.
+    """
+
+    client: NodeId
+    serial: int
+    outcome: Literal["ok", "not_leader", "unknown"]
+    value: Any
+    leader: NodeId | None
+    term: int
+
+    @property
+    def label(self) -> str:
+        """The name of this message in diagrams."""
+        return {"ok": "ok", "not_leader": "not the leader", "unknown": "outcome unknown"}[self.outcome]
+
+
+@message
+class Refused:
+    """Notification that a machine is up but its process is not running (connection refused).
+
+    A process that handles this class receives it after sending to such a node.
+
+    Attributes:
+        target: The node whose process is not running.
+    """
+
+    target: NodeId
+
+    kind: ClassVar[str] = "refused"
+    label = "connection refused"
+    is_contact = False
+
+
+# Admin commands ---------------------------------------------------------------------------------
+
+
+@message
+class TransferLeadership:
+    """Admin command to hand over the leadership (Ongaro's dissertation, §3.10).
+
+    Attributes:
+        to: The successor, or None to let the leader choose the most suitable node.
+    """
+
+    to: NodeId | None = None
+
+    label = "transfer leadership"
+
+
+@message
+class ChangeMembers:
+    """Admin command to change the membership. Nodes that it does not name keep their status.
+
+    Attributes:
+        voters: The nodes that become voting members.
+        learners: The nodes that become non-voting members.
+        removed: The nodes that leave the cluster.
+    """
+
+    voters: tuple[NodeId, ...] = ()
+    learners: tuple[NodeId, ...] = ()
+    removed: tuple[NodeId, ...] = ()
+
+    label = "change members"
+
+
+@message
+class Stop:
+    """Request to shut down gracefully (SIGTERM).
+
+    A process that does nothing on SIGTERM must have no handler for this class. It then ends at once, the user
+    is told so, and the failover does not count as a planned handover. A process that shuts down in order
+    but does not hand over its leadership has a handler, and the attribute `hands_over = False`.
+
+    Attributes:
+        done: The function that the process calls when it is ready to exit. `Host.exit` does the same.
+    """
+
+    done: Callable[[], None]
+
+    label = "SIGTERM"

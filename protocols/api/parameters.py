@@ -1,0 +1,177 @@
+"""How a protocol declares its parameters, and the presets that give them the values of a product."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import Field, dataclass, field, fields
+from functools import partial
+from typing import (
+    Any,
+    Literal,
+    get_args,
+)
+
+Unit = Literal["duration", "duration_range", "count", "flag", "ratio", "text", "rate", "bytes", "file"]
+ParameterKind = Literal[
+    "lease", "election_timeout", "tick", "renew_deadline", "renewal", "heartbeat", "poll", "validity",
+    "timeout", "safeguard", "pause_bound", "hold_time",
+]  # fmt: skip
+"""The role of a parameter in its protocol, the most important first. `parameter` describes each kind."""
+
+
+def parameter(
+    default: Any,
+    unit: Unit,
+    doc: str,
+    minimum: int | float | None = None,
+    choices: Sequence[str] = (),
+    *,
+    kind: ParameterKind | None = None,
+    mitigation: tuple[str | bool | int, str] | None = None,
+    requires: str | None = None,
+    internal: bool = False,
+) -> Any:
+    """Declare a field of the parameters dataclass of a protocol or workload.
+
+    Args:
+        default: The default, as it is stored (see `unit`).
+        unit: How a scenario writes the value, and how it is stored. "duration": `150ms`, an int of
+            nanoseconds. "duration_range": `[150ms, 300ms]`, two such ints. "count": an int. "flag": a bool.
+            "ratio": `1.2` or `5%`, a float. "text": a str. "rate": `100/s`, the mean gap in nanoseconds.
+            "bytes": `1MiB` or an int. "file": a path or a mapping; see `ProtocolSpec.read_config`.
+        doc: The description that `leadersim show` prints.
+        minimum: The smallest allowed value, as it is stored.
+        choices: The values that a text may have, or examples of them. If "true" is one of them, a scenario
+            may write `true` and `false` without quotes.
+        kind: The role of the parameter. `show` lists parameters with a kind first, and `explain` derives
+            its mitigations from it. If no parameter of a protocol has a kind, it halves and doubles every
+            duration instead, and reports the cost as unknown.
+
+            - "lease": the duration of a lease or session. It is halved and doubled.
+            - "election_timeout": the silence after which an election starts. It is halved and doubled.
+            - "renew_deadline": how long a leader tries to renew before it steps down. It is halved.
+            - "renewal", "heartbeat", "poll": the interval at which a holder renews its lease, a leader
+              sends heartbeats, or a waiting contender asks again. It is halved.
+            - "timeout": any other limit on silence that can cost a leader its role. It is only lengthened.
+            - "pause_bound": the longest process pause to tolerate. It is raised to the scenario's pauses.
+            - "validity": how a holder decides that its lease is still valid. See `mitigation`.
+            - "safeguard": an optional protection, such as pre-vote. See `mitigation`.
+            - "tick": the unit in which other timeouts are counted. It is not changed.
+            - "hold_time": the time after which a leader resigns voluntarily. It is not a timeout.
+        mitigation: For a flag, a text or a safeguard, the value to try as a mitigation, as it is stored, and
+            its cost in words.
+        requires: The name of another parameter. This one has no effect while that one is 0 or false, and
+            a scenario that sets it then is refused. "name=value" requires a text to have that value, and
+            "not " in front reverses the condition.
+        internal: Whether only tests, presets and the fuzzer need the parameter. A scenario can set it, but
+            `show` does not list it, and neither an editor nor an error message suggests it.
+
+    Returns:
+        A dataclass field whose metadata holds all arguments but `default`.
+
+    Raises:
+        ValueError: `kind` is unknown, or `mitigation` is missing where it is required, or given elsewhere.
+
+    Example:
+        >>> from leadersim.protocol import SECOND, parameter
+        >>> session_ttl = parameter(15 * SECOND, "duration", "Duration of a session.", kind="lease")
+        >>> session_ttl.metadata["kind"]
+        'lease'
+    """
+    if kind is not None and kind not in get_args(ParameterKind):
+        raise ValueError(f"unknown kind {kind!r}; expected one of {', '.join(get_args(ParameterKind))}")
+    if (mitigation is not None) != (kind == "safeguard" or (kind is not None and unit in ("flag", "text"))):
+        raise ValueError(
+            "`mitigation` is required for a flag or text with a `kind` or a safeguard, and only allowed there"
+        )
+    metadata = {"unit": unit, "doc": doc, "minimum": minimum, "choices": tuple(choices), "internal": internal}
+    tuning = {"kind": kind, "mitigation": mitigation, "requires": requires}
+    return field(default=default, metadata=metadata | tuning)
+
+
+# Presets ----------------------------------------------------------------------------------------
+
+
+@dataclass(frozen=True, slots=True)
+class Setting:
+    """The value of one parameter in a `Preset`.
+
+    Attributes:
+        value: The value as it is stored, for example nanoseconds rather than "100ms".
+        source: Where the value is documented.
+    """
+
+    value: Any
+    source: str
+
+
+@dataclass(frozen=True, slots=True)
+class Preset:
+    """The default settings of a product. Parameters that it omits keep the protocol's defaults.
+
+    Attributes:
+        name: The name that a scenario gives as `preset:`.
+        summary: A one-line description.
+        settings: The settings, by parameter name.
+
+    Example:
+        >>> from leadersim.protocol import SECOND, Preset, Setting
+        >>> Preset("acme-1", "Acme 1.0", {"lease": Setting(SECOND, "acme.conf")}).values()
+        {'lease': 1000000000}
+    """
+
+    name: str
+    summary: str
+    settings: Mapping[str, Setting]
+
+    def values(self) -> dict[str, Any]:
+        """Return the stored value of each parameter that the preset sets."""
+        return {name: setting.value for name, setting in self.settings.items()}
+
+
+# What the commands ask about parameters ---------------------------------------------------------
+def has_effect(requires: str | None, value_of: Callable[[str], Any]) -> bool:
+    """Return whether a parameter's `requires` is met; `value_of` returns the value of a named parameter."""
+    if requires is None:
+        return True
+    name, _, wanted = requires.removeprefix("not ").partition("=")
+    value = value_of(name)
+    return (value == wanted if wanted else bool(value)) != requires.startswith("not ")
+
+
+def listed_fields(parameters: Any) -> list[Field[Any]]:
+    """Return the fields of a parameters dataclass that are meant for users: all but the internal ones."""
+    return [declared for declared in fields(parameters) if not declared.metadata["internal"]]
+
+
+def effective_fields(parameters: Any) -> list[Field[Any]]:
+    """Return the fields of a parameters dataclass that have an effect, given the values of this instance."""
+    value_of = partial(getattr, parameters)
+    return [each for each in fields(parameters) if has_effect(each.metadata["requires"], value_of)]
+
+
+def fields_of_kind(parameters: Any, kind: ParameterKind) -> list[Field[Any]]:
+    """Return the fields of a parameters dataclass that have the given kind, in declaration order."""
+    return [declared for declared in fields(parameters) if declared.metadata["kind"] == kind]
+
+
+def timeout_fields(parameters: Any) -> list[Field[Any]]:
+    """Return the fields that decide how long a leader may be silent. Without kinds, any duration may."""
+    effective = effective_fields(parameters)
+    if not any(declared.metadata["kind"] for declared in fields(parameters)):
+        return [each for each in effective if each.metadata["unit"].startswith("duration")]
+    kinds = ("lease", "election_timeout", "renew_deadline", "timeout", "tick")
+    return [each for each in effective if each.metadata["kind"] in kinds]
+
+
+def longest_poll_ns(parameters: Any) -> int:
+    """Return how long a contender may take to ask for a lock again; 0 if it does not poll."""
+    longest_ns = 0
+    for declared in fields_of_kind(parameters, "poll"):
+        value = getattr(parameters, declared.name)
+        if isinstance(value, tuple):
+            longest_ns = max(longest_ns, *value)
+        elif isinstance(value, int):  # and not a choice such as `waiters: notify`
+            longest_ns = max(longest_ns, value)
+    # Clients add jitter to their polling interval: up to 120 % in client-go.
+    return 3 * longest_ns

@@ -1,0 +1,359 @@
+"""How a protocol describes itself: its roles, its assumptions, its guarantees and its rules for settings."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Container, Iterable, Mapping
+from dataclasses import dataclass, field, fields
+from typing import (
+    Any,
+    Literal,
+    Protocol,
+    TypeVar,
+)
+
+from protocols.api.host import MS, EmptyStorage, Host, Process, Storage
+from protocols.api.messages import NodeId
+from protocols.api.parameters import Preset
+from protocols.quorum_rules import QuorumRules
+
+T = TypeVar("T")
+
+
+RestartPolicy = Literal["kubelet", "systemd", "never"] | int
+"""Who restarts a process after `Host.exit`, or a fixed delay in nanoseconds."""
+
+
+@dataclass(frozen=True, slots=True)
+class Group:
+    """The names of all nodes, by role.
+
+    Attributes:
+        contenders: The nodes that compete for the leadership.
+        servers: The members of the service that decides who leads. If the contenders decide among themselves,
+            as in Raft, they are the servers too.
+        clients: The clients of the workload.
+        resources: The external resources that leaders write to.
+    """
+
+    contenders: tuple[NodeId, ...]
+    servers: tuple[NodeId, ...]
+    clients: tuple[NodeId, ...] = ()
+    resources: tuple[NodeId, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class Role:
+    """A kind of node in a protocol, and how to create its processes.
+
+    Attributes:
+        name: "contender" or "server"; see `Group`.
+        prefix: The prefix of the node names. "n" gives n1, n2 and so on.
+        count: A function from the protocol's parameters to the number of nodes.
+        create: Called at every start as `create(host, group, parameters, image)`, where `image` is a copy of
+            the node's `Storage`. It returns the process.
+        storage: A function that returns an empty disk image. Leave it out, or pass None, if the processes
+            keep nothing on disk; whatever they save is then discarded.
+        create_lossless: Replaces `create` in scenarios whose faults cannot delay or break a connection, as
+            docs/concepts/modelling.md lists them. It may leave out TCP, which doubles the cost of a message.
+        lossless_pause_ns: The longest pause, in nanoseconds, that the connections certainly survive. A
+            scenario with a longer one uses `create`. None means that no pause needs TCP.
+    """
+
+    name: Literal["contender", "server"]
+    prefix: str
+    count: Callable[[Any], int]
+    create: Callable[[Host, Group, Any, Any], Process]
+    storage: Callable[[], Storage] = EmptyStorage
+    create_lossless: Callable[[Host, Group, Any, Any], Process] | None = None
+    lossless_pause_ns: int | None = None
+
+    def __post_init__(self) -> None:
+        storage: object = self.storage  # users may pass None, which readers then need not handle
+        if storage is None:
+            object.__setattr__(self, "storage", EmptyStorage)
+        if self.name not in ("contender", "server"):
+            raise ValueError(f'the name of a role is "contender" or "server", not {self.name!r}')
+        if not callable(self.count):
+            raise TypeError(f"the count of a role is a function, as in count=lambda parameters: {self.count}")
+
+
+@dataclass(frozen=True, slots=True)
+class Assumptions:
+    """The fault model under which a protocol is safe. A limit of None means that it needs none.
+
+    A violation that occurs after a run has exceeded a limit is reported as beyond the assumptions.
+
+    Attributes:
+        clock_rate_ppm: The largest rate error of any clock, in parts per million.
+        pause_ns: The longest process pause, in nanoseconds.
+        stable_storage: Whether data that a disk reported as durable must survive a crash.
+        clock_error_ns: The largest difference between a wall clock and true time, in nanoseconds.
+        delay_ns: The longest message delay, in nanoseconds.
+        down_at_once: The largest number of nodes that are down at the same time. Without stable storage, a
+            restarted node counts as down until it leads or knows a leader.
+
+    Example:
+        >>> from leadersim.protocol import SECOND, Assumptions
+        >>> Assumptions(clock_rate_ppm=500, pause_ns=2 * SECOND).stable_storage
+        True
+    """
+
+    clock_rate_ppm: int | None = None
+    pause_ns: int | None = None
+    stable_storage: bool = True
+    clock_error_ns: int | None = None
+    delay_ns: int | None = None
+    down_at_once: int | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class ProtocolSpec:
+    """The description of a protocol, from which scenarios are validated and clusters are built.
+
+    Attributes:
+        name: The name under which scenarios refer to the protocol.
+        summary: A one-line description.
+        parameters: A frozen dataclass whose fields are declared with `parameter`.
+        roles: The kinds of node. Without a "server" role, the contenders are the servers too.
+        check: A function from the parameters to the reasons why they are refused, one sentence for each. By
+            default all are accepted.
+        rules: A function from the parameters and an `Environment` to a `BrokenRule` for each rule that
+            accepted settings break. `run`, `tune`, `explain` and `check` all apply these rules.
+        term_name: The protocol's own word for a term, such as "epoch" or "ballot".
+        assumptions: The fault model under which the protocol is safe.
+        assume: A function from the parameters to the assumptions. If given, it replaces `assumptions`.
+        exclusive_leadership: Whether two nodes that consider themselves leader at the same time are a
+            violation. This is true for leases, and false for Raft.
+        ordered_terms: Whether a later leadership always has a higher term. If false, terms only identify
+            acquisitions, as Redlock's random values do. To allow fencing, contenders must then report
+            `acquiring` with the term before each attempt, and implement `SupportsResign`.
+        releases_lock: Whether `SupportsResign.resign` frees a lock that any contender, including this one,
+            can then acquire. Only then does the workload distributed-lock resign after each critical
+            section. A leadership transfer, an exit and a lease that is left to expire are not releases.
+        quorum_rules: A function from the parameters to what a leader needs in order to be elected, to remain
+            leader and to serve. The default is a majority of the servers; see `QuorumRules`.
+        replication: Whether the contenders are a primary and its replicas, which store the clients' writes
+            themselves and may lose confirmed ones in a failover, as PostgreSQL and Redis do.
+        schedule: For a protocol whose leader runs a scheduled job, as with ShedLock. A function from the
+            parameters to the interval between runs and the duration of the job, in nanoseconds. The first
+            run is due at the start, and a duration of 0 means until the next one. A run for which no node
+            begins to lead is counted as a missed job.
+        daemons: The programs of a contender, if it has several. It then implements `RunsDaemons`.
+        read_config: Reads the product's own configuration, which the parameter `config` of the unit "file"
+            names. It takes the text of the file or a mapping, and the names of the parameters that the
+            scenario sets. It returns values for the parameters, which the scenario's override, or raises
+            ValueError. The value of `config` has an attribute `written`, a mapping without secrets that
+            replaces the path when the scenario is saved.
+        times_ns: The time scales of the protocol in nanoseconds, used if no parameter is a duration.
+        presets: The product defaults that a scenario can select with `preset:`.
+        guarantees: The names of the invariants that are checked in addition to the generic ones.
+        conditions: A function from the parameters to conditional guarantees. It maps the name of an invariant
+            to the further assumptions that it needs, or to None if these parameters do not guarantee it. The
+            invariant is no longer checked once the run exceeds those assumptions.
+        workload: For a protocol that issues its own writes, the workload that checks them. It replaces the
+            scenario's workload, and its parameters are None.
+        hosting: Executes the runs of a hosted program; `service` sets it. None for a state machine.
+        tolerates: For a service, the faults under which it promises at most one leader; see `service`.
+        notices: A function from the parameters to what the user should know about them: one line for each
+            value that the real program derives, rounds or caps. A line that holds for the defaults too should
+            be a `Remark`.
+        not_modelled: The keys of settings that users expect and the model lacks, each with an explanation.
+        restart: How a process is restarted after `Host.exit`, unless the scenario sets `nodes.restart`.
+            "kubelet": after 1 s, and then with a back-off from 10 s to 5 min. "systemd": after 100 ms, but at
+            most five starts in 10 s. "never". An int is a fixed delay in nanoseconds.
+
+    Example:
+        >>> from leadersim.protocol import get
+        >>> raft = get("raft")
+        >>> raft.exclusive_leadership, [role.name for role in raft.roles]
+        (False, ['contender'])
+    """
+
+    name: str
+    summary: str
+    parameters: type
+    roles: tuple[Role, ...]
+    check: Callable[[Any], Iterable[str]] = lambda parameters: ()
+    term_name: str = "term"
+    assumptions: Assumptions = Assumptions()
+    assume: Callable[[Any], Assumptions] | None = None
+    exclusive_leadership: bool = False
+    ordered_terms: bool = True
+    releases_lock: bool = False
+    quorum_rules: Callable[[Any], QuorumRules] = lambda parameters: QuorumRules()
+    replication: bool = False
+    schedule: Callable[[Any], tuple[int, int]] | None = None
+    daemons: tuple[Daemon, ...] = ()
+    read_config: Callable[[str | Mapping[str, Any], Container[str]], Mapping[str, Any]] | None = None
+    times_ns: tuple[int, ...] = (100_000_000,)
+    presets: tuple[Preset, ...] = ()
+    guarantees: tuple[str, ...] = ()
+    conditions: Callable[[Any], Mapping[str, Assumptions | None]] = lambda parameters: {}
+    workload: Workload | None = None
+    hosting: Hosting | None = None
+    notices: Callable[[Any], Iterable[str]] = lambda parameters: ()
+    not_modelled: tuple[tuple[str, str], ...] = ()
+    restart: RestartPolicy = "systemd"
+    rules: Callable[[Any, Environment], Iterable[BrokenRule]] = lambda parameters, environment: ()
+    tolerates: tuple[str, ...] = ()
+
+    def __post_init__(self) -> None:
+        for declared in fields(self.parameters):
+            if "unit" not in declared.metadata:
+                name = f"{self.parameters.__name__}.{declared.name}"
+                raise TypeError(f"{name} must be declared as `= parameter(default, unit, doc)`")
+
+    @property
+    def is_hosted(self) -> bool:
+        """Whether the protocol is a real program, whose code, timers and messages only its runs can see."""
+        return self.hosting is not None
+
+    @property
+    def is_service(self) -> bool:
+        """Whether `leadersim.service` made it from a user's program, unlike a hosted database."""
+        return self.is_hosted and not self.replication
+
+    def assumed(self, parameters: Any) -> Assumptions:
+        """Return the protocol's assumptions for an instance of its parameters dataclass.
+
+        Args:
+            parameters: An instance of the dataclass `ProtocolSpec.parameters`.
+        """
+        return self.assumptions if self.assume is None else self.assume(parameters)
+
+    def guarantees_for(self, parameters: Any) -> tuple[str, ...]:
+        """Return the names of the non-generic invariants that hold with these parameters.
+
+        Args:
+            parameters: An instance of the dataclass `ProtocolSpec.parameters`.
+        """
+        conditions = self.conditions(parameters)
+        names = [*self.guarantees, *conditions]
+        if self.exclusive_leadership:
+            names.append("exclusive_leadership")
+            if self.ordered_terms:
+                names.append("token_order")
+        return tuple(name for name in dict.fromkeys(names) if conditions.get(name, True) is not None)
+
+
+# Advice on settings -----------------------------------------------------------------------------
+@dataclass(frozen=True, slots=True)
+class Environment:
+    """The network and the disks of a cluster while no fault is active, as `ProtocolSpec.rules` sees them.
+
+    Attributes:
+        round_trip_ns: The median round trip between the two servers that are furthest apart, in nanoseconds.
+        contender_round_trip_ns: The same between a contender and a server.
+        slow_fsyncs: Durations in nanoseconds, each with the share of fsyncs that take at least so long.
+
+    Example:
+        >>> from leadersim.protocol import MS, Environment, get
+        >>> etcd = get("etcd-cluster")
+        >>> [rule.fix for rule in etcd.rules(etcd.parameters(), Environment(round_trip_ns=140 * MS))]
+        [{'election_timeout': 1400000000}]
+    """
+
+    round_trip_ns: int = MS
+    contender_round_trip_ns: int = MS
+    slow_fsyncs: tuple[tuple[int, float], ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class BrokenRule:
+    """A rule that the settings break, although the product accepts them.
+
+    `run` and `check` warn about it, and no command recommends such settings.
+
+    Attributes:
+        code: The code of its finding. For a protocol of your own, use `BrokenRule.unsafe`.
+        parameters: The names of the parameters that the rule is about, beginning with the one to change.
+        fix: The values that satisfy it, as they are stored, by parameter. It is empty if there are none.
+        source: Where the rule is stated, or from what it follows.
+        fields: The further fields of the finding, with durations in seconds.
+        only_if_stated: Whether the product has no default for the first parameter. The protocol's default is
+            then a guess, and the rule applies only to a scenario that sets the parameter.
+
+    Example:
+        >>> from leadersim.protocol import SECOND, BrokenRule
+        >>> BrokenRule.unsafe("the lease ends before it is renewed", lease=2 * SECOND).parameters
+        ('lease',)
+    """
+
+    code: str
+    parameters: tuple[str, ...]
+    fix: Mapping[str, Any]
+    source: str
+    fields: Mapping[str, Any] = field(default_factory=dict)
+    only_if_stated: bool = False
+
+    @classmethod
+    def unsafe(cls, reason: str, /, **fix: Any) -> BrokenRule:
+        """Return the rule that settings must be safe, even if the faults of a scenario do no harm.
+
+        Args:
+            reason: Why they are unsafe, as a clause.
+            **fix: The values that make them safe, as they are stored.
+        """
+        return cls("unsafe-settings", tuple(fix), fix, "the protocol's own guarantees", {"notice": reason})
+
+
+class Remark(str):
+    """A notice that only gives background, such as a derived default or a general trait of a client library.
+
+    It is shown with --verbose. Any other notice is shown with every result of its scenario.
+
+    Example:
+        >>> from leadersim.protocol import Remark
+        >>> Remark("request_timeout is 5 s")
+        'request_timeout is 5 s'
+    """
+
+    __slots__ = ()
+
+
+# Hosted programs --------------------------------------------------------------------------------
+@dataclass(frozen=True, slots=True)
+class Daemon:
+    """One of several programs on the machine of a contender, which a fault can hit alone.
+
+    Attributes:
+        key: What a fault gives as `process:`.
+        name: Its name in sentences.
+        restarted_by: The name of the program that restarts it, or "" if only the fault does.
+    """
+
+    key: str
+    name: str
+    restarted_by: str = ""
+
+
+class WorkloadNode(Protocol):
+    """A client or resource that a workload adds to the cluster."""
+
+    @property
+    def create(self) -> Callable[[Host, Any], Process]:
+        """A function that creates the node's process from its host and its disk image."""
+
+    @property
+    def storage(self) -> Storage:
+        """The initial disk image."""
+
+
+class Workload(Protocol):
+    """What the simulator needs from a workload to add it to a cluster."""
+
+    def clients(self, parameters: Any, /) -> tuple[str, ...]:
+        """Return the names of the client nodes."""
+
+    def resources(self, parameters: Any, protocol: ProtocolSpec, /) -> tuple[str, ...]:
+        """Return the names of the external resources that leaders write to."""
+
+    def attach(self, parameters: Any, world: Any, /) -> Mapping[str, WorkloadNode]:
+        """Connect the workload to the simulation that is being built, and return its nodes by name."""
+
+
+class Hosting(Protocol):
+    """Executes the runs of a hosted program, which need an operating-system process of their own."""
+
+    def __call__(self, run: Callable[[Any, int], T], scenario: Any, seed: int, echo: bool, /) -> T:
+        """Return `run(scenario, seed)`, called in such a process. `echo` shows the program's output."""
