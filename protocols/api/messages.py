@@ -15,6 +15,7 @@ from typing import (
 )
 
 NodeId = str
+Outcome = Literal["ok", "not_leader", "unknown"]
 T = TypeVar("T")
 
 # Frozen dataclasses cost a third of a run's time, so they are used only under `python -X dev`. The tests run
@@ -137,7 +138,7 @@ class Reply:
 
     client: NodeId
     serial: int
-    outcome: Literal["ok", "not_leader", "unknown"]
+    outcome: Outcome
     value: Any
     leader: NodeId | None
     term: int

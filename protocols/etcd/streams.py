@@ -43,13 +43,11 @@ class LinkHeartbeat:
 class StreamingRaft(Raft):
     """A Raft server that exchanges its messages over etcd's streams."""
 
-    def __init__(
-        self, host: Host, group: Group, parameters: RaftParameters, storage: RaftStorage, **parts: Any
-    ) -> None:
+    def __init__(self, host: Host, group: Group, parameters: RaftParameters, storage: RaftStorage) -> None:
         self._writers: dict[NodeId, Connection] = {}
         self._readers: dict[NodeId, Connection] = {}
         self._post = host.send
-        super().__init__(sending_through(host, self._send), group, parameters, storage, **parts)
+        super().__init__(sending_through(host, self._send), group, parameters, storage)
         self._connections = Connections(host, self._on_payload, self._on_closed)
         self._dial_timeout_ns = SECOND + timeouts(parameters)[0]  # `PeerDialTimeout`
         self._link_timer = host.timer("link heartbeat", self._on_link_timer)

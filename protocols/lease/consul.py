@@ -29,13 +29,14 @@ from protocols.api import (
     message,
     parameter,
 )
+from protocols.common.client_sessions import MachineWithSessions
 from protocols.common.script import Script, ScriptRunner, Sleep
 from protocols.common.tcp import Connection, Connections, Timeouts
 from protocols.common.validation import seconds
 from protocols.lease.base import Contender, RequestId, contender_role, release_on_stop_parameter
 from protocols.lease.consul_rpc import Failed, Pool, Respond
 from protocols.raft import server_role
-from protocols.raft.hashicorp import CONSUL, ConsulParameters, autopilot
+from protocols.raft.hashicorp import CONSUL, ConsulParameters, make_autopilot
 from protocols.raft.log import RaftStorage
 from protocols.raft.parameters import RaftParameters, inherited, service_conditions
 from protocols.raft.server import Raft
@@ -512,10 +513,16 @@ class Endpoints(Service):
             self.host.send(leader, Alive(source))
 
 
-def _server(host: Host, group: Group, parameters: Any, storage: RaftStorage, **parts: Any) -> Raft:
-    parts["service"] = lambda member, raft: Endpoints(member, parameters)
-    parts["extensions"] = partial(autopilot, parameters.cluster, group)
-    return Raft(host, group, parameters.raft, storage, **parts)
+def _create_server(
+    host: Host,
+    group: Group,
+    parameters: ConsulLockParameters,
+    storage: RaftStorage,
+    machine: Callable[[], MachineWithSessions],
+) -> Raft:
+    server = Raft(host, group, parameters.raft, storage, machine)
+    server.attach(make_autopilot(server, parameters.cluster, group))
+    return server
 
 
 # The contenders -----------------------------------------------------------------------------------
@@ -667,7 +674,9 @@ SPEC = ProtocolSpec(
     parameters=ConsulLockParameters,
     roles=(
         contender_role(Lock),
-        server_role(Store, count=lambda parameters: parameters.servers, contend=False, process=_server),
+        server_role(
+            Store, Endpoints, lambda parameters: parameters.servers, contend=False, process=_create_server
+        ),
     ),
     check=check,
     term_name="index",

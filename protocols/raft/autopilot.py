@@ -14,8 +14,8 @@ from dataclasses import dataclass
 from typing import ClassVar
 
 from protocols.api import MS, SECOND, ChangeMembers, NodeId, Stop, message
-from protocols.raft.extension import Extension
 from protocols.raft.messages import FixedSize
+from protocols.raft.observer import Observer
 from protocols.raft.server import Raft
 
 AUTOPILOT_INTERVAL = 10 * SECOND
@@ -74,7 +74,7 @@ class Leave(FixedSize):
     is_contact = False
 
 
-class Autopilot(Extension):
+class Autopilot(Observer):
     """A server's view of the others and, while it leads, the changes of membership that follow from it."""
 
     def __init__(self, server: Raft, settings: AutopilotSettings, servers: tuple[NodeId, ...]) -> None:
@@ -93,7 +93,7 @@ class Autopilot(Extension):
         if settings.leave_on_terminate:
             self.handlers[Stop] = self._on_stop
 
-    def start(self) -> None:
+    def on_start(self) -> None:
         """Join the cluster, and start autopilot's timer, which runs on every server."""
         self._gossip()
         self._autopilot_timer.set(self._host.random.randrange(1, AUTOPILOT_INTERVAL))
@@ -131,7 +131,7 @@ class Autopilot(Extension):
 
     # Autopilot ----------------------------------------------------------------------------------
 
-    def became_leader(self) -> None:
+    def on_elected(self) -> None:
         """Catch up with the servers that have joined or left without a leader (`reconcile`)."""
         self._healthy.clear()
         for node in self._others:
@@ -146,7 +146,7 @@ class Autopilot(Extension):
             self._healthy.pop(node, None)
             self._change(ChangeMembers(learners=(node,)))
 
-    def heard(self, source: NodeId) -> None:
+    def on_reply(self, source: NodeId) -> None:
         """Track for how long a server without a vote has been answering."""
         if source in self._server.configuration.learners:
             now = self._host.now()
@@ -182,19 +182,19 @@ class Autopilot(Extension):
 
     def _change(self, change: ChangeMembers) -> None:
         server = self._server
-        if server.role == "leader" and server.membership is not None:
-            server.membership.on_change_members(server.id, change)
+        if server.role == "leader":
+            server.on_change_members(server.id, change)
 
     # A graceful leave ---------------------------------------------------------------------------
 
     def _on_stop(self, source: NodeId, stop: Stop) -> None:
         """Hand over the leadership, leave the WAN pool and then the LAN pool, and exit (`Server.Leave`)."""
         server = self._server
-        if server.role == "leader" and server.transfer is not None:
-            server.transfer.begin()
-        each_pool = LEAVE_BROADCAST + LEAVE_PROPAGATE_DELAY
-        self._host.timer("leave", self._leave).set(each_pool + LEAVE_BROADCAST)
-        self._host.timer("exit", stop.done).set(2 * each_pool + LEAVE_DRAIN_TIME)
+        if server.role == "leader":
+            server.transfer_leadership()
+        per_pool_ns = LEAVE_BROADCAST + LEAVE_PROPAGATE_DELAY
+        self._host.timer("leave", self._leave).set(per_pool_ns + LEAVE_BROADCAST)
+        self._host.timer("exit", stop.done).set(2 * per_pool_ns + LEAVE_DRAIN_TIME)
 
     def _leave(self) -> None:
         self._gossip_timer.cancel()

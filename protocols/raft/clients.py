@@ -1,81 +1,64 @@
-"""The requests of clients (Raft §8, and Figure 2, leaders 2)."""
+"""The requests of clients that a leader has yet to answer (Raft §8)."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable
 
-from protocols.api import NodeId, Reply, Request
-from protocols.common.client_sessions import NEW, STALE
-from protocols.raft.extension import Extension
-from protocols.raft.service import Outcome
-
-if TYPE_CHECKING:
-    from protocols.raft.server import Raft
+from protocols.api import NodeId, Outcome, Request
+from protocols.common.client_sessions import NEW, STALE, MachineWithSessions
+from protocols.raft.log import Log
 
 
-class Clients(Extension):
-    """Appends each client's command to the leader's log once, and answers when it has been applied."""
+class Clients:
+    """Lets each request into the log only once, and calls `reply` when its outcome is known."""
 
-    def __init__(self, server: Raft) -> None:
-        self._server = server
+    def __init__(
+        self,
+        log: Log,
+        machine: MachineWithSessions,
+        reply: Callable[[NodeId, Request, Outcome, object], None],
+    ) -> None:
+        self._log, self._machine, self._reply = log, machine, reply
         self.accepted: dict[tuple[NodeId, int], int] = {}  # the index of each request that is not applied yet
         self.waiting: dict[int, NodeId] = {}  # the client that waits for the entry at an index
-        self.handlers = {Request: self.on_request}
 
-    def became_leader(self) -> None:
+    def admit(self, source: NodeId, request: Request) -> bool:
+        """Return whether a request is new, in which case it must become the next entry of the log.
+
+        A duplicate gets the result of the original: at once, or when that is applied.
+        """
+        result = self._machine.recall(request)
+        if result is not NEW:
+            self._answer(source, request, result)
+            return False
+        next_index = self._log.last_index + 1
+        index = self.accepted.setdefault((request.client, request.serial), next_index)
+        self.waiting[index] = source
+        return index == next_index
+
+    def complete(self, index: int, request: Request, result: object) -> None:
+        """Answer the client, if one waits for the request that was applied at `index`."""
+        self.accepted.pop((request.client, request.serial), None)
+        source = self.waiting.pop(index, None)
+        if source is not None:
+            self._answer(source, request, result)
+
+    def _answer(self, source: NodeId, request: Request, result: object) -> None:
+        # STALE means that the client abandoned the request, and its session no longer has the result.
+        if result is STALE:
+            self._reply(source, request, "unknown", None)
+        else:
+            self._reply(source, request, "ok", result)
+
+    def inherit_from(self, first_index: int) -> None:
         """Note the requests that earlier leaders left in the log, so that a retry is not appended again."""
-        log, first_index = self._server.log, self._server.last_applied + 1
-        for index, entry in enumerate(log.slice(first_index, log.last_index), first_index):
+        for index, entry in enumerate(self._log.slice(first_index, self._log.last_index), first_index):
             if type(entry.command) is Request:
                 self.accepted[entry.command.client, entry.command.serial] = index
 
-    def stopped_leading(self) -> None:
+    def abandon_all(self) -> None:
         """Tell the waiting clients that the outcome of their requests is unknown."""
         for index, source in self.waiting.items():
-            self.reply(source, self._server.log.entry(index).command, "unknown", None)
+            self._reply(source, self._log.entry(index).command, "unknown", None)
         self.waiting.clear()
         self.accepted.clear()
-
-    def on_request(self, source: NodeId, request: Request) -> None:
-        """Append a client's command (leaders 2), unless it is a duplicate (§8) or a read without the log."""
-        server = self._server
-        if server.role != "leader" or server.transferee is not None:
-            self.reply(source, request, "not_leader", None)
-            return
-        if server.reads is not None and server.machine.readable(request.command):
-            server.reads.answer(source, request)
-            return
-        result = server.machine.recall(request)
-        if result is not NEW:
-            self._answer(source, request, result)
-            return
-        index = self.accepted.get((request.client, request.serial))
-        if index is None:
-            index = server.log.last_index + 1
-            self.accepted[request.client, request.serial] = index
-            self.waiting[index] = source
-            server.replicate(request)
-        else:
-            self.waiting[index] = source
-
-    def apply(self, request: Request) -> Any:
-        """Execute a committed request, answer the client if it waits here, and return the result."""
-        result = self._server.machine.apply(request)
-        self.accepted.pop((request.client, request.serial), None)
-        source = self.waiting.pop(self._server.last_applied, None)
-        if source is not None:
-            self._answer(source, request, result)
-        return result
-
-    def _answer(self, source: NodeId, request: Request, result: Any) -> None:
-        # STALE means that the client abandoned the request, and its session no longer has the result.
-        if result is STALE:
-            self.reply(source, request, "unknown", None)
-        else:
-            self.reply(source, request, "ok", result)
-
-    def reply(self, source: NodeId, request: Request, outcome: Outcome, value: Any) -> None:
-        """Answer a client; see `protocols.api.Reply`."""
-        server = self._server
-        reply = Reply(request.client, request.serial, outcome, value, server.leader_id, server.current_term)
-        server.host.send(source, reply)

@@ -287,9 +287,9 @@ def _timeouts(parameters: _Product) -> Iterator[str]:
     )
 
 
-def autopilot(parameters: ConsulParameters | NomadParameters, group: Group, server: Raft) -> list[Autopilot]:
-    """Return the component that removes and adds servers."""
-    return [Autopilot(server, parameters.autopilot, group.servers)]
+def make_autopilot(server: Raft, parameters: ConsulParameters | NomadParameters, group: Group) -> Autopilot:
+    """Return the observer that removes and adds servers."""
+    return Autopilot(server, parameters.autopilot, group.servers)
 
 
 def _agent_spec(name: str, summary: str, parameters: type) -> ProtocolSpec:
@@ -301,7 +301,7 @@ def _agent_spec(name: str, summary: str, parameters: type) -> ProtocolSpec:
         _timeouts,
         rules=_agent_rules,
         over_tcp=CallingRaft,
-        extensions=autopilot,
+        observer=make_autopilot,
     )
 
 

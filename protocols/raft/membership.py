@@ -5,17 +5,14 @@ Sources: Raft §6 (joint consensus), Dissertation §4.1 (one server at a time), 
 
 from __future__ import annotations
 
-from collections.abc import Container, Mapping
+from collections.abc import Callable, Container, Iterable, Mapping
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any
+from typing import NamedTuple
 
 from protocols.api import ChangeMembers, Entry, NodeId, record
 from protocols.common.quorum import committed_index, has_majority
-from protocols.raft.extension import Extension
+from protocols.raft.log import Log
 from protocols.raft.parameters import RaftParameters
-
-if TYPE_CHECKING:
-    from protocols.raft.server import Raft
 
 
 @record
@@ -49,7 +46,7 @@ class Configuration:
         sets = (self.voters, self.outgoing) if self.outgoing else (self.voters,)
         return min(committed_index(match_index.get(node, 0) for node in voters) for voters in sets)
 
-    def left(self) -> Configuration:
+    def leave_joint(self) -> Configuration:
         """Return the configuration that follows a joint one: C_new (§6)."""
         return Configuration(self.voters, self.learners)
 
@@ -59,7 +56,7 @@ class ConfiguredState:
     """A snapshot of the state machine with the configuration as of its last entry (§7)."""
 
     configuration: Configuration
-    state: Any
+    state: object
 
 
 def first_configuration(parameters: RaftParameters, servers: tuple[NodeId, ...]) -> Configuration:
@@ -68,7 +65,7 @@ def first_configuration(parameters: RaftParameters, servers: tuple[NodeId, ...])
     return Configuration(servers[:voters], servers[voters : voters + parameters.learners])
 
 
-def changed(current: Configuration, change: ChangeMembers) -> Configuration:
+def apply_change(current: Configuration, change: ChangeMembers) -> Configuration:
     """Return the result of applying `change` to a configuration that is not joint.
 
     The result lists no server twice. A change that would remove all voters is ignored.
@@ -98,151 +95,107 @@ def one_step(current: Configuration, wanted: Configuration) -> Configuration:
     return wanted
 
 
-class Membership(Extension):
-    """Tracks a server's current configuration and, on the leader, carries out membership changes.
+class Membership:
+    """Tracks the configurations in a log, and plans the leader's changes to them.
 
     A configuration takes effect as soon as it is in the log, even before it is committed. If its entry is
-    truncated, the previous configuration takes effect again.
+    truncated, the previous configuration takes effect again. Both call `on_change`.
     """
 
-    def __init__(self, server: Raft) -> None:
-        self._server = server
-        self._joint = server.parameters.membership == "joint"
+    def __init__(
+        self, log: Log, first: Configuration, joint: bool, on_change: Callable[[Configuration], None]
+    ) -> None:
+        self._log, self._joint, self._on_change = log, joint, on_change
         self._wanted: Configuration | None = None  # the target of the pending admin commands
-        # The configurations in the log with their indices. The first one is that of the snapshot.
-        self._known: list[tuple[int, Configuration]] = []
-        self._reset_to(0, server.configuration)
-        self.handlers = {ChangeMembers: self.on_change_members}
-
-    def start(self) -> None:
-        """Trace the members with which the server starts."""
-        self.trace_members()
-
-    # The current configuration ------------------------------------------------------------------
+        self._known: list[_Logged] = []  # the configuration of the snapshot, and then those in the log
+        self.restore(first)
 
     @property
-    def _newest(self) -> Configuration:
-        return self._known[-1][1]
+    def newest(self) -> Configuration:
+        """The configuration that is in effect."""
+        return self._known[-1].configuration
 
-    def appended(self, first_index: int, entries: tuple[Entry, ...]) -> None:
-        """Adopt any configurations among the entries that were just appended."""
-        configurations = _configurations(first_index, entries)
-        if configurations:
-            self._known += configurations
-            self._change()
+    def is_committed(self, commit_index: int) -> bool:
+        """Return whether the newest configuration is committed."""
+        return self._known[-1].log_index <= commit_index
 
-    def truncated(self, index: int) -> None:
-        """Return to the newest configuration before `index`."""
-        if self._known[-1][0] >= index:
-            self._known = [known for known in self._known if known[0] < index]
-            self._change()
-
-    def snapshot(self, state: Any) -> ConfiguredState:
-        """Return a snapshot's state with the configuration as of the last applied entry (§7)."""
-        applied = [known for known in self._known if known[0] <= self._server.last_applied]
-        self._known = self._known[len(applied) - 1 :]
-        return ConfiguredState(applied[-1][1], state)
-
-    def restore(self, state: ConfiguredState, index: int) -> Any:
-        """Adopt the configuration of a snapshot that ends at `index`, and return the machine's state."""
-        self._reset_to(index, state.configuration)
-        return state.state
-
-    def _reset_to(self, index: int, configuration: Configuration) -> None:
-        """Start from the configuration at `index`, and add those that follow in the log."""
-        log = self._server.log
-        later = _configurations(log.first_index, log.slice(log.first_index, log.last_index))
-        self._known = [(index, configuration), *later]
-        self._activate_newest()
-
-    def _activate_newest(self) -> None:
-        server, old_peers = self._server, self._server.peers
-        server.set_configuration(self._newest)
-        if server.role == "leader":
-            for peer in server.peers:
-                if peer not in old_peers:
-                    server.begin_replication(peer)
-
-    def _change(self) -> None:
-        self._activate_newest()
-        self.trace_members()
-
-    def trace_members(self) -> None:
-        """Emit the current members as a trace event, for the invariants and the analysis."""
-        current = self._newest
-        self._server.host.note("membership", current.voters, current.outgoing, current.learners)
-
-    # Changes ------------------------------------------------------------------------------------
-
-    def may_campaign(self) -> bool:
-        """Return whether this server is a voter. Learners and non-members do not campaign (etcd db54973).
+    def may_campaign(self, node: NodeId, commit_index: int) -> bool:
+        """Return whether `node` is a voter. Learners and non-members do not campaign (etcd db54973).
 
         A removed server may campaign until its removal is committed, because it may be the only one that has
         that entry. Its own vote does not count (Dissertation §4.2.2).
         """
-        me = self._server.id
-        if me in self._newest.deciding:
+        if node in self.newest.deciding:
             return True
-        last = self._known[-2:]
-        return len(last) == 2 and last[1][0] > self._server.commit_index and me in last[0][1].deciding
+        was_voter = len(self._known) > 1 and node in self._known[-2].configuration.deciding
+        return was_voter and not self.is_committed(commit_index)
 
-    def stopped_leading(self) -> None:
-        """Drop the pending admin commands. They are not passed on to the next leader."""
+    # Following the log --------------------------------------------------------------------------
+
+    def append(self, first_index: int, entries: Iterable[Entry]) -> None:
+        """Adopt any configurations among the entries that were just appended."""
+        configurations = _find_configurations(first_index, entries)
+        if configurations:
+            self._known += configurations
+            self._on_change(self.newest)
+
+    def truncate_from(self, index: int) -> None:
+        """Return to the newest configuration before `index`."""
+        if self._known[-1].log_index >= index:
+            self._known = [known for known in self._known if known.log_index < index]
+            self._on_change(self.newest)
+
+    def compact(self, index: int) -> Configuration:
+        """Return the configuration for a snapshot that ends at `index` (§7), and forget the earlier ones."""
+        covered = [known for known in self._known if known.log_index <= index]
+        self._known = self._known[len(covered) - 1 :]
+        return covered[-1].configuration
+
+    def restore(self, configuration: Configuration) -> None:
+        """Start from the configuration of the log's snapshot, and add those that follow in the log."""
+        log = self._log
+        later = _find_configurations(log.first_index, log.entries)
+        self._known = [_Logged(log.snapshot_index, configuration), *later]
+
+    # The leader's changes -----------------------------------------------------------------------
+
+    def request(self, change: ChangeMembers) -> None:
+        """Queue a change behind any that is in progress."""
+        self._wanted = apply_change(self._wanted or self.newest.leave_joint(), change)
+
+    def drop_requests(self) -> None:
+        """Drop the pending changes. They are not passed on to the next leader."""
         self._wanted = None
 
-    def on_change_members(self, source: NodeId, command: ChangeMembers) -> None:
-        """Queue a membership change behind any that is in progress. A follower forwards it to the leader."""
-        server = self._server
-        if server.role == "leader":
-            self._wanted = changed(self._wanted or self._newest.left(), command)
-            self._advance_change()
-        elif server.leader_id is not None and source == server.id:
-            server.host.send(server.leader_id, command)
+    def advance(self) -> Configuration | None:
+        """Adopt the next configuration towards the target, if any. It must become the next entry of the log.
 
-    def committed(self) -> None:
-        """Continue a pending change. A leader steps down once its removal as a voter is committed (§6)."""
-        server = self._server
-        if server.role == "leader":
-            self._advance_change()
-        index, configuration = self._known[-1]
-        if (
-            server.role == "leader"
-            and index <= server.commit_index
-            and server.id not in configuration.deciding
-        ):
-            server.step_down("removed")
-
-    def _advance_change(self) -> None:
-        """Append the next configuration towards the target, if that is allowed now.
-
-        The leader must wait until the previous change and an entry of its own term are committed (Ongaro's
-        correction of 2015), and until a leadership transfer has ended.
+        It takes effect before it is sent, so that new members receive it and removed ones do not.
         """
-        server = self._server
-        in_progress = self._known[-1][0] > server.commit_index
-        if in_progress or server.transferee is not None or not server.has_committed_in_term():
-            return
-        current, wanted = self._newest, self._wanted
+        current, wanted = self.newest, self._wanted
         if current.outgoing:
-            self._append(current.left())  # this also completes a joint change that an earlier leader began
+            following = current.leave_joint()  # this also completes a change that an earlier leader began
         elif wanted is None or wanted == current:
             self._wanted = None
+            return None
         else:
-            self._append(self._next(current, wanted))
+            following = self._plan_step(current, wanted)
+        self._known.append(_Logged(self._log.last_index + 1, following))
+        self._on_change(self.newest)
+        return following
 
-    def _next(self, current: Configuration, wanted: Configuration) -> Configuration:
+    def _plan_step(self, current: Configuration, wanted: Configuration) -> Configuration:
         if self._joint and set(wanted.voters) != set(current.voters):
             return replace(wanted, outgoing=current.voters)
         return one_step(current, wanted)
 
-    def _append(self, configuration: Configuration) -> None:
-        # Activate it before sending, so that new members receive it and removed ones do not.
-        self._known.append((self._server.log.last_index + 1, configuration))
-        self._change()
-        self._server.replicate(configuration)
+
+class _Logged(NamedTuple):
+    log_index: int
+    configuration: Configuration
 
 
-def _configurations(first_index: int, entries: tuple[Entry, ...]) -> list[tuple[int, Configuration]]:
+def _find_configurations(first_index: int, entries: Iterable[Entry]) -> list[_Logged]:
     """Return the configurations among entries, with their indices."""
     commands = ((index, entry.command) for index, entry in enumerate(entries, first_index))
-    return [(index, command) for index, command in commands if isinstance(command, Configuration)]
+    return [_Logged(index, command) for index, command in commands if isinstance(command, Configuration)]

@@ -31,7 +31,6 @@ from protocols.raft.messages import (
 from protocols.raft.parameters import RaftParameters
 from protocols.raft.server import Raft
 from protocols.raft.transport import sending_through
-from protocols.raft.variants.hashicorp import AsyncHeartbeats
 
 TIMEOUT = 10 * SECOND
 MAX_POOL = 3
@@ -158,10 +157,8 @@ class Transport:
 class CallingRaft(Raft):
     """A Raft server that exchanges its messages as the calls of hashicorp/raft."""
 
-    def __init__(
-        self, host: Host, group: Group, parameters: RaftParameters, storage: RaftStorage, **parts: Any
-    ) -> None:
-        super().__init__(sending_through(host, self._send), group, parameters, storage, **parts)
+    def __init__(self, host: Host, group: Group, parameters: RaftParameters, storage: RaftStorage) -> None:
+        super().__init__(sending_through(host, self._send), group, parameters, storage)
         self._send_datagram = host.send
         self._transport = Transport(host, self._on_call, self._on_response, self._on_failure)
         self._heartbeaters: dict[NodeId, Caller] = {}
@@ -174,9 +171,9 @@ class CallingRaft(Raft):
         super().start()
         self._transport.start()
 
-    def begin_replication(self, peer: NodeId) -> None:
+    def _add_follower(self, peer: NodeId) -> None:
         """Start two new loops for a follower. Those of an earlier term may still wait for a response."""
-        super().begin_replication(peer)
+        super()._add_follower(peer)
         self._heartbeaters[peer], self._replicators[peer] = Caller(peer), Caller(peer)
 
     def _stop_leading(self, reason: str) -> None:
@@ -236,5 +233,5 @@ class CallingRaft(Raft):
             caller.resumes_at = self.host.now() + backoff(caller.failures)
 
     def _next_heartbeat(self, peer: NodeId, backoff_ns: int) -> None:
-        assert isinstance(self.heartbeats, AsyncHeartbeats)
-        self.heartbeats.schedule_heartbeat(peer, backoff_ns)
+        assert self.async_heartbeats is not None
+        self.async_heartbeats.schedule_heartbeat(peer, backoff_ns)

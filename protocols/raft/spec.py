@@ -5,20 +5,31 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 from functools import partial
-from typing import Any
+from typing import Any, Protocol, TypeVar
 
 from protocols.api import BrokenRule, Environment, Group, Host, Preset, ProtocolSpec, Role
-from protocols.common.client_sessions import KeyValue, StateMachine, with_sessions
-from protocols.raft.extension import Extension
+from protocols.common.client_sessions import StateMachine, with_sessions
 from protocols.raft.log import RaftStorage
+from protocols.raft.observer import Observer
 from protocols.raft.parameters import PYSYNCOBJ_0_3, RaftParameters, check, conditions, quorum_rules
 from protocols.raft.server import Raft
-from protocols.raft.service import Member, Service
+from protocols.raft.service import Member, Service, add_service
+
+
+class ProductParameters(Protocol):
+    """The parameters dataclass of a product that runs Raft. It also has a field `nodes`."""
+
+    @property
+    def raft(self) -> RaftParameters:
+        """The settings of the model that behave like the product's."""
+
+
+P = TypeVar("P", bound=ProductParameters)
 
 
 def server_role(
     machine: Callable[[], StateMachine] | None = None,
-    service: Callable[[Member, Any], Service] = Service,
+    service: Callable[[Member, Any], Service] | None = None,
     count: Callable[[Any], int] = lambda parameters: parameters.nodes,
     contend: bool = True,
     process: Callable[..., Raft] = Raft,
@@ -34,8 +45,10 @@ def server_role(
         process: Creates a server. It takes the same arguments as `Raft`.
     """
     create = process  # a plain class where possible, so that users can derive from it
-    if machine is not None or service is not Service:
-        create = partial(process, machine=with_sessions(machine) if machine else KeyValue, service=service)
+    if machine is not None:
+        create = partial(create, machine=with_sessions(machine))
+    if service is not None:
+        create = add_service(create, service)
     return Role("contender" if contend else "server", "n" if contend else "s", count, create, RaftStorage)
 
 
@@ -48,7 +61,7 @@ def _rules(parameters: RaftParameters, environment: Environment) -> Iterable[Bro
 def make_spec(
     name: str = "raft",
     machine: Callable[[], StateMachine] | None = None,
-    service: Callable[[Member, Any], Service] = Service,
+    service: Callable[[Member, Any], Service] | None = None,
     process: Callable[..., Raft] = Raft,
 ) -> ProtocolSpec:
     """Return the specification of Raft, or of a variant with another state machine, service or process."""
@@ -70,36 +83,32 @@ def make_spec(
 def product_spec(
     name: str,
     summary: str,
-    parameters: type,
-    check: Callable[[Any], Iterable[str]],
-    notices: Callable[[Any], Iterable[str]] = lambda parameters: (),
+    parameters: type[P],
+    check: Callable[[P], Iterable[str]],
+    notices: Callable[[P], Iterable[str]] = lambda parameters: (),
     presets: tuple[Preset, ...] = (),
     *,
-    rules: Callable[[Any, Environment], Iterable[BrokenRule]],
+    rules: Callable[[P, Environment], Iterable[BrokenRule]],
     over_tcp: type[Raft],
     lossless_pause_ns: int | None = None,
-    extensions: Callable[[Any, Group, Raft], Iterable[Extension]] | None = None,
+    observer: Callable[[Raft, P, Group], Observer] | None = None,
 ) -> ProtocolSpec:
     """Return the specification of a product that runs Raft, and has settings and rules of its own.
 
-    The dataclass `parameters` has a field `nodes`, and a property `raft` that returns the `RaftParameters`
-    which its settings amount to. `over_tcp` is the server for scenarios in which TCP matters; see `Role`.
-    `extensions` returns the product's own components of a server, given the settings and the group.
+    `over_tcp` is the server for scenarios in which TCP matters; see `Role`. `observer` creates what the
+    product runs on top of each server.
     """
 
-    def role(server: type[Raft]) -> Role:
-        def create(host: Host, group: Group, settings: Any, storage: RaftStorage, **parts: Any) -> Raft:
-            if extensions is not None:
-                parts["extensions"] = partial(extensions, settings, group)
-            return server(host, group, settings.raft, storage, **parts)
+    def create(server_class: type[Raft], host: Host, group: Group, settings: P, storage: RaftStorage) -> Raft:
+        server = server_class(host, group, settings.raft, storage)
+        if observer is not None:
+            server.attach(observer(server, settings, group))
+        return server
 
-        return server_role(process=create)
-
+    role = server_role(process=partial(create, over_tcp))
     return replace(
         make_spec(name),
-        roles=(
-            replace(role(over_tcp), create_lossless=role(Raft).create, lossless_pause_ns=lossless_pause_ns),
-        ),
+        roles=(replace(role, create_lossless=partial(create, Raft), lossless_pause_ns=lossless_pause_ns),),
         summary=summary,
         parameters=parameters,
         check=check,

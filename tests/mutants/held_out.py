@@ -13,8 +13,6 @@ from protocols.lease.redlock import RedisNode
 from protocols.raft.membership import Membership
 from protocols.raft.reads import Reads
 from protocols.raft.server import Raft
-from protocols.raft.snapshots import Snapshots
-from protocols.raft.transfer import Transfer
 from protocols.zookeeper.client import ZooKeeperClient
 from protocols.zookeeper.history import History
 from protocols.zookeeper.server import Follower
@@ -32,36 +30,36 @@ HELD_OUT = {
     "N02": SourceMutant(
         "raft",
         "A snapshot holds the newest configuration, even if that is not committed.",
-        Membership.snapshot,
-        "ConfiguredState(applied[-1][1], state)",
-        "ConfiguredState(self._newest, state)",
+        Membership.compact,
+        "covered[-1].configuration",
+        "self.newest",
     ),
     "N03": SourceMutant(
         "raft",
         "A snapshot is labelled with the current term, not with that of its last entry.",
-        Snapshots.take,
-        "server.log.term_at(index)",
-        "server.current_term",
+        Raft._take_snapshot,
+        "self.log.term_at(index)",
+        "self.current_term",
     ),
     "N04": SourceMutant(
         "raft",
         "A configuration stays in force if it is the first of the truncated entries.",
-        Membership.truncated,
+        Membership.truncate_from,
         ">= index",
         "> index",
     ),
     "N05": SourceMutant(
         "raft",
         "A read joins a round of heartbeats that was sent before the read arrived.",
-        Reads._confirm,
+        Reads.confirm,
         "self._begin_round()",
         "if not self._waiting:\n                self._begin_round()",
     ),
     "N06": SourceMutant(
         "raft",
         "A TimeoutNow of an earlier term is obeyed.",
-        Transfer.on_timeout_now,
-        "message.term == server.current_term and ",
+        Raft.on_timeout_now,
+        "message.term == self.current_term and ",
         "",
     ),
     "N07": SourceMutant(

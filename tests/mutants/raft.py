@@ -21,9 +21,9 @@ from protocols.common.quorum import committed_index, majority
 from protocols.raft import make_spec, server
 from protocols.raft.log import HardState
 from protocols.raft.messages import AppendEntries, AppendEntriesReply, RequestVote, RequestVoteReply
+from protocols.raft.progress import Progress
 from protocols.raft.server import Raft
 from protocols.raft.timers import ElectionTimer
-from protocols.raft.variants import selection
 from tests.support.raft import TIMEOUT, RaftBench, append, figure_8_d, log_terms, request, storage
 
 Story = Callable[[ProtocolSpec], Any]
@@ -38,7 +38,7 @@ CASES: list[tuple[str, Story, Any, Any]] = []
 
 
 def known(number: str, story: Story, right: Any, wrong: Any) -> Callable[[Mutant], Mutant]:
-    """Return a decorator that registers a mutant: a subclass of the server or of one of its components."""
+    """Return a decorator that registers a mutant: a subclass of the server or of one of its parts."""
 
     def add(mutant: Mutant) -> Mutant:
         CLASSES[number] = mutant
@@ -55,7 +55,7 @@ def _process(mutant: type) -> Callable[..., Raft]:
 
     def with_mutated_part(*arguments: Any, **more: Any) -> Raft:
         name = mutant.__bases__[0].__name__
-        with patch.object(server if hasattr(server, name) else selection, name, mutant):
+        with patch.object(server, name, mutant):
             return Raft(*arguments, **more)
 
     return with_mutated_part
@@ -339,7 +339,7 @@ class OldTermCommitted(Raft):
     """An entry of an earlier term is committed by counting copies (PySyncObj 169)."""
 
     def _advance_commit_index(self) -> None:
-        index = committed_index(self.match_index.values())
+        index = committed_index(self.progress.match_index.values())
         if index > self.commit_index:
             self.commit(index)
 
@@ -359,7 +359,7 @@ class HalfIsEnough(Raft):
     """Half of the servers, rounded down, commit an entry (akka-raft 42)."""
 
     def _advance_commit_index(self) -> None:
-        copies = sorted(self.match_index.values(), reverse=True)
+        copies = sorted(self.progress.match_index.values(), reverse=True)
         index = copies[max(len(copies) // 2 - 1, 0)]
         if index > self.commit_index and self.log.term_at(index) == self.current_term:
             self.commit(index)
@@ -419,7 +419,7 @@ def answers_out_of_order(spec: ProtocolSpec) -> Any:
     bench.tell("c1", "n1", request(1))
     bench.settle()
     bench.tell("n2", "n1", AppendEntriesReply(1, True, 1, 0, 0))
-    return (bench.raft("n1").match_index["n2"], bench.raft("n1").next_index["n2"])
+    return (bench.raft("n1").progress.match_index["n2"], bench.raft("n1").progress.next_index["n2"])
 
 
 @known("R15", answers_out_of_order, (2, 3), (1, 2))
@@ -429,7 +429,7 @@ class MatchMovesBack(Raft):
     def _on_ack(self, source: NodeId, match: int) -> None:
         super()._on_ack(source, match)
         if source != self.id:
-            self.match_index[source], self.next_index[source] = match, match + 1
+            self.progress.match_index[source], self.progress.next_index[source] = match, match + 1
 
 
 def high_commit_index(spec: ProtocolSpec) -> Any:
@@ -533,11 +533,11 @@ def empty_follower(spec: ProtocolSpec) -> Any:
 
 
 @known("R26", empty_follower, [1, 1, 2], [])
-class NeverBacksUp(Raft):
+class NeverBacksUp(Progress):
     """A refusal does not move next_index (akka-raft 58b)."""
 
-    def _back_up(self, source: NodeId, message: AppendEntriesReply) -> int:
-        return self.next_index[source]
+    def _find_conflict(self, peer: NodeId, refusal: AppendEntriesReply) -> int:
+        return self.next_index[peer]
 
 
 def inherited_entries_without_traffic(spec: ProtocolSpec) -> Any:

@@ -8,16 +8,15 @@ that a process sends waits in one queue.
 
 from __future__ import annotations
 
-from collections.abc import Container
+from collections.abc import Callable, Container
 from typing import Any
 from unittest.mock import patch
 
 from protocols.api import ChangeMembers, Entry, NodeId, ProtocolSpec, Request, TransferLeadership
 from protocols.common.client_sessions import NOOP, KeyValueState
 from protocols.common.quorum import has_majority, majority
-from protocols.raft.clients import Clients
-from protocols.raft.log import Appended, HardState, RaftStorage
-from protocols.raft.membership import Configuration, ConfiguredState, Membership, first_configuration
+from protocols.raft.log import Appended, HardState, Log, RaftStorage
+from protocols.raft.membership import Configuration, Membership
 from protocols.raft.messages import (
     AppendEntries,
     AppendEntriesReply,
@@ -34,7 +33,6 @@ from protocols.raft.messages import (
 )
 from protocols.raft.reads import Confirmed, Reads
 from protocols.raft.server import Raft
-from protocols.raft.snapshots import Snapshots
 from protocols.raft.timers import NEVER, CheckQuorum
 from protocols.raft.transfer import Transfer
 from tests.mutants.raft import CASES as CASES
@@ -91,11 +89,11 @@ def read_while_cut_off(spec: ProtocolSpec) -> Any:
 
 
 @known("X01", read_while_cut_off, [], [None])
-class LocalReads(Reads):
+class LocalReads(Raft):
     """A leader reads without asking anybody (Consul 54, etcd 0.4.1)."""
 
-    def _confirm(self, then: Confirmed) -> None:
-        then(self._server.commit_index)
+    def confirm_leadership(self, then: Confirmed) -> None:
+        then(self.commit_index)
 
 
 def read_at_a_new_leader(spec: ProtocolSpec) -> Any:
@@ -166,11 +164,11 @@ def deposed_between_round_and_answer(spec: ProtocolSpec) -> Any:
 class ReadsAfterFall(Reads):
     """A read is answered although the leader was deposed meanwhile (etcd 20418)."""
 
-    def stopped_leading(self) -> None:
+    def fail_all(self) -> None:
         while self._waiting:
             _, index, then = self._waiting.popleft()
             then(index)
-        super().stopped_leading()
+        super().fail_all()
 
 
 def late_answers(spec: ProtocolSpec) -> Any:
@@ -232,14 +230,12 @@ def divergent_follower_hears_a_round(spec: ProtocolSpec) -> Any:
 
 
 @known("R17", divergent_follower_hears_a_round, ([1, 2], 0), ([1, 2], 2))
-class HeartbeatWithFullCommit(Reads):
+class HeartbeatWithFullCommit(Raft):
     """A heartbeat, which has no check of the log, carries the leader's whole commit index."""
 
-    def _begin_round(self) -> None:
-        self.round += 1
-        leader = self._server
-        for peer in leader.peers:
-            leader.host.send(peer, Heartbeat(leader.current_term, self.round, leader.commit_index))
+    def _send_round(self, number: int) -> None:
+        for peer in self.peers:
+            self.host.send(peer, Heartbeat(self.current_term, number, self.commit_index))
 
 
 # Leases ----------------------------------------------------------------------------------------------
@@ -283,7 +279,7 @@ class LeaseFromAnswer(Reads):
     """The lease begins when the answers come."""
 
     def _extend_lease(self, sent_at: int) -> None:
-        super()._extend_lease(self._server.host.now())
+        super()._extend_lease(self._host.now())
 
 
 def early_candidate(spec: ProtocolSpec) -> Any:
@@ -313,11 +309,13 @@ def slow_clock(spec: ProtocolSpec) -> Any:
 
 
 @known("X09", slow_clock, [], [None])
-class DriftIgnored(Reads):
+class DriftIgnored(Raft):
     """The lease is as long as the timeout, whatever the clocks do."""
 
-    def _extend_lease(self, sent_at: int) -> None:
-        self.lease_until = sent_at + self._server.election_timer.shortest
+    def start(self) -> None:
+        super().start()
+        if self.reads is not None:
+            self.reads.lease_length = self.election_timer.shortest
 
 
 def read_after_a_transfer_that_failed(spec: ProtocolSpec) -> Any:
@@ -517,7 +515,8 @@ def transfer_to_a_dead_target(spec: ProtocolSpec) -> Any:
     bench = elected(spec, leadership_transfer=True)
     bench.crash("n3")
     bench.tell("n1", "n1", TransferLeadership("n3"))
-    bench.fire("n1", "transfer")
+    if bench.hosts["n1"].timers["transfer"].after_ns is not None:
+        bench.fire("n1", "transfer")
     bench.tell("c1", "n1", request(1))
     return bench.raft("n1").log.last_index
 
@@ -526,9 +525,9 @@ def transfer_to_a_dead_target(spec: ProtocolSpec) -> Any:
 class TransferNeverEnds(Transfer):
     """A transfer that failed is not given up (hashicorp/raft 493)."""
 
-    def _abort(self) -> None:
-        if self._server.role != "leader":
-            super()._abort()
+    def begin(self, target: NodeId, term: int) -> None:
+        super().begin(target, term)
+        self._timer.cancel()
 
 
 def command_during_a_transfer(spec: ProtocolSpec) -> Any:
@@ -540,13 +539,13 @@ def command_during_a_transfer(spec: ProtocolSpec) -> Any:
 
 
 @known("X25b", command_during_a_transfer, 1, 2)
-class AcceptsInTransfer(Clients):
+class AcceptsInTransfer(Raft):
     """Commands are accepted during a transfer, so that the target may never catch up."""
 
     def on_request(self, source: NodeId, request: Request) -> None:
-        transferee, self._server.transferee = self._server.transferee, None
+        transferee, self.transfer.target = self.transfer.target, None
         super().on_request(source, request)
-        self._server.transferee = transferee
+        self.transfer.target = transferee
 
 
 def campaign_after_a_transfer(spec: ProtocolSpec) -> Any:
@@ -618,7 +617,7 @@ def three_to_five(spec: ProtocolSpec) -> Any:
 class DirectSwitch(Membership):
     """The old configuration is replaced by any other in one step (Raft §6, Figure 10)."""
 
-    def _next(self, now: Configuration, wanted: Configuration) -> Configuration:
+    def _plan_step(self, current: Configuration, wanted: Configuration) -> Configuration:
         return wanted
 
 
@@ -651,15 +650,17 @@ def uncommitted_change(spec: ProtocolSpec) -> Any:
 
 
 @known("X30", uncommitted_change, FOUR, THREE)
-class InForceWhenCommitted(Membership):
+class InForceWhenCommitted(Raft):
     """A configuration is in force only when it is committed."""
 
-    def _change(self) -> None:
+    def _on_configuration(self, configuration: Configuration) -> None:
         pass
 
-    def committed(self) -> None:
-        super().committed()
-        self._activate_newest()
+    def commit(self, index: int) -> None:
+        super().commit(index)
+        if self.membership is not None:
+            with patch.object(self, "_trace_members", lambda: None):
+                super()._on_configuration(self.membership.newest)
 
 
 def removed_server_times_out(spec: ProtocolSpec) -> Any:
@@ -716,9 +717,8 @@ def leader_dies_while_joint(spec: ProtocolSpec) -> Any:
 class JointNeverLeft(Membership):
     """A leader does not finish the joint change of the one before (etcd 477ebd8)."""
 
-    def _advance_change(self) -> None:
-        if self._wanted is not None:
-            super()._advance_change()
+    def advance(self) -> Configuration | None:
+        return None if self._wanted is None else super().advance()
 
 
 # Snapshots -------------------------------------------------------------------------------------------
@@ -733,13 +733,13 @@ def snapshot_of_a_prefix(spec: ProtocolSpec) -> Any:
 
 
 @known("X33", snapshot_of_a_prefix, [1], [])
-class SnapshotDiscardsSuffix(Snapshots):
+class SnapshotDiscardsSuffix(Raft):
     """A snapshot replaces a longer log that agrees with it (etcd 80615be)."""
 
     def _restore(self, message: InstallSnapshot) -> None:
         super()._restore(message)
-        if self._server.log.last_index > message.last_included_index:
-            self._server._truncate_from(message.last_included_index + 1)
+        if self.log.last_index > message.last_included_index:
+            self._truncate_from(message.last_included_index + 1)
 
 
 def snapshot_that_is_late(spec: ProtocolSpec) -> Any:
@@ -752,11 +752,11 @@ def snapshot_that_is_late(spec: ProtocolSpec) -> Any:
 
 
 @known("X34", snapshot_that_is_late, 3, 2)
-class OldSnapshotRestored(Snapshots):
+class OldSnapshotRestored(Raft):
     """A snapshot older than the state machine takes it back."""
 
     def on_install_snapshot(self, source: NodeId, message: InstallSnapshot) -> None:
-        self._server.commit_index = min(self._server.commit_index, message.last_included_index - 1)
+        self.commit_index = min(self.commit_index, message.last_included_index - 1)
         super().on_install_snapshot(source, message)
 
 
@@ -769,13 +769,12 @@ def snapshot_is_acknowledged(spec: ProtocolSpec) -> Any:
 
 
 @known("X38", snapshot_is_acknowledged, 2, 0)
-class SnapshotAcknowledgedEarly(Snapshots):
+class SnapshotAcknowledgedEarly(Raft):
     """A snapshot is acknowledged before it is saved."""
 
     def _restore(self, message: InstallSnapshot) -> None:
-        server = self._server
-        assert server.leader_id is not None
-        server.host.send(server.leader_id, InstallSnapshotReply(message.term, message.last_included_index))
+        assert self.leader_id is not None
+        self.host.send(self.leader_id, InstallSnapshotReply(message.term, message.last_included_index))
         super()._restore(message)
 
 
@@ -796,7 +795,12 @@ def restart_from_a_snapshot(spec: ProtocolSpec) -> Any:
 class SnapshotWithoutMembers(Membership):
     """A snapshot does not hold the configuration (etcd a424e5b)."""
 
-    def snapshot(self, state: Any) -> ConfiguredState:
-        super().snapshot(state)
-        everybody = tuple(sorted(self._server.priorities))
-        return ConfiguredState(first_configuration(self._server.parameters, everybody), state)
+    def __init__(
+        self, log: Log, first: Configuration, joint: bool, on_change: Callable[[Configuration], None]
+    ) -> None:
+        super().__init__(log, first, joint, on_change)
+        self._first = first
+
+    def compact(self, index: int) -> Configuration:
+        super().compact(index)
+        return self._first

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from protocols.raft.server import Raft
-from protocols.raft.snapshots import Snapshots
 from protocols.zookeeper.server import Follower
 from tests.mutants.patching import SourceMutant
 
@@ -20,9 +19,9 @@ SUBTLE = {
     "S02": SourceMutant(
         "raft",
         "The reply to InstallSnapshot acknowledges the follower's last index, not the snapshot's.",
-        Snapshots.on_install_snapshot,
+        Raft.on_install_snapshot,
         "InstallSnapshotReply(message.term, message.last_included_index)",
-        "InstallSnapshotReply(message.term, server.log.last_index)",
+        "InstallSnapshotReply(message.term, self.log.last_index)",
     ),
     "S03": SourceMutant(
         "raft",

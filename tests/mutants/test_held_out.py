@@ -136,7 +136,7 @@ def late_timeout_now() -> bool:
     bench.settle()
     bench.tell(late.source, late.target, late.message)
     bench.settle(("n1", "n3"))
-    return bench.raft("n3").member.is_leader and bench.raft("n2").reads_alone()
+    return bench.raft("n3").role == "leader" and bench.raft("n2").reads_alone()
 
 
 def restart_between_votes() -> bool:

@@ -11,9 +11,11 @@ from protocols.etcd.client import Do
 from protocols.etcd.election import Contender, Election, ElectionError
 from protocols.etcd.messages import Get, LeaseGrant, LeaseId
 from protocols.etcd.parameters import EtcdParameters
+from protocols.etcd.service import EtcdService
 from protocols.etcd.store import EtcdMachine
 from protocols.testing import FollowedNow, LedNow, TimerCancelled, TimerSet
 from sim.steps.bench import Bench
+from tests.support.raft import member_of
 
 S = 1_000_000_000
 
@@ -100,7 +102,9 @@ class EtcdBench(Bench):
         """Let a member renew the oldest lease; the answer comes into the list that is returned."""
         heard: list[int] = []
         process: Any = self.processes[member]
-        process.member.service._renewals.renew(self.lease(), heard.append)
+        service = member_of(process).service
+        assert isinstance(service, EtcdService)
+        service._renewals.renew(self.lease(), heard.append)
         self._perform(member)
         return heard
 
@@ -125,7 +129,7 @@ class EtcdBench(Bench):
     def member(self) -> NodeId:
         """Return the member that leads its Raft."""
         members: dict[NodeId, Any] = {name: self.processes.get(name) for name in self.group.servers}
-        leads = [name for name, process in members.items() if process and process.member.is_leader]
+        leads = [name for name, process in members.items() if process and process.role == "leader"]
         return max(leads, key=lambda name: members[name].current_term)
 
     def leaders(self) -> list[NodeId]:

@@ -13,6 +13,7 @@ from protocols.raft.log import Appended, HardState, RaftStorage, SnapshotTaken
 from protocols.raft.messages import AppendEntries, RequestVote, RequestVoteReply
 from protocols.raft.parameters import RaftParameters
 from protocols.raft.server import Raft
+from protocols.raft.service import Member, Service
 from protocols.testing import Effect, LedNow, Noted, RecordingHost, Saved, Sent, TimerSet
 from sim.scenario import Scenario
 from sim.steps.bench import Bench
@@ -65,6 +66,14 @@ def server(image: RaftStorage | None = None, **settings: Any) -> tuple[Raft, Rec
     raft.start()
     host.take()
     return raft, host
+
+
+def member_of(raft: Raft) -> Member:
+    """Return the `Member` of a server. One that has none gets it now, with a service that does nothing."""
+    if not raft.observers:
+        raft.attach(Member(raft, Service, raft.parameters))
+    (member,) = (observer for observer in raft.observers if isinstance(observer, Member))
+    return member
 
 
 def leader(image: RaftStorage | None = None, **settings: Any) -> tuple[Raft, RecordingHost]:

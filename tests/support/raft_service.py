@@ -11,7 +11,7 @@ from protocols.raft.parameters import RaftParameters
 from protocols.raft.server import Raft
 from protocols.raft.service import Member, Service
 from sim.steps.bench import Bench
-from tests.support.raft import RaftBench, request
+from tests.support.raft import RaftBench, member_of, request
 
 
 class Counter:
@@ -90,7 +90,7 @@ def server_of(bench: Bench, node: str) -> Raft:
 
 
 def heard(bench: RaftBench, node: str) -> list[Any]:
-    service = server_of(bench, node).member.service
+    service = member_of(server_of(bench, node)).service
     assert isinstance(service, Watched)
     return service.heard
 
@@ -108,7 +108,7 @@ def add(serial: int, number: int) -> Request:
 def propose(bench: RaftBench, node: str, number: int) -> list[Any]:
     """Let a server's service propose; return the list that will hold what it is told."""
     told: list[Any] = []
-    server_of(bench, node).member.propose(
+    member_of(server_of(bench, node)).propose(
         ("add", number), lambda outcome, result: told.append((outcome, result))
     )
     bench._perform(node)

@@ -8,14 +8,13 @@ The workload has no clients, so that a change to those does not invalidate the t
 from __future__ import annotations
 
 from dataclasses import replace
-from functools import partial
 from typing import Any
 
 from protocols.api import MS, ProtocolSpec
 from protocols.common.client_sessions import NOOP
 from protocols.etcd import cluster
 from protocols.raft.hashicorp import LIBRARY, VAULT
-from protocols.raft.service import Member, Service
+from protocols.raft.service import Member, Service, add_service
 
 WRITE_INTERVAL_MS = 233
 """A prime, so that the writes are in step with no heartbeat."""
@@ -44,7 +43,7 @@ def with_writes(model: str) -> str:
 
 def _writing(spec: ProtocolSpec) -> ProtocolSpec:
     role: Any = spec.roles[0]
-    create, lossless = (partial(each, service=Writer) for each in (role.create, role.create_lossless))
+    create, lossless = (add_service(plain, Writer) for plain in (role.create, role.create_lossless))
     return replace(spec, roles=(replace(role, create=create, create_lossless=lossless),))
 
 

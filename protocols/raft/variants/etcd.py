@@ -5,16 +5,14 @@ Source: etcd-io/raft, `raft.go`. The settings of the etcd server are in `protoco
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from math import ceil
-from typing import TYPE_CHECKING
 
 from protocols.api import Host, NodeId, Timer
-from protocols.raft.extension import Extension
-from protocols.raft.timers import ElectionTimer
-
-if TYPE_CHECKING:
-    from protocols.raft.server import Raft
+from protocols.raft.membership import Configuration
+from protocols.raft.parameters import RaftParameters
+from protocols.raft.progress import Progress
+from protocols.raft.timers import ElectionTimer, Role
 
 SLACK_NS = 1_000
 """A tick counts as complete this long before its end, because rounding can make a timer fire early."""
@@ -52,9 +50,11 @@ class TickTimer:
 class TickingTimer(ElectionTimer):
     """An election timer that counts ticks, and draws its timeout only for a new term or role (`tick`)."""
 
-    def __init__(self, server: Raft, on_timeout: Callable[[], None]) -> None:
-        self.ticks = Ticks(server.host, server.parameters.tick)
-        super().__init__(server, on_timeout)
+    def __init__(
+        self, host: Host, parameters: RaftParameters, rank: int, on_timeout: Callable[[], None]
+    ) -> None:
+        self.ticks = Ticks(host, parameters.tick)
+        super().__init__(host, parameters, rank, on_timeout)
         self._now, self.draw = self.ticks.now, self._draw
         self._refusals: set[NodeId] = set()  # the servers that refused the current campaign
         self._redraw()
@@ -63,61 +63,53 @@ class TickingTimer(ElectionTimer):
         """Return a timer that counts the same ticks."""
         return TickTimer(super().new_timer(name, callback), self.ticks)
 
-    def became_follower(self, previous_role: str) -> None:
+    def on_follow(self, previous_role: Role) -> None:
         """Draw a new timeout, and restart the timer (`becomeFollower`).
 
         A candidate that cannot win thus delays the others with each new term. etcd has no priorities, with
         which a preferred candidate could do that forever, so with them the timer keeps running.
         """
+        super().on_follow(previous_role)
         self._redraw()
-        if previous_role != "leader" and not self._server.parameters.priorities:
+        if previous_role != "leader" and not self._parameters.priorities:
             self.reset()
 
-    def began_campaign(self) -> None:
+    def on_campaign(self, role: Role) -> None:
         """Restart the timer. A candidate draws a new timeout, and a pre-candidate keeps its own."""
         self._refusals = set()
-        if self._server.role == "candidate":
+        if role == "candidate":
             self._redraw()
-        self.reset()
+        super().on_campaign(role)
 
-    def vote_refused(self, source: NodeId) -> None:
-        """Give up a campaign that cannot be won any more, which draws a new timeout (`VoteLost`)."""
-        server = self._server
+    def count_refusal(self, source: NodeId, configuration: Configuration) -> bool:
+        """Return whether the campaign ends, because it cannot be won any more (`VoteLost`)."""
         self._refusals.add(source)
-        if not server.is_quorum(set(server.members) - self._refusals):
-            server.become_follower(server.current_term, "vote_lost")
+        return not configuration.is_quorum(set(configuration.members) - self._refusals)
 
     def _redraw(self) -> None:
         """Draw the timeout from [n, 2n - 1] ticks (`resetRandomizedElectionTimeout`)."""
-        parameters = self._server.parameters
+        parameters = self._parameters
         ticks = parameters.election_ticks
-        self._drawn_ns = self._server.host.random.randrange(ticks, 2 * ticks) * parameters.tick
+        self._drawn_ns = self._host.random.randrange(ticks, 2 * ticks) * parameters.tick
 
     def _timeout(self, first: int, last: int) -> int:
         return self._drawn_ns
 
 
-class CommitAnnouncements(Extension):
+class CommitAnnouncements:
     """Sends a new commit index to the followers at once (`bcastAppend` after `maybeCommit`)."""
 
-    def __init__(self, server: Raft) -> None:
-        self._server = server
+    def __init__(self, progress: Progress, send_entries: Callable[[Iterable[NodeId]], None]) -> None:
+        self._progress, self._send_entries = progress, send_entries
         self._announced: dict[NodeId, int] = {}  # the last commit index announced to each follower
 
-    def stopped_leading(self) -> None:
+    def announce(self, commit_index: int, peers: Iterable[NodeId]) -> None:
+        """Send a heartbeat to the idle followers that do not know the index yet."""
+        for peer in peers:
+            if self._announced.get(peer, 0) < commit_index and self._progress.is_idle(peer):
+                self._announced[peer] = commit_index
+                self._send_entries((peer,))
+
+    def reset(self) -> None:
         """Forget what was announced."""
         self._announced = {}
-
-    def committed(self) -> None:
-        """Announce the commit to the followers that have nothing in flight."""
-        if self._server.role == "leader":
-            for peer in self._server.peers:
-                self.acknowledged(peer)
-
-    def acknowledged(self, source: NodeId) -> None:
-        """Announce the commit index to a follower, if it has nothing in flight and does not know it yet."""
-        server = self._server
-        is_idle = not server.in_flight[source] and server.next_index[source] > server.log.last_index
-        if server.role == "leader" and is_idle and self._announced.get(source, 0) < server.commit_index:
-            self._announced[source] = server.commit_index
-            server.send_entries((source,))

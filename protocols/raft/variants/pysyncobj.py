@@ -8,15 +8,10 @@ Source: PySyncObj 0.3.17, `TcpConnection.send`, which checks the time since the 
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterable
 
-from protocols.api import NodeId, message
-from protocols.raft.extension import Extension
-from protocols.raft.messages import FixedSize, RequestVote
-from protocols.raft.transport import sending_through
-
-if TYPE_CHECKING:
-    from protocols.raft.server import Raft
+from protocols.api import Host, NodeId, message
+from protocols.raft.messages import FixedSize
 
 
 @message
@@ -26,44 +21,36 @@ class Connected(FixedSize):
     label = "connected"
 
 
-class IdleConnections(Extension):
+class IdleConnections:
     """Tracks when each peer was last heard from, only as precisely as vote requests require."""
 
-    def __init__(self, server: Raft) -> None:
-        self._server, self._post = server, server.host.send
-        server.host = sending_through(server.host, self._send)
-        self._timeout_ns = server.parameters.idle_timeout
+    def __init__(self, host: Host, timeout_ns: int) -> None:
+        self._host, self._timeout_ns = host, timeout_ns
         self._heard_at: dict[NodeId, int] = {}
-        self.handlers = {Connected: self._on_connected}
 
-    def start(self) -> None:
+    def start(self, peers: Iterable[NodeId]) -> None:
         """Connect to all others."""
-        for peer in self._server.peers:
+        for peer in peers:
             self._connect(peer)
 
-    def stopped_leading(self) -> None:
-        """Mark all connections as active, because a leader has been exchanging messages with every peer."""
-        self._heard_at = dict.fromkeys(self._server.peers, self._server.host.now())
-
-    def _send(self, to: NodeId, message: Any) -> None:
-        if not isinstance(message, RequestVote) or self.gets_through(to):
-            self._post(to, message)
+    def mark_active(self, peers: Iterable[NodeId]) -> None:
+        """Record that messages were exchanged with all peers until now, as is true of a leader."""
+        self._heard_at = dict.fromkeys(peers, self._host.now())
 
     def gets_through(self, peer: NodeId) -> bool:
         """Return whether a message sent to `peer` now would arrive. If not, reconnect."""
-        now = self._server.host.now()
+        now = self._host.now()
         if now - self._heard_at.get(peer, now) < self._timeout_ns:
             self._heard_at[peer] = now  # the peer will reply
             return True
-        self._server.host.narrate(
-            "lost its request to {peer}, whose idle connection had timed out", peer=peer
-        )
+        self._host.narrate("lost its request to {peer}, whose idle connection had timed out", peer=peer)
         self._connect(peer)
         return False
 
     def _connect(self, peer: NodeId) -> None:
-        self._heard_at[peer] = self._server.host.now()
-        self._server.host.send(peer, Connected())
+        self._heard_at[peer] = self._host.now()
+        self._host.send(peer, Connected())
 
-    def _on_connected(self, source: NodeId, _: Connected) -> None:
-        self._heard_at[source] = self._server.host.now()
+    def on_connected(self, source: NodeId, _: Connected) -> None:
+        """Accept a new connection."""
+        self._heard_at[source] = self._host.now()

@@ -21,8 +21,8 @@ from protocols.etcd import election
 from protocols.etcd.client import Deleted
 from protocols.etcd.messages import Get
 from protocols.lease.database_row import Row, Surrender
+from protocols.raft.reads import Reads
 from protocols.raft.server import Raft
-from protocols.raft.transfer import Transfer
 from sim.errors import UserError
 from tests.support.scenarios import scenario_file
 
@@ -380,10 +380,7 @@ def test_the_deleted_key_of_a_waiter_is_shown(monkeypatch: pytest.MonkeyPatch) -
 
 
 def test_a_late_transfer_is_shown(monkeypatch: pytest.MonkeyPatch) -> None:
-    def restores_the_lease(self: Any) -> None:
-        self._server.transferee, self._server.reads._lease_revoked = None, False
-
-    monkeypatch.setattr(Transfer, "_abort", restores_the_lease)
+    monkeypatch.setattr(Reads, "revoke_lease", lambda self: None)
 
     late = [
         step for step in chain_of(LATE_TRANSFER, "read_lease") if step.fields.get("label") == "campaign now"

@@ -126,7 +126,7 @@ def test_a_refusal_closes_the_pipeline(leader: Server, term: int) -> None:
     leader.deliver(log, AppendEntriesReply(term, False, 0, 1, 0))
 
     assert not log.is_open
-    assert leader.raft.member.is_leader == (term == 1)
+    assert (leader.raft.role == "leader") == (term == 1)
 
 
 def test_each_call_is_given_up_after_ten_seconds(leader: Server) -> None:

@@ -10,7 +10,7 @@ from protocols.raft import make_spec, server_role
 from protocols.raft.parameters import RaftParameters, check
 from protocols.raft.service import Member, Proposal, Propose, Service
 from sim.steps.bench import Bench
-from tests.support.raft import RaftBench, request
+from tests.support.raft import RaftBench, member_of, request
 from tests.support.raft_service import (
     SPEC,
     Changed,
@@ -120,7 +120,7 @@ def test_a_read_at_any_server_sees_what_was_committed_before() -> None:
     bench.tell("c1", "n1", add(1, 5))
     bench.settle()
     seen: list[Any] = []
-    server_of(bench, "n2").member.read_index(lambda sure: seen.append((sure, machine(bench, "n2").total)))
+    member_of(server_of(bench, "n2")).read_index(lambda sure: seen.append((sure, machine(bench, "n2").total)))
     bench._perform("n2")
     bench.settle()
     bench.fire("n1", "heartbeat")
@@ -132,7 +132,7 @@ def test_a_read_at_any_server_sees_what_was_committed_before() -> None:
 def test_a_read_that_no_leader_confirms_is_told_so() -> None:
     """Nobody is known to lead."""
     seen: list[bool] = []
-    server_of(RaftBench(3, SPEC), "n2").member.read_index(seen.append)
+    member_of(server_of(RaftBench(3, SPEC), "n2")).read_index(seen.append)
 
     assert seen == [False]
 
@@ -141,7 +141,7 @@ def test_what_is_abandoned_is_never_told() -> None:
     """A service that has timed out does not want to hear."""
     bench = cluster()
     told: list[Any] = []
-    member = server_of(bench, "n1").member
+    member = member_of(server_of(bench, "n1"))
     member.abandon(member.propose(("add", 4), lambda outcome, result: told.append(outcome)))
     bench._perform("n1")
     bench.settle()
@@ -223,7 +223,7 @@ def test_servers_beside_contenders() -> None:
     bench.settle()
 
     assert bench.group.servers == ("s1", "s2", "s3")
-    assert server_of(bench, "s2").member.is_leader
+    assert server_of(bench, "s2").role == "leader"
     assert server_of(bench, "s1").leader_id == "s2"
 
 
@@ -241,6 +241,6 @@ def test_a_service_that_needs_little_says_little() -> None:
     bench.elect("n1")
     bench.tell("c1", "n1", request(1, "put", "k", 1))
 
-    service = server_of(bench, "n1").member.service
+    service = member_of(server_of(bench, "n1")).service
     assert isinstance(service, Counting)
     assert service.count == 1

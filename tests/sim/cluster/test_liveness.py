@@ -10,7 +10,7 @@ import pytest
 from leadersim import run
 from protocols.api import SECOND
 from protocols.quorum_rules import ClusterView, ElectionBlocked, QuorumRules
-from protocols.raft.membership import Membership
+from protocols.raft.server import Raft
 from protocols.raft.timers import CheckQuorum
 from sim.cluster.cluster import Cluster
 from sim.engine.node import Node
@@ -232,7 +232,7 @@ def test_a_leader_that_is_isolated_must_step_down_where_guaranteed(monkeypatch: 
     assert violations([], {"name": "raft"}, isolate="leader") == []
     assert violations([], checking, isolate="leader") == []
 
-    monkeypatch.setattr(CheckQuorum, "became_leader", lambda self: None)
+    monkeypatch.setattr(CheckQuorum, "start", lambda self: None)
     assert violations([], checking, isolate="leader") == ["step_down"]
 
 
@@ -244,7 +244,7 @@ def test_a_change_of_members_must_end(monkeypatch: pytest.MonkeyPatch) -> None:
     change = [{"at": "2s", "members": {"voters": "n3"}}]
     assert violations(change, JOINT) == []
 
-    monkeypatch.setattr(Membership, "committed", lambda self: None)
+    monkeypatch.setattr(Raft, "_continue_change", lambda self, membership: None)
     assert violations(change, JOINT) == ["unfinished_change"]
 
 

@@ -51,8 +51,8 @@ def test_a_new_leader_initialises_its_view_of_the_followers() -> None:
     raft, _ = leader(storage(1, 1))
 
     # The last entry at the election was 2; the no-op is one of the new term already.
-    assert raft.next_index == dict.fromkeys(PEERS, 3)
-    assert raft.match_index == dict.fromkeys(("n1", *PEERS), 0) | {"n1": 0}
+    assert raft.progress.next_index == dict.fromkeys(PEERS, 3)
+    assert raft.progress.match_index == dict.fromkeys(("n1", *PEERS), 0) | {"n1": 0}
 
 
 # AppendEntries ----------------------------------------------------------------------------------

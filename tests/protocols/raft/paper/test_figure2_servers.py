@@ -239,8 +239,8 @@ def test_leaders_3_success_moves_the_indices_of_that_follower() -> None:
 
     tell(raft, "n2", AppendEntriesReply(2, True, 3, 0, 0))
 
-    assert (raft.match_index["n2"], raft.next_index["n2"]) == (3, 4)
-    assert (raft.match_index["n3"], raft.next_index["n3"]) == (0, 3)
+    assert (raft.progress.match_index["n2"], raft.progress.next_index["n2"]) == (3, 4)
+    assert (raft.progress.match_index["n3"], raft.progress.next_index["n3"]) == (0, 3)
 
 
 def test_leaders_3_a_refusal_moves_next_index_back_and_tries_again() -> None:
@@ -249,7 +249,7 @@ def test_leaders_3_a_refusal_moves_next_index_back_and_tries_again() -> None:
 
     effects = effects_of(raft, host, "n2", AppendEntriesReply(2, False, 0, 2, 0))
 
-    assert raft.next_index["n2"] == 2
+    assert raft.progress.next_index["n2"] == 2
     assert effects == [Sent("n2", AppendEntries(2, 1, 1, entries(1, 2), 0))]
 
 

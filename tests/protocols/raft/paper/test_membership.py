@@ -6,7 +6,7 @@ import pytest
 
 from protocols.api import SECOND, ChangeMembers, Entry, TransferLeadership
 from protocols.common.client_sessions import NOOP, KeyValue
-from protocols.raft.membership import Configuration, ConfiguredState, changed
+from protocols.raft.membership import Configuration, ConfiguredState, apply_change
 from protocols.raft.messages import InstallSnapshot, RequestVoteReply, TimeoutNow
 from protocols.testing import FollowedNow
 from sim.trace.records import Led
@@ -213,7 +213,7 @@ def test_nothing_is_left_of_an_order_that_would_leave_nobody() -> None:
     """A cluster without voters could never be changed again."""
     now = Configuration(("n1",))
 
-    assert changed(now, ChangeMembers(removed=("n1",))) == now
+    assert apply_change(now, ChangeMembers(removed=("n1",))) == now
 
 
 @pytest.mark.parametrize("sticky", [False, True])

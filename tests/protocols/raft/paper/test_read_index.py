@@ -22,6 +22,7 @@ from tests.support.raft import (
     append,
     effects_of,
     leader,
+    member_of,
     request,
     sent,
     server,
@@ -176,7 +177,7 @@ def test_a_follower_asks_the_leader_and_waits_until_it_has_applied_as_much() -> 
     tell(raft, "n2", append(1, (0, 0)))
     host.take()
     told: list[bool] = []
-    number = raft.member.read_index(told.append)
+    number = member_of(raft).read_index(told.append)
     assert sent(host.take(), ReadIndex) == [("n2", ReadIndex(number))]
     tell(raft, "n2", ReadIndexReply(number, 1))
     assert told == []
@@ -188,6 +189,7 @@ def test_a_follower_asks_the_leader_and_waits_until_it_has_applied_as_much() -> 
 def test_the_leader_confirms_itself_for_a_follower() -> None:
     """The leader replies with its commit index at the time of the request."""
     raft, host = ready()
+    member_of(raft)
     tell(raft, "n4", ReadIndex(7))
     assert sent(host.take(), ReadIndexReply) == []
     for follower in ("n2", "n3"):
@@ -199,6 +201,7 @@ def test_the_leader_confirms_itself_for_a_follower() -> None:
 def test_who_does_not_lead_says_so() -> None:
     """The asking server may ask somebody else."""
     raft, host = server(reads="read_index")
+    member_of(raft)
 
     assert sent(effects_of(raft, host, "n2", ReadIndex(3)), ReadIndexReply) == [
         ("n2", ReadIndexReply(3, None))
@@ -210,7 +213,7 @@ def test_a_followers_read_fails_when_its_leader_changes_or_no_longer_leads(depos
     raft, _ = server(reads="read_index")
     tell(raft, "n2", append(1, (0, 0)))
     told: list[bool] = []
-    number = raft.member.read_index(told.append)
+    number = member_of(raft).read_index(told.append)
     tell(raft, "n2", ReadIndexReply(number, None)) if deposed else tell(raft, "n3", append(2, (0, 0)))
 
     assert told == [False]
@@ -221,10 +224,10 @@ def test_a_read_that_was_abandoned_is_never_told() -> None:
     raft, _ = server(reads="read_index")
     tell(raft, "n2", append(1, (0, 0)))
     told: list[bool] = []
-    first, second = raft.member.read_index(told.append), raft.member.read_index(told.append)
+    first, second = member_of(raft).read_index(told.append), member_of(raft).read_index(told.append)
     tell(raft, "n2", ReadIndexReply(second, 1))
-    raft.member.abandon(first)
-    raft.member.abandon(second)
+    member_of(raft).abandon(first)
+    member_of(raft).abandon(second)
     tell(raft, "n2", ReadIndexReply(first, 0))
     tell(raft, "n2", append(1, (0, 0), *storage(1).log.slice(1, 1), commit=1))
 

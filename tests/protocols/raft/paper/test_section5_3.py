@@ -62,7 +62,7 @@ def test_the_leader_writes_in_parallel_with_its_followers() -> None:
     assert ahead == [(peer, AppendEntries) for peer in raft.peers]
     own = Sent("n1", AppendEntriesReply(1, True, 2, 0, 0))
     assert barriers(effects)[-1] == (own, (Appended(1, (raft.log.entry(2),)),))
-    assert raft.match_index["n1"] == 1
+    assert raft.progress.match_index["n1"] == 1
 
 
 def test_the_leaders_own_entry_does_not_count_before_it_is_durable() -> None:
@@ -197,11 +197,11 @@ def test_one_refusal_per_conflicting_term_finds_where_the_logs_agree(case: str) 
 def test_the_leader_skips_to_its_own_last_entry_of_the_conflicting_term() -> None:
     """Raft §5.3, the optimization: in case (e) its last entry of term 4 is 5, so that it tries 6 next."""
     raft, host = leader(storage(*LEADER_LOG, term=7))
-    assert raft.next_index["n2"] == 11
+    assert raft.progress.next_index["n2"] == 11
 
     effects = effects_of(raft, host, "n2", AppendEntriesReply(8, False, 0, 4, 4))
 
-    assert raft.next_index["n2"] == 6
+    assert raft.progress.next_index["n2"] == 6
     assert [message.prev_log_index for _, message in sent(effects, AppendEntries)] == [5]
 
 
@@ -250,7 +250,7 @@ def test_late_answers_move_nothing_back() -> None:
 
     for late in (AppendEntriesReply(2, True, 2, 0, 0), AppendEntriesReply(2, False, 0, 2, 0)):
         assert effects_of(raft, host, "n2", late) == []
-        assert (raft.match_index["n2"], raft.next_index["n2"]) == (5, 6)
+        assert (raft.progress.match_index["n2"], raft.progress.next_index["n2"]) == (5, 6)
 
 
 def test_one_message_with_entries_is_outstanding_per_follower() -> None:

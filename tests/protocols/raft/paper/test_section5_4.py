@@ -97,7 +97,7 @@ def test_figure_8_c_an_entry_of_an_earlier_term_on_a_majority_is_not_committed()
     bench = figure_8_c()
 
     assert [log_terms(bench.raft(node))[:2] for node in ("n1", "n2", "n3")] == [[1, 2]] * 3
-    assert min(bench.raft("n1").match_index[node] for node in ("n1", "n2", "n3")) == 2
+    assert min(bench.raft("n1").progress.match_index[node] for node in ("n1", "n2", "n3")) == 2
     assert bench.raft("n1").commit_index == 0
 
 

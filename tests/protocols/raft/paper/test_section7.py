@@ -141,7 +141,7 @@ def test_after_the_snapshot_the_follower_gets_the_entries_that_follow() -> None:
     effects = effects_of(raft, host, "n2", InstallSnapshotReply(3, 4))
 
     assert without_notes(effects) == [Sent("n2", append(3, (4, 2), entry(3), commit=4))]
-    assert (raft.match_index["n2"], raft.snapshot_sent_at) == (4, {})
+    assert (raft.progress.match_index["n2"], raft.progress._snapshot_sent_at) == (4, {})
 
 
 def test_install_snapshot_1_an_older_term_is_refused() -> None:

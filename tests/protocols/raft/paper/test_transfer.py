@@ -25,6 +25,7 @@ from tests.support.raft import (
     append,
     effects_of,
     leader,
+    member_of,
     request,
     sent,
     server,
@@ -73,7 +74,7 @@ def test_an_up_to_date_target_is_told_at_once() -> None:
 def test_a_target_that_lags_behind_is_brought_up_to_date_first() -> None:
     """§3.10 step 2: it gets the log as usual, and then the word."""
     raft, host = ready()
-    raft.in_flight["n4"] = 0  # what was sent with the election got lost
+    raft.progress.in_flight["n4"] = 0  # what was sent with the election got lost
     effects = order(raft, host, "n4")
     assert sent(effects, TimeoutNow) == []
     assert [peer for peer, _ in sent(effects, AppendEntries)] == ["n4"]
@@ -88,8 +89,8 @@ def test_meanwhile_no_command_is_accepted() -> None:
     order(raft, host, "n4")
     told: list[str] = []
     tell(raft, "c1", request(1))
-    raft.member.propose(("put", "k", 1), lambda outcome, result: told.append(outcome))
-    raft.member.propose(("put", "k", 1))
+    member_of(raft).propose(("put", "k", 1), lambda outcome, result: told.append(outcome))
+    member_of(raft).propose(("put", "k", 1))
 
     assert [reply.outcome for _, reply in sent(host.take(), Reply)] == ["not_leader"]
     assert (raft.log.last_index, told) == (1, ["not_leader"])
@@ -97,8 +98,9 @@ def test_meanwhile_no_command_is_accepted() -> None:
 
 def test_no_forwarded_proposal_is_accepted_during_a_transfer() -> None:
     bench = bench_of(3)
+    member_of(bench.raft("n1"))
     proposer = bench.raft("n2")
-    proposer.member.propose(("put", "k", 1))
+    member_of(proposer).propose(("put", "k", 1))
     bench._perform("n2")
     bench.tell("n1", "n1", TransferLeadership("n3"))
     bench.deliver(*bench.pending(Propose))
@@ -114,7 +116,7 @@ def test_a_transfer_is_given_up_after_an_election_timeout() -> None:
     host.timers["transfer"].fire()
     tell(raft, "c1", request(1))
 
-    assert (raft.role, raft.transferee, raft.log.last_index) == ("leader", None, 2)
+    assert (raft.role, raft.transfer.target, raft.log.last_index) == ("leader", None, 2)
 
 
 def test_the_target_campaigns_without_pre_vote() -> None:
@@ -165,7 +167,7 @@ def test_there_is_no_transfer_to_oneself_or_to_a_stranger(target: str) -> None:
     raft, host = ready()
 
     assert order(raft, host, target) == []
-    assert (raft.transferee, raft.role) == (None, "leader")
+    assert (raft.transfer.target, raft.role) == (None, "leader")
 
 
 def test_a_second_order_to_the_same_target_changes_nothing() -> None:
@@ -182,7 +184,7 @@ def test_an_order_to_another_target_replaces_the_first() -> None:
     order(raft, host, "n4")
 
     assert sent(order(raft, host, "n2"), TimeoutNow) == [("n2", TimeoutNow(1))]
-    assert raft.transferee == "n2"
+    assert raft.transfer.target == "n2"
 
 
 def test_without_a_target_the_most_up_to_date_follower_takes_over() -> None:
@@ -229,7 +231,7 @@ def test_a_deposed_leader_transfers_nothing_any_more() -> None:
     order(raft, host, "n4")
     tell(raft, "n2", append(2, (1, 1)))
 
-    assert (raft.transferee, host.timers["transfer"].after_ns) == (None, None)
+    assert (raft.transfer.target, host.timers["transfer"].after_ns) == (None, None)
 
 
 # Stopping --------------------------------------------------------------------------------------------
