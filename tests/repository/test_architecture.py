@@ -294,20 +294,10 @@ def every_import() -> dict[str, set[str]]:
     return found
 
 
-OWNERS = ("protocols.raft.server", "leadersim._hosted.patroni.machine", "leadersim._hosted.patroni.postgres")
-"""The modules of objects that consist of components. An interface for those would only repeat the class."""
-
-
 @pytest.mark.slow
 def test_no_two_files_need_each_other() -> None:
-    """Each file can be read before those that use it, except that a component names the type of its owner."""
-    imports = every_import()
-    for owner in OWNERS:
-        for component in _reached(owner, imports):
-            if component.startswith(owner.rpartition(".")[0]):
-                imports[component].discard(owner)
-
-    assert circles(imports) == []
+    """Each file can be read before those that use it."""
+    assert circles(every_import()) == []
 
 
 def test_circles_are_found() -> None:

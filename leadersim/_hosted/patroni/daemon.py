@@ -22,13 +22,16 @@ from leadersim._hosted import isolation, uncaught
 from leadersim._hosted.network import Addresses, SocketEndpoint
 from leadersim._hosted.patroni import programs
 from leadersim._hosted.patroni.config import API_PORT, CONFIG_FILE
+from leadersim._hosted.patroni.postgres import Postgres
 from leadersim._hosted.patroni.sql import gap
 from leadersim._hosted.process import HostedProcess
+from leadersim._hosted.scheduler import SteadyTimer
 from leadersim._hosted.stdlib import patches, signals
+from protocols.api import SECOND, Timer
 from sim.errors import one_line
 
 if TYPE_CHECKING:
-    from leadersim._hosted.patroni.machine import DatabaseMachine
+    from sim.engine.node import Node, NodeHost
 
 _REASONS = re.compile(
     r"(?i)demot(ed|ing) self (because|after)|not promoting|failed to update leader lock$|lost leader"
@@ -49,13 +52,13 @@ _NO_STANDBYS = "No standbys available!"
 class ProcessHost:
     """The `Host` of one of several processes on a node. Its timers and connections end with that process."""
 
-    def __init__(self, host: Any, exited: Callable[[str], None]) -> None:
+    def __init__(self, host: NodeHost, exited: Callable[[str], None]) -> None:
         self._host, self._node, self.exit = host, host._node, exited
         self.id, self.random, self.now, self.wall = host.id, host.random, host.now, host.wall
         self.send, self.tcp = host.send, host.tcp
-        self._timers: dict[str, Any] = {}
+        self._timers: dict[str, Timer] = {}
 
-    def timer(self, name: str, callback: Callable[[], None]) -> Any:
+    def timer(self, name: str, callback: Callable[[], None]) -> Timer:
         """Return this process's timer with the given name."""
         if name not in self._timers:
             self._timers[name] = self._node.timer(name, callback)
@@ -65,6 +68,19 @@ class ProcessHost:
         """Cancel the timers of the process."""
         for timer in self._timers.values():
             timer.cancel()
+
+
+class Softdog:
+    """Linux's softdog: a timer of the kernel that resets the machine."""
+
+    def __init__(self, node: Node, reset: Callable[[], None]) -> None:
+        self.timeout_s = 60
+        self._timer = SteadyTimer(node, "watchdog", reset, in_kernel=True)
+        self.disarm = self._timer.cancel
+
+    def feed(self) -> None:
+        """Arm the timer, or start it again."""
+        self._timer.set(self.timeout_s * SECOND)
 
 
 class _Log(logging.Handler):
@@ -88,19 +104,31 @@ class _Log(logging.Handler):
             self._said, self._lasting = self._lasting, set()
         elif _REASONS.search(message) and (key := message.replace("demoted", "demoting")) not in self._said:
             self._said.add(key)
-            self._daemon.machine.record("Patroni", message)
+            self._daemon.record("Patroni", message)
         if _PROGRESS.search(message):
-            self._daemon.machine.host.narrate('logged "Patroni: {line}"', line=message)
+            self._daemon.narrate('logged "Patroni: {line}"', line=message)
 
 
 class PatroniProcess(HostedProcess):
-    """A process that runs `patroni /simulated/patroni.yml`."""
+    """A process that runs `patroni /simulated/patroni.yml`.
 
-    def __init__(self, machine: DatabaseMachine, names: Addresses, exited: Callable[[str], None]) -> None:
-        self.machine = machine
+    It controls its machine's `postgres` and `watchdog`. `record` takes a program and a line of its log.
+    """
+
+    def __init__(
+        self,
+        host: NodeHost,
+        names: Addresses,
+        postgres: Postgres,
+        watchdog: Softdog,
+        record: Callable[[str, str], None],
+        exited: Callable[[str], None],
+    ) -> None:
+        self.postgres, self.watchdog = postgres, watchdog
+        self.record, self.narrate = record, host.narrate
         self.watchdog_fd: int | None = None
         self._requests: list[tuple[SocketEndpoint, Callable[[int, str], None]]] = []
-        self._host = ProcessHost(machine.host, exited)
+        self._host = ProcessHost(host, exited)
         super().__init__(cast(Any, self._host), names, lambda: None, {}, (), is_server=True)
 
     def _call_main(self) -> None:
@@ -113,7 +141,7 @@ class PatroniProcess(HostedProcess):
         except Exception as error:
             if uncaught.is_fatal(error):
                 self.fail(error)
-            self.machine.record("Patroni", f"exits after {one_line(error)}")
+            self.record("Patroni", f"exits after {one_line(error)}")
 
     def fail(self, error: BaseException) -> None:
         """End the run because of an exception that a real Patroni is not expected to raise."""
@@ -123,7 +151,7 @@ class PatroniProcess(HostedProcess):
 
     def _report_exit(self, request: SystemExit, frames: Any = None) -> str:
         if request.code:
-            self.machine.record("Patroni", f"exits with {request.code}")
+            self.record("Patroni", f"exits with {request.code}")
         return "exited"
 
     # Signals ------------------------------------------------------------------------------------
@@ -142,7 +170,7 @@ class PatroniProcess(HostedProcess):
 
     # The REST API -------------------------------------------------------------------------------
 
-    def request(self, method: str, path: str, body: Any, answer: Callable[[int, str], None]) -> None:
+    def request(self, method: str, path: str, body: object, answer: Callable[[int, str], None]) -> None:
         """Send an HTTP request from this machine, and pass the status and the text of the response on.
 
         The status is 0 if the connection is refused or closed. A paused process answers when it resumes.

@@ -14,16 +14,16 @@ import stat
 from collections import deque
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Any, ClassVar
+from typing import TYPE_CHECKING, ClassVar
 
 from leadersim._hosted.network import Addresses
 from leadersim._hosted.patroni.config import CONFIG_FILE, DATA, HOME, WATCHDOG, member_config
-from leadersim._hosted.patroni.daemon import PatroniProcess
+from leadersim._hosted.patroni.daemon import PatroniProcess, Softdog
+from leadersim._hosted.patroni.database import FIRST_POSITION, StoredDatabase
 from leadersim._hosted.patroni.parameters import PatroniParameters
-from leadersim._hosted.patroni.postgres import FIRST_POSITION, Postgres, StoredDatabase
+from leadersim._hosted.patroni.postgres import Postgres
 from leadersim._hosted.patroni.programs import FIRST_FILES
 from leadersim._hosted.patroni.sql import gap
-from leadersim._hosted.scheduler import SteadyTimer
 from leadersim._hosted.stdlib import patches
 from leadersim._hosted.stdlib.files import FileSystem, Inode
 from protocols.api import SECOND, DaemonAction, Group, Handler, NodeId, Stop, TransferLeadership
@@ -82,19 +82,6 @@ class Volume(FileSystem):
             self.put(f"{DATA}/{name}", text)
 
 
-class Softdog:
-    """Linux's softdog: a timer of the kernel that resets the machine."""
-
-    def __init__(self, node: Node, reset: Callable[[], None]) -> None:
-        self.timeout_s = 60
-        self._timer = SteadyTimer(node, "watchdog", reset, in_kernel=True)
-        self.disarm = self._timer.cancel
-
-    def feed(self) -> None:
-        """Arm the timer, or start it again."""
-        self._timer.set(self.timeout_s * SECOND)
-
-
 def _refuse_if_fatal(node: NodeId, exception: str, place: str, is_fatal: bool) -> None:
     if is_fatal:
         gap(f"what made a thread of Patroni raise {exception} at {place}")
@@ -151,7 +138,14 @@ class DatabaseMachine:
             self._kill_patroni()
         if self._patroni is None:
             self._is_stopping = False
-            self._patroni = PatroniProcess(self, self._names, lambda reason: self._later(self._on_exit))
+            self._patroni = PatroniProcess(
+                self.host,
+                self._names,
+                self.postgres,
+                self.watchdog,
+                self.record,
+                lambda reason: self._later(self._on_exit),
+            )
             self._patroni.start()
 
     def _wake_patroni(self) -> None:
@@ -218,7 +212,7 @@ class DatabaseMachine:
 
     # The REST API -------------------------------------------------------------------------------
 
-    def _request(self, method: str, path: str, body: Any, answer: Callable[[int, str], None]) -> None:
+    def _request(self, method: str, path: str, body: object, answer: Callable[[int, str], None]) -> None:
         if self._patroni is None:
             answer(0, "")
         else:
@@ -240,9 +234,9 @@ class DatabaseMachine:
     def _on_switchover(self, source: NodeId, command: TransferLeadership) -> None:
         """Do what `patronictl switchover` does."""
 
-        def answered(status: int, text: str) -> None:
+        def on_response(status: int, text: str) -> None:
             if status != 200:
                 self.record("patronictl", f"switchover: {text or 'Patroni does not answer'}")
 
         body = {"leader": self.host.id} | ({"candidate": command.to} if command.to else {})
-        self._request("POST", "/switchover", body, answered)
+        self._request("POST", "/switchover", body, on_response)

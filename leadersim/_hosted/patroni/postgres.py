@@ -8,11 +8,11 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from itertools import pairwise
-from typing import Any, Literal, Protocol
+from typing import Literal, Protocol
 
-from leadersim._hosted.patroni.config import milliseconds
+from leadersim._hosted.patroni.database import DEFAULTS, Settings, StoredDatabase
 from leadersim._hosted.patroni.parameters import PatroniParameters
 from leadersim._hosted.patroni.streaming import (
     SERVICE,
@@ -32,22 +32,6 @@ TICK_NS = SECOND
 """The resolution of the timeouts of replication."""
 RECORD_SIZE = 120
 """The bytes of a checkpoint record, and of the record that ends a recovery."""
-FIRST_POSITION = Position((Branch(1, 0, "", 0),), 1 << 24)
-_EMPTY = (
-    "archive_cleanup_command archive_command archive_mode primary_conninfo primary_slot_name "
-    "promote_trigger_file recovery_end_command recovery_target recovery_target_lsn recovery_target_name "
-    "recovery_target_time recovery_target_xid restore_command synchronous_standby_names"
-)
-DEFAULTS = {
-    "synchronous_commit": "on",
-    "wal_log_hints": "off",
-    "wal_sender_timeout": "60000",
-    "wal_receiver_timeout": "60000",
-    "wal_retrieve_retry_interval": "5000",
-    "recovery_min_apply_delay": "0",
-    "recovery_target_timeline": "latest",
-    **dict.fromkeys(_EMPTY.split(), ""),
-}
 
 
 class Directory(Protocol):
@@ -58,23 +42,6 @@ class Directory(Protocol):
 
     def write(self, name: str, text: str | None) -> None:
         """Replace a file, or with None remove it."""
-
-
-@dataclass(slots=True)
-class StoredDatabase:
-    """What a data directory holds besides its text files. It begins as that of a standby that was shut down.
-
-    Attributes:
-        state: The state of the cluster, in the words of pg_controldata.
-        checkpoint: The start of the latest checkpoint record.
-        slots: The offset of each physical replication slot.
-    """
-
-    position: Position = FIRST_POSITION
-    state: str = "shut down in recovery"
-    checkpoint: Position = FIRST_POSITION
-    slots: dict[str, int] = field(default_factory=dict)
-    wal_log_hints: bool = True
 
 
 @message
@@ -119,7 +86,7 @@ class Postgres:
         self.phase: Literal["down", "starting", "running", "stopping"] = "down"
         self.is_standby = self._is_promoting = False
         self.pid = self.started_at_ns = self._term = 0
-        self.settings = dict(DEFAULTS)
+        self.settings = Settings(DEFAULTS)
         self._options: dict[str, str] = {}
         self._backlog: list[Callable[[], None]] | None = None  # what is due while it is paused
         self._next_step: Callable[[], None] = lambda: None
@@ -132,7 +99,9 @@ class Postgres:
             lambda connection: self._run(self._on_closed, connection),
             lambda service: service == SERVICE and self.phase != "down",
         )
-        self.senders, self.receiver = WalSenders(self), WalReceiver(self)
+        shared = host, self.connections, database, self.settings, self.timer
+        self.senders = WalSenders(*shared, parameters.replication_lag)
+        self.receiver = WalReceiver(*shared, parameters.replay_lag, terms, self.extend)
         self.handlers: dict[type, Handler] = {
             Request: lambda source, request: self._run(self._on_request, request),
         }
@@ -147,15 +116,11 @@ class Postgres:
         """Whether all of its processes have received SIGSTOP."""
         return self._backlog is not None
 
-    def duration(self, setting: str) -> int:
-        """Return a setting that is a duration, in nanoseconds."""
-        return (milliseconds(self.settings[setting]) or 0) * MS
-
     def timer(self, name: str, callback: Callable[[], None]) -> Timer:
         """Return a timer that waits while the server is paused."""
         return self.host.timer(name, lambda: self._run(callback))
 
-    def _run(self, action: Callable[..., None], *arguments: Any) -> None:
+    def _run(self, action: Callable[..., None], *arguments: object) -> None:
         if self._backlog is None:
             action(*arguments)
         else:
@@ -188,7 +153,7 @@ class Postgres:
 
     def _on_started(self) -> None:
         self.phase, self.database.state = "running", "in archive recovery"
-        self.settings = self.configured()
+        self.settings.load(self.configured())
         self._tick.set(TICK_NS)
         if self.is_standby:
             self.receiver.connect()
@@ -207,7 +172,8 @@ class Postgres:
     def _reload(self) -> None:
         if self.phase != "running":
             return
-        old, self.settings = self.settings, self.configured()
+        old = dict(self.settings)
+        self.settings.load(self.configured())
         moved = any(old[name] != self.settings[name] for name in ("primary_conninfo", "primary_slot_name"))
         if self.is_standby and not self._is_promoting and (moved or self.receiver.connection is None):
             self.receiver.connect()
@@ -245,6 +211,7 @@ class Postgres:
         if self.phase == "down" or (self.phase == "stopping" and mode == "fast"):
             return
         was_running, self.phase = self.phase == "running", "stopping"
+        self.senders.is_stopping = True
         self._refuse_writes("PostgreSQL was stopped")
         self.receiver.disconnect()
         if mode == "fast" and was_running:
@@ -268,7 +235,7 @@ class Postgres:
 
     def _exit_if_replicated(self) -> None:
         """Exit once every standby has confirmed all WAL, or its walsender has timed out."""
-        if all(each.flushed >= self.position.offset for each in self.senders.by_name.values()):
+        if all(sender.flushed >= self.position.offset for sender in self.senders.by_name.values()):
             self._exit()
         else:
             self._step.set(50 * MS)
@@ -322,7 +289,7 @@ class Postgres:
         if position.history != self.position.history:
             self.files.write(f"pg_wal/{len(position.history):08X}.history", history_file(position))
         self.database.position = position
-        self.senders.send(position)
+        self.senders.send(position, self.is_standby)
 
     def _on_request(self, request: Request) -> None:
         if not self._term:
@@ -352,18 +319,18 @@ class Postgres:
         connection.send(Inspect())
         return connection
 
-    def _on_payload(self, connection: Connection, payload: Any) -> None:
+    def _on_payload(self, connection: Connection, payload: object) -> None:
         match payload:
             case Wal() if connection is self.receiver.connection:
                 self.receiver.on_wal(payload)
             case StandbyStatus():
                 self.senders.on_status(connection, payload)
                 self._confirm()
-            case StartReplication():
+            case StartReplication() if self.phase == "running":
                 self.senders.on_start(connection, payload)
             case Inspect() if self.phase == "running":
                 connection.send(Snapshot(replace(self.database, slots={}), self.is_standby))
-            case Inspect():
+            case StartReplication() | Inspect():
                 self.connections.close(connection)
             case Snapshot():
                 connection.owner.append(payload)

@@ -21,7 +21,8 @@ import psutil
 
 from leadersim._hosted.patroni import sql
 from leadersim._hosted.patroni.config import has_checksums
-from leadersim._hosted.patroni.postgres import DEFAULTS, RECORD_SIZE, Postgres, history_file, lsn
+from leadersim._hosted.patroni.database import DEFAULTS
+from leadersim._hosted.patroni.postgres import RECORD_SIZE, Postgres, history_file, lsn
 from leadersim._hosted.patroni.sql import gap, local_server
 from leadersim._hosted.scheduler import program
 from leadersim._hosted.stdlib import patches
@@ -255,7 +256,7 @@ def _spawn_context(method: str) -> SimpleNamespace:
 def _ioctl(fd: int, request: int, argument: Any, *_: Any) -> None:
     """Implement the requests of linux/watchdog.h as softdog does."""
     daemon, number = program().service, request & 0xFF
-    watchdog, daemon.watchdog_fd = daemon.machine.watchdog, fd
+    watchdog, daemon.watchdog_fd = daemon.watchdog, fd
     if number == 0:  # WDIOC_GETSUPPORT
         argument.options = 0x8180  # SETTIMEOUT, MAGICCLOSE and KEEPALIVEPING
     elif number == 6:  # WDIOC_SETTIMEOUT
@@ -277,9 +278,9 @@ def install() -> None:
             return write(fd, data)
         if data == b"V":  # the magic character, which precedes the closing
             daemon.watchdog_fd = None
-            daemon.machine.watchdog.disarm()
+            daemon.watchdog.disarm()
         else:
-            daemon.machine.watchdog.feed()
+            daemon.watchdog.feed()
         return len(data)
 
     patch(os, "write", write_or_feed)

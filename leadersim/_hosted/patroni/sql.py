@@ -16,7 +16,8 @@ from typing import Any, NoReturn, Self
 
 from leadersim._hosted.network import is_loopback
 from leadersim._hosted.patroni.config import DATA
-from leadersim._hosted.patroni.postgres import DEFAULTS, Postgres, Snapshot, history_file, lsn
+from leadersim._hosted.patroni.database import DEFAULTS
+from leadersim._hosted.patroni.postgres import Postgres, Snapshot, history_file, lsn
 from leadersim._hosted.scheduler import program
 from leadersim._hosted.stdlib import patches
 from protocols.api import SECOND
@@ -51,7 +52,7 @@ def gap(what: str) -> NoReturn:
 
 def local_server() -> Postgres:
     """Return the server on the machine of the running Patroni."""
-    server: Postgres = program().service.machine.postgres
+    server: Postgres = program().service.postgres
     return server
 
 
