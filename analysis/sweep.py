@@ -12,13 +12,13 @@ from typing import TYPE_CHECKING, Any, get_args
 
 from analysis import sweep_files
 from analysis.compare.comparison import Comparison, Purpose
+from analysis.compare.three_results import results_of
 from analysis.formatting import setting_name
 from analysis.grouping import group_by
 from analysis.measures.columns import KEY, RESULTS, Columns, Row, select_public_columns, series, with_columns
 from analysis.measures.metrics import METRICS
 from analysis.render import Answer, Conclusion, Displayed, Finding
 from analysis.result import Result, read_run, scenario_values
-from analysis.summary.results import results_of
 from analysis.summary.rows import rows_of
 from analysis.summary.runs import TABLES as SUMMARY_TABLES
 from analysis.summary.summary import Candidate, Summary

@@ -86,7 +86,7 @@ def report(source: Source, *, trusted: Trusted = False) -> str:
         >>> "2.8 s, unfenced" in leadersim.report(leadersim.examples.split_brain())
         True
     """
-    from analysis.report import report as page
+    from analysis.report.page import report as page
     from analysis.tables.per_run import items
 
     saved = partial(read, leave_out=("noted",), trusted=trusted)

@@ -9,6 +9,7 @@ from typing import Any, Literal
 
 from analysis.compare import side_by_side
 from analysis.compare.dimensions import Dimension, describe_configurations, dimensions, join_dimensions
+from analysis.compare.three_results import warnings_of
 from analysis.compare.tuning import LEADERS_LOST, Tuning, disqualification_for_tuning
 from analysis.confidence import FEWEST_FOR_A_MEAN
 from analysis.formatting import (
@@ -34,7 +35,6 @@ from analysis.render import (
 )
 from analysis.summary.goal import Goal
 from analysis.summary.layout import comparison_table
-from analysis.summary.results import warnings_of
 from analysis.summary.summary import SUMMARY_METRICS, Summary, estimate_as_dict
 from analysis.verdict import ACCEPTED, decide
 from sim.trace.expectation import PERCENTILES

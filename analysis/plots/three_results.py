@@ -25,6 +25,7 @@ from analysis.compare.dimensions import (
     find_varied_dimensions,
     join_dimensions,
 )
+from analysis.compare.three_results import Spread, election_time, per_run, warnings_of
 from analysis.formatting import counted, format_percent, format_seconds, listed
 from analysis.grouping import group_by
 from analysis.measures.distribution import Observed, format_observed
@@ -41,7 +42,6 @@ from analysis.plots.style import (
 from analysis.render.finding import MODEL_LIMIT
 from analysis.summary.figures import availability_title
 from analysis.summary.layout import on_slow_requests
-from analysis.summary.results import Spread, election_time, per_run, warnings_of
 from analysis.summary.summary import Summary
 from analysis.summary.varied import SETTINGS
 from analysis.sweep import Sweep, Variants, report_missing_runs

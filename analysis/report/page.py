@@ -26,11 +26,11 @@ from analysis.render import (
     rank_of,
 )
 from analysis.render.lanes.element import close_up_of
+from analysis.report.incident import Analysis, incident_page
 from analysis.result import Result, usual_remedy
 from analysis.summary.details import of_one_run
 from analysis.summary.events import events_table
 from analysis.summary.figures import has_slow_failover
-from analysis.summary.incident import Analysis, incident_page
 from analysis.summary.summary import Summary
 from analysis.sweep import Sweep
 from analysis.tables.per_run import Source, sweeps

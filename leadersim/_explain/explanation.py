@@ -225,7 +225,7 @@ class Explanation(Displayed):
         if path.suffix in (".yaml", ".yml"):
             write_text(path, to_yaml(self._explained.story.minimal))
             return
-        from analysis.report import of_only_run  # imported late: it needs matplotlib
+        from analysis.report.page import of_only_run  # imported late: it needs matplotlib
 
         page = of_only_run(gather([self.incident]), screen.for_page(self.incident, self._explained))
         assert page is not None  # the sweep keeps its only run

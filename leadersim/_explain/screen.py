@@ -22,9 +22,9 @@ from analysis.render import (
     Step,
     Table,
 )
+from analysis.report.incident import Analysis
 from analysis.result import Result
 from analysis.summary.findings import UNTESTED
-from analysis.summary.incident import Analysis
 from leadersim._explain.ablation import Ablation, Diagnosis
 from leadersim._explain.blame import Blame
 from leadersim._explain.injected import InjectedFault

@@ -37,7 +37,7 @@ def test_duration_has_a_unit_and_three_digits(duration_ns: int, expected: str) -
         (0.100004, "10%"), (0.010004, "1%"), (0.001004, "0.1%"),
     ],
 )  # fmt: skip
-def test_fraction_is_rounded_to_no_extreme(value: float, expected: str) -> None:
+def test_a_fraction_is_never_rounded_to_0_or_100_percent(value: float, expected: str) -> None:
     """99.999% is not 100%: the difference is what availability is about. Below 1e-10 it is lost."""
     assert format_value(value, "fraction") == expected
 

@@ -38,7 +38,7 @@ def violated(name: str, outside: str = "") -> Violated:
     return Violated(50, name, ("a", "b"), "term 3", outside)
 
 
-def test_all_that_was_asked_for_holds() -> None:
+def test_a_run_passes_if_all_its_conditions_hold() -> None:
     """The run passes, and its verdict has the measured values."""
     found = verdict(preconditions="detail.leaderships >= 1", expect="detail.highest_term == 1")
 
@@ -71,7 +71,7 @@ def test_an_expectation_that_does_not_hold_fails() -> None:
     assert found.expectations == (ConditionOutcome(line("detail.highest_term == 2"), 1, False),)
 
 
-def test_what_was_never_reached_is_inconclusive() -> None:
+def test_an_unmet_precondition_makes_a_run_inconclusive() -> None:
     """A precondition that does not hold makes a run inconclusive, unless it has failed."""
     missed = verdict(preconditions="leader_changes >= 1", expect="detail.highest_term == 1")
 
@@ -323,7 +323,7 @@ def test_a_condition_on_no_metric_is_refused() -> None:
         ("detail.violations.election_safety >= 1", "fail"),  # this run has no such record
     ],
 )
-def test_damage_fails_a_run_unless_it_is_to_be_shown(demand: str, status: str) -> None:
+def test_damage_fails_a_run_unless_it_is_expected(demand: str, status: str) -> None:
     """Two leaders in one term; no checker has reported a violation."""
     found = verdict(Led(20, "b", 1), Followed(30, "b", 1, "x"), expect=demand)
 

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from analysis.examples import split_brain
-from analysis.report import report
+from analysis.report.page import report
 from analysis.sweep import gather
 from leadersim import run
 from sim.trace.records import Violated

@@ -5,10 +5,8 @@ from __future__ import annotations
 import math
 from collections.abc import Callable
 
-import pandas as pd
 import pytest
 
-from analysis import tables
 from analysis.confidence import Estimate
 from sim.rng.streams import Seed
 from validation.calibration.statistics import STATISTICS, change, distance, mean, quantile
@@ -43,14 +41,16 @@ def exponential(share_below: float) -> float:
         (lambda values: quantile(values, 0.9), math.log(10)),
     ],
 )
-def test_intervals_hold_the_truth(estimate: Callable[[list[float]], Estimate], truth: float) -> None:
+def test_confidence_intervals_cover_the_true_value(
+    estimate: Callable[[list[float]], Estimate], truth: float
+) -> None:
     """95 % of 400; 92 % is three standard deviations less. Not all of them: then they would be too wide."""
     found = [estimate(values) for values in samples(exponential, 200)]
 
     assert 0.92 <= covered(found, truth) < 0.995
 
 
-def test_distance_of_a_sample_from_its_own_distribution() -> None:
+def test_a_sample_is_close_to_its_own_distribution() -> None:
     """It is small, and the interval of Dvoretzky, Kiefer and Wolfowitz reaches down to none at all."""
     curve = [(at, exponential(at)) for at in (0.1, 0.5, 0.9)]
     found = [distance(values, curve) for values in samples(exponential, 200)]
@@ -64,7 +64,7 @@ def test_distance_is_the_largest_difference() -> None:
     assert distance([0.0, 5.0], [(0.0, 1.0), (0.9, 3.0)]).value == 0.5
 
 
-def test_what_never_came_is_longer_than_everything() -> None:
+def test_an_unfinished_trial_counts_as_infinitely_long() -> None:
     values = [1.0, 2.0, math.inf]
 
     assert mean(values).value == math.inf
@@ -87,22 +87,6 @@ def test_interval_of_a_change_holds_the_truth() -> None:
     assert 0.92 <= covered(found, -0.5) < 0.995
 
 
-def test_change_against_what_never_came_is_no_number() -> None:
+def test_a_change_from_an_infinite_mean_is_nan() -> None:
     assert math.isnan(change([1.0, 2.0], [1.0, math.inf]).value)
     assert change([1.0, math.inf], [1.0, 2.0]).value == math.inf
-
-
-def test_availability_is_the_mean_over_the_runs_of_a_configuration() -> None:
-    """A run that never had a leader counts as unavailable, and varied settings are not pooled."""
-    runs = pd.DataFrame({
-        "scenario": "s", "protocol": "a", "seed": [1, 2, 1, 2], "vary.x": ["1", "1", "2", "2"],
-        "period_s": 100.0, "availability": [0.9, 0.0, 0.99, 0.95], "downtime": [10.0, 100.0, 1.0, 5.0],
-        "split_brain_time": [0.0, 0.0, 6.0, 0.0], "lost_writes": [2, 3, 0, None],
-    })  # fmt: skip
-    found = tables.availability(runs)
-
-    assert found["availability"].tolist() == pytest.approx([0.45, 0.97])
-    assert found["nines"][1] == pytest.approx(-math.log10(0.03))
-    assert found[["runs", "period_s", "downtime_s"]].values.tolist() == [[2, 100, 55], [2, 100, 3]]
-    assert found[["split_brain_runs", "split_brain_s"]].values.tolist() == [[0, 0], [1, 3]]
-    assert found["lost_writes_runs"].tolist() == [2, 0]

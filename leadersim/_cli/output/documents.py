@@ -49,7 +49,7 @@ def check_out(out: Path | None) -> None:
 def write_document(out: Path, sources: Sequence[Result | Sweep]) -> None:
     """Write the report on some results as a page or as Markdown. Of many runs, that has only the screen."""
     import_matplotlib()
-    from analysis.report import of_only_run, report
+    from analysis.report.page import of_only_run, report
     from analysis.tables.per_run import sweeps
 
     if out.suffix.lower() == ".html":

@@ -26,7 +26,7 @@ def phases(*events: Record) -> Phases:
     return change.phases
 
 
-def test_the_phases_of_an_election_with_a_split_vote() -> None:
+def test_a_split_vote_counts_as_a_failed_round() -> None:
     known = [LeaderKnown(59, "c", "b", 5), Served(61, "b", 5), Answered(64, "k", "b", 5)]
 
     assert phases(*ELECTION, *known) == Phases(

@@ -65,7 +65,7 @@ CONFLICTS = {
 
 
 @pytest.mark.parametrize("name", LINEARIZABLE)
-def test_linearizable_histories(name: str) -> None:
+def test_a_linearizable_history_is_accepted(name: str) -> None:
     assert check(LINEARIZABLE[name]) == Linearizable()
 
 

@@ -101,13 +101,13 @@ def measured() -> Metrics:
 
 
 @pytest.mark.parametrize("name", sorted(NUMBERS))
-def test_counts_shares_and_rates(name: str) -> None:
+def test_counts_shares_and_rates_are_those_calculated_by_hand(name: str) -> None:
     """Each metric has the value that its description promises."""
     assert measured()[name] == pytest.approx(NUMBERS[name])
 
 
 @pytest.mark.parametrize("name", sorted(SECONDS))
-def test_lengths_in_seconds(name: str) -> None:
+def test_durations_are_in_seconds(name: str) -> None:
     """Each duration is in seconds, and has the value that its description promises."""
     assert measured()[name] == pytest.approx(SECONDS[name] / 1e9, abs=0)
 
@@ -130,7 +130,7 @@ def test_a_metric_has_the_type_of_its_unit() -> None:
         assert type(value) in ((int,) if unit in ("count", "bytes") else (float, type(None))), name
 
 
-def test_a_run_in_which_nothing_happened() -> None:
+def test_a_run_without_a_leader_is_all_downtime() -> None:
     """All of it is downtime. What cannot be measured is None, and counts are 0."""
     found = dict(Metrics(run(recorded())))
     nothing = {name for name, value in found.items() if value is None}

@@ -280,7 +280,7 @@ STALL = Stalled(90, "a", 1, 70, 90)
         pytest.param([fault(71 + BOUND, 0, "disk", "a")], "none", id="after the write was overdue"),
     ],
 )
-def test_the_cause_of_a_stall(before: list[Record], cause: str) -> None:
+def test_a_stall_is_blamed_on_a_fault_only_if_there_is_no_other(before: list[Record], cause: str) -> None:
     """The trace shows only that a write from 70 was late, so a fault is named only if there is no other."""
     (outage,) = outages(*before, STALL)
 
@@ -344,7 +344,7 @@ def test_an_outage_after_a_leader_change_is_not_part_of_it() -> None:
 
 
 @pytest.mark.parametrize(("healed", "leader_change"), [(47 + BOUND, True), (48 + BOUND, False)])
-def test_an_outage_that_outlasts_its_leader_change_is_more_than_that(
+def test_an_outage_that_outlasts_its_leader_change_is_not_part_of_it(
     healed: int, leader_change: bool
 ) -> None:
     """b is effective from 47, but the client k reaches it only later."""

@@ -48,7 +48,7 @@ def test_leaderships_end_by_reason_crash_new_term_or_end() -> None:
     ]
 
 
-def test_a_belief_is_frozen_while_paused() -> None:
+def test_a_pause_does_not_end_a_leadership() -> None:
     """The process may wake up in mid-step, so the pause ends no leadership."""
     records = recorded(Led(1, "a", 1), Paused(2, "a"), Resumed(8, "a"), Followed(9, "a", 1, "x"))
 
@@ -69,7 +69,7 @@ def test_a_leadership_of_one_instant_has_length_zero() -> None:
     ]
 
 
-def test_a_leader_that_leaves_the_other_way_round_is_no_crash() -> None:
+def test_a_leadership_that_ended_before_a_crash_keeps_its_own_reason() -> None:
     """Only a Followed of the very instant of the crash belongs to it."""
     records = recorded(Led(1, "a", 1), Followed(3, "a", 1, "x"), *crash(4, "a"))
 

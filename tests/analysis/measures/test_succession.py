@@ -150,7 +150,7 @@ def test_a_replacement_may_still_be_due_when_the_run_ends(
 # Impairments -------------------------------------------------------------------------------------
 
 
-def test_the_latest_impairment_that_had_begun() -> None:
+def test_the_latest_impairment_is_the_last_that_had_begun() -> None:
     impairments = replayed(*pause_fault(10, 15, "a"), *crash_fault(20, "a", 1, number=1)).impairments
 
     assert impairments.latest("a", 19) == Impairment(10, fault(10, 0, "pause", "a"), is_exit=False, to_ns=15)

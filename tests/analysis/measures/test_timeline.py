@@ -69,7 +69,7 @@ def test_crash_pause_and_partition_of_the_leader_end_service() -> None:
     assert gaps(LinksCut(20, isolation("a")), *successor, LinksHealed(40, isolation("a"))) == [(20, 27)]
 
 
-def test_a_paused_believer_is_no_leadership() -> None:
+def test_a_paused_leader_leaves_the_leadership_unclaimed() -> None:
     """Only a running node counts as claiming the leadership."""
     line = build_timeline(recorded(*SERVICE, Paused(20, "a"), Resumed(24, "a")))
 
@@ -160,7 +160,7 @@ def test_a_contender_could_lead_while_it_reaches_a_service_with_a_quorum() -> No
     assert quorum(IndependentServers(needed=2)) == [(0, 20)]
 
 
-def test_interval_arithmetic() -> None:
+def test_intervals_are_summed_and_clipped() -> None:
     """Overlaps of each gap with several intervals; ends that touch do not overlap."""
     intervals = [(2, 4), (6, 12), (15, 35), (40, 50)]
 

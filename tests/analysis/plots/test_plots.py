@@ -158,7 +158,7 @@ def test_split_brain_of_several_runs_is_a_fraction() -> None:
     assert "stale writes not measured" in texts(plots.split_brain(three_elections()))[-1]
 
 
-def test_messages_by_type_or_at_least_in_total() -> None:
+def test_message_cost_is_divided_by_type_only_with_a_full_trace() -> None:
     """The bars are divided by the type of message only if the trace is full."""
     full = split_brain()
     full.costs.messages = 20

@@ -167,5 +167,5 @@ def test_no_key_is_defined_twice() -> None:
         ("{x}", "{x} of a user", "{x} of a user"),
     ],
 )
-def test_formats_of_slots(template: str, value: Any, text: str) -> None:
+def test_a_slot_is_filled_in_its_format(template: str, value: Any, text: str) -> None:
     assert fill(template, {"x": value}) == text

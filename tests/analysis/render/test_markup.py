@@ -89,7 +89,7 @@ RENDERERS: dict[str, Callable[[Answer], str]] = {
 
 @pytest.mark.parametrize("text", HOSTILE)
 @pytest.mark.parametrize("form", RENDERERS)
-def test_text_stays_text(form: str, text: str) -> None:
+def test_foreign_text_never_becomes_markup(form: str, text: str) -> None:
     """The result has the structure that a harmless word gives it, and the text in the place of that word."""
     harmless, hostile = (Parsed(RENDERERS[form](everywhere(each))) for each in ("HARMLESS", text))
 

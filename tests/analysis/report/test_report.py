@@ -13,7 +13,7 @@ import pytest
 from analysis.examples import nothing_happened, split_brain, three_elections
 from analysis.measures.metrics import format_metric
 from analysis.render.lanes.element import element
-from analysis.report import report
+from analysis.report.page import report
 from analysis.result import Result
 from leadersim import read, run
 from leadersim._cli import status
@@ -36,7 +36,7 @@ def viewer_data(page: str) -> list[dict[str, Any]]:
     return [json.loads(text) for text in re.findall(r'<script type="application/json">(.*?)</script>', page)]
 
 
-def test_report_has_verdict_evidence_and_the_way_back(result: Result) -> None:
+def test_a_report_has_the_verdict_the_evidence_and_the_replay_command(result: Result) -> None:
     """What was expected, what came, and the command that runs it again."""
     page = report([result])
 
@@ -48,7 +48,7 @@ def test_report_has_verdict_evidence_and_the_way_back(result: Result) -> None:
     assert result.digest in page
 
 
-def test_report_is_whole_in_itself() -> None:
+def test_a_report_is_self_contained() -> None:
     """No address of anything outside, and a policy that would forbid it; both plots are inline."""
     page = report([split_brain()])
 
@@ -117,7 +117,7 @@ def test_a_violation_names_the_assumption_that_was_broken() -> None:
     assert "the disk lied</td>" in report(example)
 
 
-def test_report_opens_on_the_story() -> None:
+def test_a_report_opens_with_the_lanes_and_the_first_failover() -> None:
     """The lanes come first, with the election after the first failover, though no message was kept."""
     found = run("leader-crash")
     page = report([found])
@@ -149,7 +149,7 @@ def test_the_election_that_violated_an_invariant_is_shown() -> None:
     assert found.close_up["excerpts"][0][0] == 2
 
 
-def test_results_in_files_have_the_same_story(tmp_path: Path) -> None:
+def test_a_saved_result_shows_the_same_messages(tmp_path: Path) -> None:
     """What was magnified stays, also where the trace has no messages."""
     found = run("leader-crash", overrides=SHORT)
     found.write(tmp_path)

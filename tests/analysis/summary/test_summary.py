@@ -45,7 +45,7 @@ def conclusion(summary: Summary | Comparison) -> str:
     return found.sentences
 
 
-def test_reassurance_needs_the_whole_summary() -> None:
+def test_a_violation_or_a_warning_changes_the_conclusion_of_a_quiet_run() -> None:
     """A violation takes it away, although the leader was never lost."""
     violation = Violated(8 * S, "log_matching", ("n1",), "entry 3 differs", "")
     untested = ten_seconds(faults=("crash of n2",), random_faults=(0,)).summary
@@ -313,7 +313,9 @@ def test_a_percentile_is_censored_if_a_censored_value_could_raise_it(
 @pytest.mark.parametrize(
     ("limit", "runs", "status"), [(2.8, 30, "pass"), (2.7, 30, "fail"), (9, 29, "inconclusive")]
 )
-def test_an_expectation_on_a_percentile(limit: float, runs: int, status: str) -> None:
+def test_an_expectation_on_a_percentile_is_judged_by_nearest_rank(
+    limit: float, runs: int, status: str
+) -> None:
     """Of 0.1 s, 0.2 s ... 3.0 s, the nearest-rank p90 is the 27th."""
     condition = Condition("failover_time", "<", limit, f"< {limit}s", percentile="p90")
     summary = summary_of(lambda seed: failover((seed + 1) * 100 * MS), runs, expect=[condition])

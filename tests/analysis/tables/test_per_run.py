@@ -110,7 +110,7 @@ def test_a_leader_change_without_a_fault_has_its_times() -> None:
     }  # fmt: skip
 
 
-def test_leader_changes_in_seconds() -> None:
+def test_leader_changes_are_in_seconds() -> None:
     """The first is complete. The second is censored, and no majority is left for it."""
     complete, censored = (row.dropna().to_dict() for _, row in three_elections().leader_changes.iterrows())
     both = {"from_last_contact": False, "cause": "crash", "planned": False}
@@ -127,7 +127,7 @@ def test_leader_changes_in_seconds() -> None:
     }  # fmt: skip
 
 
-def test_intervals_in_seconds() -> None:
+def test_intervals_are_in_seconds() -> None:
     """a leads from 6 s to 25 s, and b from 20 s to the end. A write stalls b from 28 s to 29 s."""
     found = busy()
 
@@ -135,7 +135,7 @@ def test_intervals_in_seconds() -> None:
     assert found.outages[["from_s", "duration_s", "recovered"]].values.tolist()[-1] == [28, 1, True]
 
 
-def test_operations_in_order_of_invocation() -> None:
+def test_operations_are_in_order_of_invocation() -> None:
     """One that was open at the end has no completion and no latency."""
     table = busy().operations
 
@@ -169,7 +169,7 @@ def test_events_merge_trace_events_and_details() -> None:
     }  # fmt: skip
 
 
-def test_an_effect_keeps_its_resource_in_values() -> None:
+def test_a_write_has_its_sender_as_node_and_its_store_in_values() -> None:
     """`node` is who issued it."""
     found = run(recorded(WriteJudged(5, "r", "a", 1, True, 2)))
     row = found.events.iloc[-2]

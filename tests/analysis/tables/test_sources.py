@@ -104,7 +104,7 @@ def test_trace_alone_does_not_say_what_was_expected(folder: Path, tmp_path: Path
     assert (found.status, found.reasons) == ("inconclusive", ("expectations-unknown",))
 
 
-def test_table_passes_through(results: list[Result]) -> None:
+def test_a_filtered_table_can_be_a_source(results: list[Result]) -> None:
     """What was selected by hand can be analysed like the whole."""
     first = tables.leader_changes(results).head(1)
 
@@ -208,7 +208,7 @@ def _problem(path: Path) -> str:
 @pytest.mark.parametrize(
     "name", [*TABLES, "operations", "messages", "runs", "distributions", "failover_phases"]
 )
-def test_nothing_gives_an_empty_table_with_the_right_columns(name: str, results: list[Result]) -> None:
+def test_an_empty_source_gives_an_empty_table_with_the_same_columns(name: str, results: list[Result]) -> None:
     """Code that was written for some runs must work for none."""
     nothing, some = getattr(tables, name)([]), getattr(tables, name)(results)
 
