@@ -160,7 +160,7 @@ class Result(Run, Displayed):
         return close_up_of(self.metrics, self.excerpt)
 
     @cached_property
-    def _values(self) -> Mapping[str, Any]:
+    def _values(self) -> Mapping[str, object]:
         """The keys and values of the scenario, which a saved result has too. They are empty if unknown."""
         return self.scenario.as_dict() if self.scenario else {}
 
@@ -441,7 +441,7 @@ def read_run(path: Path, leave_out: Collection[str] = ()) -> Result:
     result = _with_sums(file.with_name("result.json"), records, details)
     match _read_json(file.with_name(CLOSE_UP)):
         # Earlier versions saved another format. A full trace has all that the file does.
-        case {"excerpts": [] | [[int(), list()]], "animation": dict()} as saved:
+        case dict({"excerpts": [] | [[int(), list()]], "animation": dict()}) as saved:
             if not any(type(record) is Message for record in details):
                 result.close_up = saved
     return result
@@ -478,10 +478,10 @@ def _with_sums(path: Path, records: list[Record], details: list[Record]) -> Resu
     return result
 
 
-def scenario_values(saved: Any) -> dict[str, Any]:
+def scenario_values(saved: Mapping[str, object]) -> dict[str, object]:
     """Return the saved values of a scenario. Raise ValueError if they are nested too deeply to be shown."""
     values = dict(saved)
-    level: list[Any] = [values]
+    level: list[object] = [values]
     for _ in range(_DEPTH_MAX):
         lists = [[*value.values()] if isinstance(value, dict) else value for value in level]
         level = [item for children in lists if isinstance(children, list) for item in children]
@@ -498,7 +498,7 @@ def _read_saved_result(path: Path, records: Sequence[Record]) -> dict[str, Any]:
     return saved if isinstance(saved, dict) and same.items() <= saved.items() else {}
 
 
-def _read_json(path: Path) -> Any:
+def _read_json(path: Path) -> object:
     """Return the contents of a JSON file, or {} if it is missing."""
     try:
         with open_file(path) as file:

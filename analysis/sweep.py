@@ -268,7 +268,7 @@ def conclude_unfinished(finding: Finding) -> Conclusion:
 # Reading -----------------------------------------------------------------------------------------
 
 
-def _flat(value: Any, path: str = "") -> Iterator[tuple[str, str]]:
+def _flat(value: object, path: str = "") -> Iterator[tuple[str, str]]:
     """Yield the paths and values of the settings in a scenario. A list of plain values is one setting."""
     if isinstance(value, Mapping):
         for key, item in value.items():

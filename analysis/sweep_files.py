@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from analysis.measures.columns import TABLES, Columns
+from analysis.measures.columns import TABLES, Columns, Row
 from sim.errors import TraceError, one_line
 from sim.untrusted.files import entries, open_file, read_file
 
@@ -105,7 +105,7 @@ def columns(table: str) -> Columns:
     return {"seed": "seed"} | TABLES[table]
 
 
-def read(folder: Path, table: str, part: Span) -> list[dict[str, Any]]:
+def read(folder: Path, table: str, part: Span) -> list[Row]:
     """Return the rows of one part. Raise TraceError if it is corrupt."""
     import pyarrow as pa
     import pyarrow.parquet as pq
@@ -120,7 +120,7 @@ def read(folder: Path, table: str, part: Span) -> list[dict[str, Any]]:
                 actual = stored.schema_arrow.field(name).type
                 if actual != types[kind]:
                     raise TraceError(f"{path}: damaged: found {actual} as {name}, expected {types[kind]}")
-            loaded: list[dict[str, Any]] = stored.read(list(kinds)).to_pylist()
+            loaded: list[Row] = stored.read(list(kinds)).to_pylist()
     except (OSError, pa.ArrowException, KeyError) as error:
         raise TraceError(f"{path}: damaged: {one_line(error)}") from error
     for name in (name for name, kind in kinds.items() if kind in ("texts", "ints")):

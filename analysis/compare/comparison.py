@@ -473,7 +473,7 @@ class Comparison(Displayed):
             `text` has what the screen shows.
         """
 
-        def key(summary: Summary) -> dict[str, Any]:
+        def key(summary: Summary) -> dict[str, object]:
             return {"scenario": summary.scenario, "protocol": summary.protocol, "vary": summary.varied}
 
         return {

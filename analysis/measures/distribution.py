@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple, final
+from typing import NamedTuple, final
 
 from analysis.confidence import Estimate, quantile, rank
 from analysis.formatting import format_seconds, format_value
@@ -126,7 +126,7 @@ class Distribution:
         """
         return format_observed(observed, self.unit)
 
-    def as_dict(self) -> dict[str, Any]:
+    def as_dict(self) -> dict[str, object]:
         """Return the row as JSON values. Each percentile is None or has a `value` and `censored`."""
         percentiles = {
             name: (observed := self.percentile(name)) and observed._asdict() for name in PERCENTILES

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from pathlib import Path
-from typing import Any
 
 import pandas as pd
 
@@ -50,11 +49,11 @@ class Captions:
             return column
         return setting_name(self._paths.get(column, column.removeprefix("vary.")), self._faults)
 
-    def value(self, column: str, cell: Any) -> str:
+    def value(self, column: str, cell: object) -> str:
         """Return a value of a column as the user wrote it, such as "5%" for 0.05."""
         return self._texts.get((column, str(cell)), str(cell))
 
-    def label(self, columns: Sequence[str], values: Sequence[Any]) -> str:
+    def label(self, columns: Sequence[str], values: Sequence[object]) -> str:
         """Return the label of a group, such as "raft, loss=5%", or "all" if it has no columns."""
         texts = (
             str(value) if column in _SELF_EVIDENT else f"{self.name(column)}={self.value(column, value)}"

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any
 
 import numpy as np
 import pandas as pd
@@ -15,7 +14,7 @@ from analysis.formatting import (
     format_duration,
     format_time_of_day,
 )
-from analysis.measures.columns import by_line
+from analysis.measures.columns import Row, by_line
 from analysis.measures.distribution import Distribution, Observed
 from analysis.plots.captions import Captions
 from analysis.plots.style import (
@@ -212,7 +211,7 @@ def failover_phases(source: Source, by: By = None, ax: Axes | None = None) -> Ax
     return footnote(ax, notes)
 
 
-def _cause_and_time(row: Mapping[str, Any], time_of_day_ns: int | None) -> str:
+def _cause_and_time(row: Row, time_of_day_ns: int | None) -> str:
     """Return the label of a single failover in `failover_phases`."""
     time = f"{row['onset_s']:.4g} s"
     if time_of_day_ns is not None:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from inspect import signature
-from typing import Any
 
 from matplotlib.axes import Axes
 
@@ -14,6 +13,7 @@ from analysis.plots.messages import message_cost
 from analysis.plots.metrics import heat_map
 from analysis.plots.over_time import availability_over_time, split_brain
 from analysis.plots.three_results import comparison
+from analysis.tables.per_run import Source
 from sim.errors import UserError
 
 KINDS: dict[str, Callable[..., Axes]] = {
@@ -29,7 +29,7 @@ KINDS: dict[str, Callable[..., Axes]] = {
 """The plots by their names in `leadersim report --kind`."""
 
 
-def draw(name: str, source: Any, **options: Any) -> Axes:
+def draw(name: str, source: Source, **options: object) -> Axes:
     """Draw the plot that has this name in `KINDS`. Options that are None keep their defaults.
 
     Raises:

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
-
+from matplotlib.artist import Artist
 from matplotlib.axes import Axes
 from matplotlib.lines import Line2D
 
@@ -27,6 +26,7 @@ from analysis.plots.style import (
     title,
 )
 from analysis.render.lanes import LaneSegment, first_anomalies, outages, parts, roles, strikes
+from analysis.render.lanes.data import Period
 from analysis.tables.per_run import Source, sweeps
 from sim.errors import UserError
 
@@ -80,14 +80,14 @@ def lanes(source: Source, ax: Axes | None = None) -> Axes:
     run = found[0].result()
     rows, facts = ["cluster", *nodes_of(run.records)], run.metrics.facts
     ax = axes_or_new(ax, 1.9 + 0.3 * len(rows))
-    legend: dict[str, Any] = dict.fromkeys(("leader", "follower", "candidate"))
+    legend: dict[str, Artist | None] = dict.fromkeys(("leader", "follower", "candidate"))
 
-    def span(row: float, interval: Any, height: float, fill: str, hatch: str = "") -> None:
-        width_ns = interval.to_ns - interval.from_ns
+    def span(row: float, interval: Period, height: float, fill: str, hatch: str = "") -> None:
+        width_ns: float = interval.to_ns - interval.from_ns
         if row < 1:  # a short outage must stay visible in a long run
             width_ns = max(width_ns, facts.duration_ns / 400)
-        style: Any = {"color": fill, "hatch": hatch, "edgecolor": "white", "linewidth": 0, "zorder": 2}
-        ax.barh(row, width_ns / 1e9, height, left=interval.from_ns / 1e9, **style)
+        left, width = interval.from_ns / 1e9, width_ns / 1e9
+        ax.barh(row, width, height, left, color=fill, hatch=hatch, edgecolor="white", linewidth=0, zorder=2)
 
     for part in (part for part in parts(run.records) if part.condition != "not started"):
         (name, height), hatch = _ROLES[part.role], CONDITIONS.get(part.condition, "")
@@ -112,12 +112,12 @@ def lanes(source: Source, ax: Axes | None = None) -> Axes:
         if times_s := [at_ns / 1e9 for at_ns in times_ns]:
             (legend[name],) = ax.plot(times_s, [0.17] * len(times_s), marker, color=ANOMALY, markersize=5)
     legend["fault"] = swatch("", FAINT) if strikes(run.records) else None
-    legend = {name: handle for name, handle in legend.items() if name and handle}
-    for name, handle in legend.items():
+    handles = {name: handle for name, handle in legend.items() if name and handle}
+    for name, handle in handles.items():
         handle.set_label(name)
     label_rows(ax, rows)
     legend_below(
-        ax, list(legend.values()), 4, f"{'; '.join(roles(run.records))}. Each leadership has its own colour."
+        ax, list(handles.values()), 4, f"{'; '.join(roles(run.records))}. Each leadership has its own colour."
     )
     ax.set_title(title(run.records), pad=7 + draw_faults(ax, run.records))
     time_axis(ax, facts.duration_ns / 1e9, facts.start.time_of_day_ns)

@@ -11,12 +11,14 @@ import os
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import wraps
+from os import PathLike
 from textwrap import fill
-from typing import Any, ParamSpec
+from typing import IO, Any, ParamSpec
 
 import matplotlib
 import numpy as np
 import pandas as pd
+from matplotlib.artist import Artist
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.patches import Patch
@@ -24,6 +26,7 @@ from matplotlib.ticker import MultipleLocator
 from matplotlib.transforms import ScaledTranslation
 
 from analysis.formatting import format_time_of_day, format_value, round_steps
+from analysis.measures.columns import Row
 from analysis.measures.state_history import started
 from analysis.render.lanes import Strike, strikes
 from analysis.render.lanes.element import asset
@@ -109,7 +112,7 @@ def _is_inline() -> bool:
     return os.environ.get("MPLBACKEND", "").startswith("module://matplotlib_inline")
 
 
-def save(ax: Axes, path: Any, kind: str | None = None) -> None:
+def save(ax: Axes, path: str | PathLike[str] | IO[bytes], kind: str | None = None) -> None:
     """Write the figure of a plot to a file. A PNG or SVG of the same plot always has the same bytes.
 
     Args:
@@ -153,10 +156,9 @@ def placeholder(ax: Axes, what: str) -> Axes:
     return ax
 
 
-def rows_of(table: pd.DataFrame) -> list[dict[str, Any]]:
+def rows_of(table: pd.DataFrame) -> list[Row]:
     """Return the rows of a data frame."""
-    rows: Any = table.to_dict("records")
-    return list(rows)
+    return [{str(column): cell for column, cell in row.items()} for row in table.to_dict("records")]
 
 
 # Labels ------------------------------------------------------------------------------------------
@@ -176,7 +178,7 @@ def truncate(text: str, max_length: int = 28) -> str:
 def footnote(ax: Axes, sentences: Iterable[str]) -> Axes:
     """Write each distinct sentence below the finished plot and its legend, and return the axes."""
     if text := "\n".join(fill(sentence, 90) for sentence in dict.fromkeys(sentences)):
-        below: Any = ("axes fraction", ax.get_legend() or ax.xaxis.label)
+        below = ("axes fraction", ax.get_legend() or ax.xaxis.label)
         ax.annotate(text, (0, 0), (0, -6), below, "offset points", va="top", fontsize=8, color=SOFT)
     return ax
 
@@ -212,12 +214,12 @@ def swatch(name: str, color: str, hatch: str = "") -> Patch:
     return Patch(facecolor=color, hatch=hatch, edgecolor="white", linewidth=0.4, label=name)
 
 
-def legend_below(ax: Axes, handles: Sequence[Any], columns: int = 1, title: str = "") -> None:
+def legend_below(ax: Axes, handles: Sequence[Artist], columns: int = 1, title: str = "") -> None:
     """Add a legend below the label of the x axis, where it covers no data."""
     if not handles:
         return
     for handle in handles:
-        handle.set_label(fill(handle.get_label(), 100))
+        handle.set_label(fill(str(handle.get_label()), 100))
     figure = figure_of(ax)
     below = ax.transAxes + ScaledTranslation(0, -0.45, figure.dpi_scale_trans)
     ax.legend(
@@ -296,7 +298,7 @@ def draw_heat_map(
     cells: pd.DataFrame,
     unit: str,
     scale_label: str,
-    remarks: Mapping[tuple[Any, Any], str] | None = None,
+    remarks: Mapping[tuple[object, object], str] | None = None,
 ) -> Axes:
     """Draw a table of numbers as coloured cells, with a colour bar. Infinity marks a censored value.
 

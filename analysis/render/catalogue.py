@@ -78,7 +78,7 @@ def catalogue() -> dict[str, CatalogueEntry]:
     }
 
 
-def fill(template: str, fields: Mapping[str, Any]) -> str:
+def fill(template: str, fields: Mapping[str, object]) -> str:
     """Fill the slots of a template. The head of `catalogue.yaml` lists their formats.
 
     >>> fill("{nodes:and} made {count:write|writes}.", {"nodes": ["n1", "n2", "n3"], "count": 1200})

@@ -116,7 +116,7 @@ class Answer:
         return {"findings": [finding.as_dict() for finding in self.findings], "text": text}
 
 
-def _as_json(blocks: Sequence[Block]) -> Iterator[dict[str, Any]]:
+def _as_json(blocks: Sequence[Block]) -> Iterator[dict[str, object]]:
     for block in blocks:
         match block:
             case Paragraph():

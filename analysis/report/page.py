@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from io import BytesIO
-from typing import Any
+from typing import TYPE_CHECKING
 
 import yaml
 
@@ -36,6 +36,9 @@ from analysis.sweep import Sweep
 from analysis.tables.per_run import Source, sweeps
 from sim.errors import UserError
 from sim.trace.records import Message
+
+if TYPE_CHECKING:
+    from matplotlib.axes import Axes
 
 MAX_CONFIGURATIONS = 12
 """The maximum number of configurations that get their own section. Those with the worst verdicts do."""
@@ -216,7 +219,7 @@ def _fold(plot: Plot) -> Section:
     return Section(plot.title, [plot], folded=True)
 
 
-def _plot(title: str, ax: Any) -> Plot:
+def _plot(title: str, ax: Axes) -> Plot:
     file = BytesIO()
     plots.save(ax, file, kind="svg")
     return Plot(title, file.getvalue())

@@ -77,8 +77,8 @@ def events(facts: Facts, brief: bool = False) -> list[Event]:
     interruptions = {(hit.node, hit.from_ns): hit for hit in _find_separate_interruptions(facts)}
     found = []
     for change in facts.leader_changes:
-        during = (each for each in _outages_during(change, facts) if each.leader_change)
-        own = next((untold.pop(each.from_ns) for each in during if each.from_ns in untold), None)
+        during = (outage for outage in _outages_during(change, facts) if outage.leader_change)
+        own = next((untold.pop(outage.from_ns) for outage in during if outage.from_ns in untold), None)
         event = _leader_change(change, facts, own, brief)
         fault = change.fault or (own.fault if own else None)
         if interruption := interruptions.pop((change.old.node, change.onset_ns), None):
@@ -157,7 +157,7 @@ def _fault(span: FaultSpan, caused: list[Event], facts: Facts) -> Event:
     if fault.description:
         what = f"{fault.description}: {what}"
     effects = tuple(effect for event in caused for effect in event.effects)
-    if not effects and any(each.from_ns < fault.at_ns < each.to_ns for each in facts.outages):
+    if not effects and any(outage.from_ns < fault.at_ns < outage.to_ns for outage in facts.outages):
         effects = ("during an outage",)
     # The user's own account of an incident is kept whole, however little a part of it mattered.
     least: float = SECOND if fault.description else 0
@@ -169,7 +169,11 @@ def _fault(span: FaultSpan, caused: list[Event], facts: Facts) -> Event:
 def _step_down(change: LeaderChange, facts: Facts) -> list[str]:
     """Return how long an impaired leader went on, if it gave up notably before it had a successor."""
     old, onset_ns = change.old, change.onset_ns
-    own = [each for each in facts.leaderships if (each.node, each.term) == (old.node, old.term)]
+    own = [
+        leadership
+        for leadership in facts.leaderships
+        if (leadership.node, leadership.term) == (old.node, old.term)
+    ]
     if change.planned or not own or own[0].ended_by == "end":
         return []
     went_on_ns = own[0].to_ns - onset_ns
@@ -259,7 +263,7 @@ def _harms(facts: Facts) -> Iterator[Event]:
             yield Event(
                 lost.since_ns, f"{lost.node} confirmed the first write that was later lost", (effect,), inf
             )
-    for violation in {each.property: each for each in reversed(facts.of(Violated))}.values():
+    for violation in {violation.property: violation for violation in reversed(facts.of(Violated))}.values():
         if violation.property == "exclusive_leadership" and facts.split_brain:  # that has its event above
             continue
         if violation_code(violation) in ("invariant-violated", "assumption-broken", "liveness-violated"):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Container, Iterable, Iterator, Sequence
+from collections.abc import Collection, Container, Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from operator import itemgetter
 from statistics import fmean
@@ -52,7 +52,7 @@ def disqualification(found: Iterable[Finding], tolerated: Container[str] = ()) -
 # The findings of single runs, counted -----------------------------------------------------------------
 
 
-def subject_of(finding: Finding) -> tuple[Any, ...]:
+def subject_of(finding: Finding) -> tuple[Hashable, ...]:
     """Return what a finding is about. The findings of several runs on one subject are counted as one."""
     if "property" in finding.fields:  # whether or not an assumption was broken
         return (finding.metric,)
@@ -62,7 +62,7 @@ def subject_of(finding: Finding) -> tuple[Any, ...]:
 
 def of_single_runs(runs: Runs) -> list[Finding]:
     """Return the findings that any run has, each with the number of such runs and the seed of the worst."""
-    by_subject: dict[tuple[Any, ...], list[Finding]] = {}
+    by_subject: dict[tuple[Hashable, ...], list[Finding]] = {}
     # A bug in leadersim is more urgent than an exception in the user's code.
     for run in sorted(runs.rows("runs"), key=lambda run: run["verdict"] != "crashed"):
         for finding in findings_in(run):

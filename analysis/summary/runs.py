@@ -214,7 +214,7 @@ class Runs:
         return [row for cause, name in causes.items() for row in self._lines(cause, name, lines) if row.runs]
 
     def _lines(
-        self, cause: int | str, name: str, lines: Mapping[Any, Sequence[Row]]
+        self, cause: int | str, name: str, lines: Mapping[tuple[int | str, bool, bool], Sequence[Row]]
     ) -> Iterator[Distribution]:
         """Yield the times of the leader changes with one cause, and the durations of its other outages."""
         fault = cause if isinstance(cause, int) else None

@@ -385,6 +385,6 @@ def build_explain_command(replay: str) -> str:
     return replay.replace("leadersim run", "leadersim explain", 1)
 
 
-def estimate_as_dict(estimate: Estimate | None) -> dict[str, Any] | None:
+def estimate_as_dict(estimate: Estimate | None) -> dict[str, object] | None:
     """Return an estimate as JSON values."""
     return None if estimate is None else {"value": estimate.value, "interval": [estimate.low, estimate.high]}

@@ -34,7 +34,7 @@ def group_columns(table: pd.DataFrame, by: By) -> list[str]:
         if "scenario" not in configuration_columns(table):
             constant.append("scenario")
         return [name for name in run_columns(table) if name not in constant]
-    keys: list[Any] = list(by) if isinstance(by, list | tuple) else [by]
+    keys = list(by) if isinstance(by, Sequence) and not isinstance(by, str) else [by]
     require(table, keys)
     return keys
 
@@ -53,7 +53,7 @@ def by_group(
     table: pd.DataFrame,
     by: By,
     columns: dict[str, str],
-    rows_of: Callable[[pd.DataFrame], Any],
+    rows_of: Callable[[pd.DataFrame], list[Row]],
 ) -> pd.DataFrame:
     """Apply `rows_of` to each group and concatenate the results, with the columns `by` first."""
     keys = group_columns(table, by)

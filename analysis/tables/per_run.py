@@ -29,7 +29,7 @@ from analysis.sweep import STORED, Sweep, Variants, gather, is_sweep, read, read
 from sim.errors import UserError
 from sim.untrusted.file_kinds import run_folders
 
-Source = Result | Sweep | str | Path | pd.DataFrame | Iterable[Any]
+Source = Result | Sweep | str | Path | pd.DataFrame | Iterable[object]
 """A result, a sweep, a path that `analysis.sweep.read` accepts, the requested table, or several of these."""
 
 
@@ -425,7 +425,7 @@ def _of_sweep(sweep: Sweep, name: str, variants: Variants) -> pd.DataFrame:
     return rows
 
 
-def items(source: Any) -> Iterator[Result | Sweep | Path | pd.DataFrame]:
+def items(source: object) -> Iterator[Result | Sweep | Path | pd.DataFrame]:
     """Yield the elements of a source. Raise UserError if it is something else."""
     if isinstance(source, Result | Sweep | pd.DataFrame):
         yield source
@@ -455,7 +455,7 @@ def sweeps(source: Source) -> list[Sweep]:
     return [gather(part) if isinstance(part[0], Result) else part[0] for part in parts.values()]
 
 
-def require(rows: pd.DataFrame, columns: Iterable[Any], advice: str = "") -> None:
+def require(rows: pd.DataFrame, columns: Iterable[object], advice: str = "") -> None:
     """Raise UserError unless the table has these columns."""
     for name in columns:
         if not isinstance(name, str) or name not in rows.columns:

@@ -5,11 +5,10 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
 from operator import attrgetter
-from typing import Any
 
 import pandas as pd
 
-from analysis.measures.columns import series, with_columns
+from analysis.measures.columns import Row, series, with_columns
 from analysis.measures.election_time import LeaderChange
 from analysis.measures.timeline import Interval, overlap_ns
 from analysis.result import Result
@@ -108,7 +107,7 @@ def phases(source: Source, by: By = None) -> pd.DataFrame:
         7  client_discovery    0.02          1              1
     """
 
-    def rows_of(rows: pd.DataFrame) -> list[dict[str, Any]]:
+    def rows_of(rows: pd.DataFrame) -> list[Row]:
         durations = {phase: rows.loc[rows["new_leader"].notna(), f"{phase}_s"].dropna() for phase in PHASES}
         not_recovered = int(rows["not_recovered"].sum())
         return [

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections.abc import Iterator, Sequence
-from operator import attrgetter, itemgetter
+from operator import attrgetter
 from typing import Any, NamedTuple
 
 from analysis.measures.state_history import end_ns, nodes_of, started
@@ -155,21 +155,31 @@ class _Key(NamedTuple):
     session: str = ""
 
 
-def countdowns(trace: Sequence[Record], from_us: int, to_us: int) -> list[list[Any]]:
-    """Return [node, name, holder, from, to, length, has fired] for each countdown that ran after `from_us`.
+class Countdown(NamedTuple):
+    """One run of a timeout or a lease, until it fired or was restarted. Its length is on the node's clock."""
 
-    One ends when it is restarted. Its length is measured on the node's own clock.
-    """
-    found: list[list[Any]] = []
-    running: dict[_Key, list[Any]] = {}
+    node: str
+    name: str
+    holder: str
+    from_us: int
+    to_us: int
+    length_us: int
+    has_fired: bool = False
+
+
+def countdowns(trace: Sequence[Record], from_us: int, to_us: int) -> list[Countdown]:
+    """Return the countdowns that ran after `from_us`, in the order of their starts."""
+    found: list[Countdown] = []
+    running: dict[_Key, int] = {}  # the position in `found`
     for record, key, length_ns in _settings(trace):
         at_us = record.at_ns // 1000
-        if ended := running.pop(key, None):
-            ended[4], ended[6] = at_us, type(record) is TimerFired
+        if key in running:
+            index = running.pop(key)
+            found[index] = found[index]._replace(to_us=at_us, has_fired=type(record) is TimerFired)
         if length_ns > 0:
-            running[key] = [key.node, key.name, key.holder, at_us, to_us, length_ns // 1000, False]
-            found.append(running[key])
-    return [countdown for countdown in found if countdown[4] > max(from_us, countdown[3])]
+            running[key] = len(found)
+            found.append(Countdown(key.node, key.name, key.holder, at_us, to_us, length_ns // 1000))
+    return [countdown for countdown in found if countdown.to_us > max(from_us, countdown.from_us)]
 
 
 def _settings(trace: Sequence[Record]) -> Iterator[tuple[Record, _Key, int]]:
@@ -202,8 +212,17 @@ def _settings(trace: Sequence[Record]) -> Iterator[tuple[Record, _Key, int]]:
 # The state of the nodes --------------------------------------------------------------------------
 
 
-def terms(trace: Sequence[Record], from_us: int) -> list[list[Any]]:
-    """Return [node, "term", time, text] for the term of each node at `from_us`, and for each later change.
+class Change(NamedTuple):
+    """From `at_us` on, a node shows `value` as its "term", its "vote", or what it has "committed"."""
+
+    node: str
+    what: str
+    at_us: int
+    value: str | int
+
+
+def terms(trace: Sequence[Record], from_us: int) -> list[Change]:
+    """Return the term of each node at `from_us`, and each later change.
 
     The client of a lock service has no term, but a token while it leads, which only a store has a use for.
     What the service calls that number, such as a czxid, would mean nothing to a student.
@@ -211,23 +230,23 @@ def terms(trace: Sequence[Record], from_us: int) -> list[list[Any]]:
     return _since(from_us, _terms(trace))
 
 
-def _terms(trace: Sequence[Record]) -> Iterator[list[Any]]:
+def _terms(trace: Sequence[Record]) -> Iterator[Change]:
     start = started(trace)
     holders = start.contenders if _lock_service(start) else ()
     for record in trace:
         at_us = record.at_ns // 1000
         match record:
             case Led() if record.node in holders and start.resources and start.term_name:
-                yield [record.node, "term", at_us, f"token {record.term}"]
+                yield Change(record.node, "term", at_us, f"token {record.term}")
             case Followed() if record.node in holders:
-                yield [record.node, "term", at_us, ""]
+                yield Change(record.node, "term", at_us, "")
             case (
                 Led(term=term)
                 | ServiceLed(term=term)
                 | Campaigned(term=term)
                 | Noted(note="term_seen" | "leader_known", values={"term": term})
             ) if record.node not in holders and (name := _term_name(start, record.node)):
-                yield [record.node, "term", at_us, f"{name} {term}"]
+                yield Change(record.node, "term", at_us, f"{name} {term}")
 
 
 def _term_name(start: RunStarted, node: str) -> str:
@@ -235,25 +254,25 @@ def _term_name(start: RunStarted, node: str) -> str:
     return start.term_name if node in start.contenders or start.replication else "term"
 
 
-def _changes(trace: Sequence[Record]) -> Iterator[list[Any]]:
-    """Yield [node, what, time, value] for a process's commit index and vote."""
+def _changes(trace: Sequence[Record]) -> Iterator[Change]:
+    """Yield the changes of each process's commit index and vote."""
     for record in trace:
         at_us = record.at_ns // 1000
         match record:
             case Noted(note="committed"):
-                yield [record.node, "committed", at_us, record.values["index"]]
+                yield Change(record.node, "committed", at_us, record.values["index"])
             case Crashed():  # a process learns again what is committed
-                yield [record.node, "committed", at_us, ""]
+                yield Change(record.node, "committed", at_us, "")
             case Noted(note="vote_granted"):
-                yield [record.node, "vote", at_us, record.values["candidate"]]
+                yield Change(record.node, "vote", at_us, record.values["candidate"])
             case Noted(note="leader_known" | "term_seen"):  # that election is over
-                yield [record.node, "vote", at_us, ""]
+                yield Change(record.node, "vote", at_us, "")
 
 
-def _since(from_us: int, changes: Iterator[list[Any]]) -> list[list[Any]]:
+def _since(from_us: int, changes: Iterator[Change]) -> list[Change]:
     """Return the last change of each kind up to `from_us`, and the later ones that changed anything."""
-    earlier: dict[tuple[str, str], list[Any]] = {}
-    values: dict[tuple[str, str], Any] = {}
+    earlier: dict[tuple[str, str], Change] = {}
+    values: dict[tuple[str, str], str | int] = {}
     later = []
     for change in changes:
         node, what, at_us, value = change
@@ -262,4 +281,4 @@ def _since(from_us: int, changes: Iterator[list[Any]]) -> list[list[Any]]:
         elif values.get((node, what)) != value:
             later.append(change)
         values[node, what] = value
-    return [*sorted(earlier.values(), key=itemgetter(2)), *later]
+    return [*sorted(earlier.values(), key=attrgetter("at_us")), *later]

@@ -12,7 +12,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from operator import attrgetter
-from typing import Any, Literal
+from typing import Any, Literal, Protocol
 
 from analysis.formatting import format_duration
 from analysis.grouping import group_by
@@ -313,7 +313,19 @@ def _us(at_ns: int) -> int:
     return at_ns // 1000
 
 
-def _times(interval: Any) -> tuple[int, int]:
+class Period(Protocol):
+    """Anything that is drawn from one time to another."""
+
+    @property
+    def from_ns(self) -> int:
+        """Its start."""
+
+    @property
+    def to_ns(self) -> int:
+        """Its end."""
+
+
+def _times(interval: Period) -> tuple[int, int]:
     return _us(interval.from_ns), _us(interval.to_ns)
 
 

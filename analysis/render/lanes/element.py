@@ -67,7 +67,9 @@ def element(
     return f'<leader-lanes><script type="application/json">{text}</script></leader-lanes>'
 
 
-def _violation_excerpts(run: Run, covered_us: Container[int]) -> Iterator[list[Any]]:
+def _violation_excerpts(
+    run: Run, covered_us: Container[int]
+) -> Iterator[tuple[int, int, int, int, str, int]]:
     """Yield an excerpt, as in `build_drawing`, for the first violation of each invariant.
 
     A violation is skipped if its time is in `covered_us`. The window is set by a number of messages and not
@@ -84,7 +86,7 @@ def _violation_excerpts(run: Run, covered_us: Container[int]) -> Iterator[list[A
         from_us = min(before_us, default=at_us)
         margin_us = max(2000, (at_us - from_us) // 8)
         lane = next((lanes.index(node) for node in violation.nodes if node in lanes), 0)
-        yield [lane, at_us, max(0, from_us - margin_us), at_us + margin_us, f"Violation of {name}", NOBODY]
+        yield lane, at_us, max(0, from_us - margin_us), at_us + margin_us, f"Violation of {name}", NOBODY
 
 
 def _between(details: Sequence[Record], from_us: int, to_us: int) -> list[Record]:

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections import defaultdict, deque
 from collections.abc import Container, Mapping, Sequence
 from operator import attrgetter
-from typing import Any
 
 from sim.trace.records import Message, Record, Saved, Synced, TimerFired
 
@@ -16,7 +15,7 @@ HIDDEN = frozenset({"Acknowledged"})
 """TCP's own messages, which are not shown."""
 
 
-def messages(details: Sequence[Record], among: Container[str]) -> list[list[Any]]:
+def messages(details: Sequence[Record], among: Container[str]) -> list[list[object]]:
     """Return [source, target, type, label, outcome, sent, arrived, fields, cause] for each message.
 
     Only messages between the nodes in `among` are included, and times are in µs. The cause is the index of
@@ -60,7 +59,7 @@ def _causes(details: Sequence[Record], sent: Sequence[Message]) -> dict[tuple[st
     return causes
 
 
-def shorten_fields(fields: Mapping[str, Any]) -> dict[str, Any]:
+def shorten_fields(fields: Mapping[str, object]) -> dict[str, object]:
     """Return the fields of a message, with long lists replaced by their length."""
     return {
         name: f"{len(value)} items" if isinstance(value, list) and len(value) > 3 else value

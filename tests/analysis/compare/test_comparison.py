@@ -88,7 +88,7 @@ def test_an_axis_that_was_not_varied_is_refused(sweep: Sweep) -> None:
 def test_the_conclusion_names_ranges_and_findings_are_not_repeated(sweep: Sweep) -> None:
     conclusion = sweep._answer().conclusion
     assert conclusion is not None
-    (finding,) = (each for each in sweep.summary.findings if each.code == "split-brain")
+    (finding,) = (finding for finding in sweep.summary.findings if finding.code == "split-brain")
 
     assert conclusion.text.count("from 20ms to 40ms") == 2  # where one is unsafe, and the other the best
     assert "30ms" not in conclusion.text
@@ -98,7 +98,7 @@ def test_the_conclusion_names_ranges_and_findings_are_not_repeated(sweep: Sweep)
 
 def test_values_that_are_not_adjacent_are_no_range(sweep: Sweep) -> None:
     everything = sweep.summaries
-    some = [each for each in everything if each.varied[LATENCY] != "20ms"]
+    some = [summary for summary in everything if summary.varied[LATENCY] != "20ms"]
 
     assert (
         describe_configurations(some, everything, find_varied_dimensions(everything))
@@ -143,7 +143,7 @@ def test_a_comparison_names_the_timeout_of_clients_that_costs_downtime() -> None
         for latency in ("2ms", "20ms")
     )
 
-    assert ["client_timeout" in str(each) for each in (fast, slow)] == [False, True]
+    assert ["client_timeout" in str(comparison) for comparison in (fast, slow)] == [False, True]
 
 
 def test_a_rare_cause_does_not_decide_the_typical_election_time() -> None:

@@ -139,7 +139,7 @@ def test_a_failover_lasts_until_a_later_leader_if_the_next_one_is_never_effectiv
     first = [*crash_fault(20, "a", 1), Started(25, "a", 1), Led(30, "b", 2)]
     changes = measured(*first, *crash_fault(35, "b", 2), *elected(60, "c", 3)).facts.leader_changes
 
-    assert [(each.election, each.failover) for each in changes] == [
+    assert [(change.election, change.failover) for change in changes] == [
         (Observed(10e-9), Observed(40e-9)),
         (Observed(25e-9), Observed(25e-9)),
     ]
@@ -411,4 +411,4 @@ def test_no_fault_is_suspected_once_a_leader_was_lost_without_any() -> None:
     needless = [Followed(8, "a", 1, "timeout"), *elected(9, "a", 2)]
     changes = measured(*needless, DISK, Followed(40, "a", 2, "timeout"), *elected(50, "b", 3))
 
-    assert [each.cause for each in changes.facts.leader_changes] == ["none", "unknown"]
+    assert [change.cause for change in changes.facts.leader_changes] == ["none", "unknown"]

@@ -129,8 +129,10 @@ def is_linearizable(history: Sequence[Operation]) -> bool:
 
     Source: Herlihy and Wing, "Linearizability" (TOPLAS 1990), §2.2.
     """
-    successful = [each for each in history if each.outcome == "ok"]
-    unknown = [each for each in history if each.outcome == "info" and each.command[0] == "put"]
+    successful = [operation for operation in history if operation.outcome == "ok"]
+    unknown = [
+        operation for operation in history if operation.outcome == "info" and operation.command[0] == "put"
+    ]
     for took_effect in product((False, True), repeat=len(unknown)):
         chosen = [write for write, is_chosen in zip(unknown, took_effect, strict=True) if is_chosen]
         if any(map(is_linearization, permutations(successful + chosen))):
@@ -141,22 +143,24 @@ def is_linearizable(history: Sequence[Operation]) -> bool:
 def is_linearization(order: Sequence[Operation]) -> bool:
     registers: dict[str, Any] = {}
     now_ns = 0
-    for each in order:
-        now_ns = max(now_ns, each.at_ns)
-        if each.outcome == "ok" and each.completed_at_ns < now_ns:
+    for operation in order:
+        now_ns = max(now_ns, operation.at_ns)
+        if operation.outcome == "ok" and operation.completed_at_ns < now_ns:
             return False
-        if each.command[0] == "put":
-            registers[each.command[1]] = each.command[2]
-        elif registers.get(each.command[1]) != each.value:
+        if operation.command[0] == "put":
+            registers[operation.command[1]] = operation.command[2]
+        elif registers.get(operation.command[1]) != operation.value:
             return False
     return True
 
 
 def proof(conflict: Conflict, history: Sequence[Operation]) -> list[Operation]:
     """Return the operations of a conflict, and the writes of the values that they read."""
-    read = {each.value for each in conflict.operations}
-    writes = [each for each in history if each.command[0] == "put" and each.command[2] in read]
-    return [each for each in history if each in conflict.operations or each in writes]
+    read = {operation.value for operation in conflict.operations}
+    writes = [
+        operation for operation in history if operation.command[0] == "put" and operation.command[2] in read
+    ]
+    return [operation for operation in history if operation in conflict.operations or operation in writes]
 
 
 @st.composite
@@ -235,15 +239,17 @@ def test_a_stale_read_among_many_concurrent_writes_fails_the_run() -> None:
     conflict = check(result.details)
 
     assert isinstance(conflict, Conflict)
-    assert not is_linearizable(proof(conflict, [each for each in result.details if type(each) is Operation]))
+    assert not is_linearizable(
+        proof(conflict, [record for record in result.details if type(record) is Operation])
+    )
     assert (result.verdict.status, result.metrics[METRIC]) == ("fail", 1)
     assert finding_of(result.summary, "invariant-violated").fields["evidence"] == conflict.evidence
 
 
 def test_many_concurrent_writes_pass_unless_a_stale_read_is_added() -> None:
     result = leadersim.run(leadersim.loads(CONCURRENT), seed=3)
-    history = [each for each in result.details if type(each) is Operation and each.outcome == "ok"]
-    first_write = next(each for each in history if each.command[0] == "put")
+    history = [record for record in result.details if type(record) is Operation and record.outcome == "ok"]
+    first_write = next(operation for operation in history if operation.command[0] == "put")
     stale = replace(history[-1], command=("get", 0), value=first_write.command[2])
 
     assert (result.verdict.status, result.metrics[METRIC]) == ("pass", 0)

@@ -328,7 +328,7 @@ def test_an_outage_before_a_leader_change_is_not_part_of_it() -> None:
     """The crash comes only one unit after the pause has ended."""
     found = outages(*pause_fault(37, 39, "a"), *crash_fault(40, "a", 1, number=1), *SUCCESSOR)
 
-    assert [(each.cause, each.leader_change, each.downtime_ns) for each in found] == [
+    assert [(outage.cause, outage.leader_change, outage.downtime_ns) for outage in found] == [
         ("pause", False, 2),
         ("crash", True, 7),
     ]
@@ -337,7 +337,7 @@ def test_an_outage_before_a_leader_change_is_not_part_of_it() -> None:
 def test_an_outage_after_a_leader_change_is_not_part_of_it() -> None:
     events = [UNRELATED, *crash_fault(40, "a", 1), *SUCCESSOR, Stalled(60, "b", 2, 48, 60)]
 
-    assert [(each.cause, each.leader_change) for each in outages(*events)] == [
+    assert [(outage.cause, outage.leader_change) for outage in outages(*events)] == [
         ("crash", True),
         ("unknown", False),
     ]

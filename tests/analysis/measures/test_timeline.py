@@ -26,7 +26,7 @@ SERVICE: list[Record] = [Led(5, "a", 1), Served(8, "a", 1)]
 
 
 def split(records: list[Record]) -> list[tuple[int, int]]:
-    return [(each.from_ns, each.to_ns) for each in Facts(run(records)).split_brain]
+    return [(incident.from_ns, incident.to_ns) for incident in Facts(run(records)).split_brain]
 
 
 def gaps(*events: Record) -> list[tuple[int, int]]:

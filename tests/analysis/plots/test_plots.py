@@ -38,7 +38,7 @@ def texts(ax: Axes) -> list[str]:
 
 def line(ax: Axes) -> tuple[list[Any], list[Any]]:
     """Return x and y of the first line."""
-    x, y = (list(each) for each in ax.get_lines()[0].get_data())  # type: ignore[arg-type]
+    x, y = (list(coordinates) for coordinates in ax.get_lines()[0].get_data())  # type: ignore[arg-type]
     return x, y
 
 
@@ -103,7 +103,7 @@ def test_plots_of_one_run_have_the_words_of_the_scenario() -> None:
 def test_lanes_mark_where_lost_writes_begin() -> None:
     """The loss is detected when the run ends, but begins with the first write after the partition at 10 s."""
     ax = plots.lanes(leadersim.run("sentinel-partition"))
-    (marks,) = (each for each in ax.get_lines() if each.get_label() == "lost writes")
+    (marks,) = (curve for curve in ax.get_lines() if curve.get_label() == "lost writes")
 
     assert [10 <= at_s <= 10.2 for at_s in np.ravel(marks.get_xdata())] == [True]
 
@@ -362,7 +362,7 @@ def test_a_run_with_an_error_is_not_counted_in_a_mean(pauses: Any) -> None:
 
 
 def test_the_plots_of_a_report_name_the_setting_and_count_what_they_leave_out(pauses: Any) -> None:
-    drawn = _distributions({each: pauses.summary.name(each) for each in pauses.summaries})
+    drawn = _distributions({summary: pauses.summary.name(summary) for summary in pauses.summaries})
 
     assert "pause duration=1s: 1 of 3 runs left out" in repr(list(drawn))
 

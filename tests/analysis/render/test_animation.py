@@ -141,7 +141,9 @@ def test_a_session_whose_id_is_a_list_can_expire() -> None:
     """That of Consul is one. The note is both in the full trace and before the window of the replay."""
     result = leadersim.run({**CRASH, "duration": "50s", "protocol": {"name": "consul-lock"}}, trace="full")
     assert result.excerpt is not None
-    expiry = next(each for each in result.details if type(each) is Noted and each.note == "session_expired")
+    expiry = next(
+        record for record in result.details if type(record) is Noted and record.note == "session_expired"
+    )
 
     assert whole(result)["countdowns"]
     assert expiry in result.excerpt(49_000 * MS, 50_000 * MS)
@@ -236,7 +238,11 @@ def test_a_kubernetes_leader_counts_down_to_when_it_gives_up() -> None:
     faults = [{"at": "8s", "partition": ["leader", "others"], "for": "25s"}]
     result = leadersim.run({"duration": "40s", "protocol": "kubernetes", "faults": faults}, trace="full")
     old = result.metrics.facts.leaderships[0]
-    own = [each for each in whole(result)["countdowns"] if each[0] == old.node and each[3] < 8 * S]
+    own = [
+        countdown
+        for countdown in whole(result)["countdowns"]
+        if countdown[0] == old.node and countdown[3] < 8 * S
+    ]
     *_, since_us, _, length_us, _ = own[-1]
 
     assert since_us + length_us == pytest.approx(old.to_ns / 1000, abs=1)

@@ -56,7 +56,11 @@ def values_of(expression: ast.expr, function: ast.AST) -> list[str]:
         case ast.IfExp():
             return values_of(expression.body, function) + values_of(expression.orelse, function)
         case ast.Name():
-            return [value for each in assigned(expression, function) for value in values_of(each, function)]
+            return [
+                value
+                for assignment in assigned(expression, function)
+                for value in values_of(assignment, function)
+            ]
     return []
 
 

@@ -28,7 +28,7 @@ def test_a_lane_has_the_colour_of_the_leader_that_a_node_knows() -> None:
         for part in parts(split_brain().records)
     ]
 
-    assert [each[1:] for each in found if each[0] == "n1"] == [
+    assert [part[1:] for part in found if part[0] == "n1"] == [
         ("follows", "", -1, 0),
         ("campaigns", "", -1, 100),
         ("leads", "", 0, 150),
@@ -77,7 +77,7 @@ def test_a_message_has_the_cause_that_its_sender_had() -> None:
     ]  # fmt: skip
     found = messages(details, {"n1", "n2"})
 
-    assert [(each[0], each[3], each[8]) for each in found] == [
+    assert [(message[0], message[3], message[8]) for message in found] == [
         ("n1", "request vote", "election"),
         ("n2", "yes", 0),
     ]
@@ -116,7 +116,7 @@ def test_a_drawing_has_the_start_and_the_descriptions_of_faults() -> None:
     found = build_drawing(run(SHORT | {"start": "00:01:00", "faults": [fault]}).metrics)
 
     assert found["time_of_day"] == 60_000_000
-    assert [each[2:] for each in found["faults"]] == [["full GC", [1], 2_000_000, 3_000_000]]
+    assert [fault[2:] for fault in found["faults"]] == [["full GC", [1], 2_000_000, 3_000_000]]
 
 
 def test_an_outage_with_a_leader_says_why() -> None:

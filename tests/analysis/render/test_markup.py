@@ -91,7 +91,7 @@ RENDERERS: dict[str, Callable[[Answer], str]] = {
 @pytest.mark.parametrize("form", RENDERERS)
 def test_foreign_text_never_becomes_markup(form: str, text: str) -> None:
     """The result has the structure that a harmless word gives it, and the text in the place of that word."""
-    harmless, hostile = (Parsed(RENDERERS[form](everywhere(each))) for each in ("HARMLESS", text))
+    harmless, hostile = (Parsed(RENDERERS[form](everywhere(content))) for content in ("HARMLESS", text))
 
     assert hostile.tags == harmless.tags
     assert hostile.text == harmless.text.replace("HARMLESS", text)

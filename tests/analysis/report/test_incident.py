@@ -75,7 +75,7 @@ def test_the_picture_the_table_and_the_events_have_the_same_downtimes(number: in
     effects = [effect for event in events(run.metrics.facts) for effect in event.effects]
 
     assert [downtime.removeprefix("at least ") for downtime, _ in bands] == expected
-    assert sorted(each for each in effects if each.startswith("downtime")) == sorted(
+    assert sorted(effect for effect in effects if effect.startswith("downtime")) == sorted(
         f"downtime {downtime}" for downtime, _ in bands
     )
     assert bool(outage_rows(page)) == bool(bands)
@@ -126,7 +126,7 @@ def test_the_fix_of_a_broken_rule_is_not_offered_as_what_would_have_prevented_an
     """The rule of ten round trips asks for a longer timeout, with which the outage would be longer."""
     values = {"duration": "9s", "protocol": "etcd-cluster", "network": {"latency": "70ms"}}
     run = leadersim.run(values | {"faults": [{"at": "5s", "crash": "leader"}]})
-    (rule,) = (each for each in run.summary.findings if each.code == "timeout-below-ten-round-trips")
+    (rule,) = (finding for finding in run.summary.findings if finding.code == "timeout-below-ten-round-trips")
     page = of_only_run(gather([run]))
 
     assert page is not None

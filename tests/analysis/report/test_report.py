@@ -145,7 +145,7 @@ def test_the_election_that_violated_an_invariant_is_shown() -> None:
     }
     found = run({**scenario, "protocol": {"name": "kubernetes", "nodes": 3}})
 
-    assert [each.property for each in found.violations] == ["exclusive_leadership"]
+    assert [violation.property for violation in found.violations] == ["exclusive_leadership"]
     assert found.close_up["excerpts"][0][0] == 2
 
 

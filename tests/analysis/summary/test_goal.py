@@ -67,7 +67,7 @@ def test_percentiles_tie_if_their_intervals_overlap() -> None:
     times = range(100, 3100, 100)
     lower, higher = taking("a", times), taking("b", [time + 100 for time in times])
 
-    assert [Goal("failover_time", "p50").value(each) for each in (lower, higher)] == [1.5, 1.6]
+    assert [Goal("failover_time", "p50").value(summary) for summary in (lower, higher)] == [1.5, 1.6]
     assert best("failover_time.p50", lower, higher) == ["a", "b"]
 
 

@@ -180,7 +180,7 @@ def test_requests_are_rare_if_a_fault_meets_less_than_one_in_each_client_timeout
     """One client sends them in 10 s, and the timeout is 1 s."""
     run = ten_seconds(*happened, faults=("crash",) if happened else ())
     findings = replace(run, tally=OperationTally(S, ok=requests, good=requests)).summary.findings
-    notes = [(each.severity, each.fields) for each in findings if each.code == "rare-requests"]
+    notes = [(finding.severity, finding.fields) for finding in findings if finding.code == "rare-requests"]
 
     assert notes == ([("note", {"interval": interval})] if interval else [])
 
@@ -263,8 +263,8 @@ def test_a_rare_kind_of_change_has_its_own_line_and_counts_with_its_maximum(
     summary = summary_of(lambda seed: failover(S) if seed else RARE_CHANGES[rare], 31)
     lines = summary.times("election_time")
 
-    assert [(each.fault, each.blocked, each.from_last_contact) for each in lines] == [(0, False, False), line]
-    assert [each.percentile("max") for each in lines] == [Observed(1), Observed(3)]
+    assert [(line.fault, line.blocked, line.from_last_contact) for line in lines] == [(0, False, False), line]
+    assert [line.percentile("max") for line in lines] == [Observed(1), Observed(3)]
     assert summary.percentile("election_time", "p90") == p90
 
 

@@ -65,7 +65,7 @@ def test_tables_are_alike_whatever_they_come_from(
     )
     pandas.testing.assert_frame_equal(from_memory, table(swept))
     if name == "runs":
-        detailed = (table(each, details=True).drop(columns="detail.bytes") for each in (folder, swept))
+        detailed = (table(source, details=True).drop(columns="detail.bytes") for source in (folder, swept))
         pandas.testing.assert_frame_equal(*detailed)
 
 
