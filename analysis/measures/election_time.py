@@ -28,8 +28,9 @@ from typing import NamedTuple
 from analysis.measures.availability import measure_downtime_ns
 from analysis.measures.distribution import Observed
 from analysis.measures.election_phases import Campaigns, Phases
+from analysis.measures.fault_history import FaultHistory
 from analysis.measures.onset import Onsets
-from analysis.measures.state_history import FaultHistory, started
+from analysis.measures.state_history import started
 from analysis.measures.succession import Leader
 from analysis.measures.timeline import Timeline
 from protocols.api import SECOND

@@ -10,18 +10,12 @@ from analysis.grouping import group_by
 from analysis.measures import linearizability
 from analysis.measures.availability import Availability, find_first_leader_ns, measure_availability
 from analysis.measures.election_time import LeaderChange, find_leader_changes
+from analysis.measures.fault_history import FaultHistory, FaultSpan, ListedFault, fault_spans, list_faults
 from analysis.measures.interruptions import Interruption
 from analysis.measures.leaderships import Leadership, find_leaderships
 from analysis.measures.outages import Outage, find_outages
 from analysis.measures.split_brain import SplitBrain, find_split_brain, is_split
-from analysis.measures.state_history import (
-    FaultHistory,
-    FaultSpan,
-    ListedFault,
-    fault_spans,
-    list_faults,
-    started,
-)
+from analysis.measures.state_history import started
 from analysis.measures.timeline import Timeline, build_timeline
 from sim.trace.records import AnomalyTotal, FaultStarted, Record, RunEnded, WriteJudged
 from sim.trace.run_data import Run

@@ -18,7 +18,8 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from analysis.measures.fault_effects import Impairment
-from analysis.measures.state_history import FaultHistory, FaultSpan, started
+from analysis.measures.fault_history import FaultHistory, FaultSpan
+from analysis.measures.state_history import started
 from analysis.measures.succession import Leader, Replacement
 from analysis.measures.timeline import Timeline
 from sim.trace.records import FaultStarted, LastContact, Record, RunStarted, Stalled

@@ -16,8 +16,8 @@ from operator import attrgetter
 
 from analysis.measures.availability import measure_downtime_by_reason, measure_downtime_ns
 from analysis.measures.election_time import LeaderChange
+from analysis.measures.fault_history import FaultHistory, FaultSpan
 from analysis.measures.outage_reasons import OutageReason
-from analysis.measures.state_history import FaultHistory, FaultSpan
 from analysis.measures.timeline import Interval, Timeline
 from protocols.api import SECOND
 from sim.trace.records import FaultStarted, RunStarted

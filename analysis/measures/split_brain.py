@@ -24,7 +24,7 @@ from functools import partial
 from operator import attrgetter
 
 from analysis.measures.election_time import LeaderChange
-from analysis.measures.state_history import FaultHistory
+from analysis.measures.fault_history import FaultHistory
 from analysis.measures.timeline import Moment, Timeline
 from sim.trace.records import FaultStarted, RunStarted, WriteJudged
 

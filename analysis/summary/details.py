@@ -103,7 +103,7 @@ def of_many_runs(runs: Runs) -> list[Block]:
             times = (format_duration(time * SECOND) for time in (median.value, median.low, median.high))
             medians.append([f"{row.label}: {row.cause}", *times])
     longest = runs.distribution("longest_outage")
-    each = [
+    by_run = [
         [
             str(run["seed"]),
             LABELS[run["verdict"]],
@@ -116,7 +116,8 @@ def of_many_runs(runs: Runs) -> list[Block]:
     tables = {
         "Medians and their 95% confidence intervals": Table([Column(), *limits], medians),
         "Each run": Table(
-            [Column("seed", "number"), Column("verdict"), Column("longest outage", "number"), Column()], each
+            [Column("seed", "number"), Column("verdict"), Column("longest outage", "number"), Column()],
+            by_run,
         ),
     }
     return [Section(title, [table], folded=True) for title, table in tables.items() if table.rows]

@@ -19,9 +19,9 @@ from analysis.formatting import (
 from analysis.grouping import group_by
 from analysis.measures.election_time import LeaderChange
 from analysis.measures.facts import Facts
+from analysis.measures.fault_history import FaultSpan
 from analysis.measures.interruptions import Interruption, is_told_by
 from analysis.measures.outages import Outage
-from analysis.measures.state_history import FaultSpan
 from analysis.render import Block, Column, Paragraph, Table
 from analysis.render.downtime import downtime_of, remarks_on
 from analysis.render.finding import violation_code

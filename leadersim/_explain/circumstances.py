@@ -8,8 +8,9 @@ from dataclasses import replace
 
 from analysis.formatting import listed
 from analysis.measures.facts import Facts
+from analysis.measures.fault_history import FaultSpan
 from analysis.measures.interruptions import Interruption, is_told_by
-from analysis.measures.state_history import FaultSpan, instants
+from analysis.measures.state_history import instants
 from leadersim._explain.step import ChainStep, chain_step
 from leadersim._explain.traffic import between
 from protocols.api import SECOND

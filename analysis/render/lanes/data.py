@@ -17,9 +17,10 @@ from typing import Any, Literal, Protocol
 from analysis.formatting import format_duration
 from analysis.grouping import group_by
 from analysis.measures.facts import Facts
+from analysis.measures.fault_history import fault_spans
 from analysis.measures.leaderships import Leadership, find_leaderships
 from analysis.measures.metrics import Metrics
-from analysis.measures.state_history import end_ns, fault_spans, nodes_of, started, state_spans
+from analysis.measures.state_history import end_ns, nodes_of, started, state_spans
 from analysis.render.downtime import downtime_of, remarks_on
 from analysis.render.finding import CODE_OF_ANOMALY, Finding
 from sim.trace.records import (

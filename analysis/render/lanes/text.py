@@ -9,7 +9,8 @@ from itertools import groupby, pairwise
 from analysis.formatting import filled, format_duration, format_time_of_day, round_steps
 from analysis.grouping import group_by
 from analysis.measures.facts import Facts
-from analysis.measures.state_history import FaultSpan, end_ns, fault_spans, nodes_of, started
+from analysis.measures.fault_history import FaultSpan, fault_spans
+from analysis.measures.state_history import end_ns, nodes_of, started
 from analysis.render.finding import violation_code
 from analysis.render.lanes import NOBODY, LaneSegment, parts, roles
 from sim.trace.records import FaultStarted, LinksCut, Record, Violated

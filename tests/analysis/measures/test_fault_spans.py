@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from analysis.measures.state_history import fault_spans
+from analysis.measures.fault_history import fault_spans
 from leadersim import run
 from protocols.api import SECOND
 

@@ -21,7 +21,7 @@ from analysis.examples import nothing_happened, split_brain, three_elections
 from analysis.formatting import (
     setting_name,
 )
-from analysis.measures.state_history import fault_spans
+from analysis.measures.fault_history import fault_spans
 from analysis.plots.style import HUES
 from analysis.report.page import _distributions
 from leadersim._cli.commands.report import KINDS as NAMES

@@ -12,8 +12,8 @@ from analysis.formatting import format_seconds
 from analysis.render import Answer, Finding, Lanes, Section, Severity, Table, markdown
 from analysis.render.catalogue import catalogue
 from analysis.render.lanes import build_drawing
+from analysis.report import incident
 from analysis.report.page import of_only_run
-from analysis.summary import incident
 from analysis.summary.events import events, events_table
 from analysis.sweep import gather
 from leadersim import Result

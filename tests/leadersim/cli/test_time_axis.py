@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from analysis.measures.state_history import fault_spans
+from analysis.measures.fault_history import fault_spans
 from analysis.render.lanes.text import Scale, fault_keys, fault_rows, sides, time_axis
 from sim.trace.records import FaultEnded, FaultStarted, Record
 from tests.support.cli_fakes import S

@@ -1,0 +1,142 @@
+"""When each fault was in effect, and which one to suspect if an event has no direct cause."""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+
+from sim.trace.records import (
+    FaultEnded,
+    FaultStarted,
+    Record,
+    RunStarted,
+)
+
+
+@dataclass(frozen=True, slots=True)
+class FaultSpan:
+    """One occurrence of a fault, from its start to its end or the end of the run.
+
+    `was_undone` is false if it is instantaneous, or still in effect when the run ends.
+    """
+
+    start: FaultStarted
+    to_ns: int
+    was_undone: bool = False
+
+    @property
+    def from_ns(self) -> int:
+        """When the fault began."""
+        return self.start.at_ns
+
+    @property
+    def is_in_timeline(self) -> bool:
+        """Whether the timeline records its whole effect. Other faults can prevent a leader unnoticed."""
+        return self.start.category in ("crash", "pause", "partition")
+
+    @property
+    def can_impair(self) -> bool:
+        """Whether it can impair a leader for as long as it lasts."""
+        return self.is_in_timeline or self.start.category == "daemon"
+
+    @property
+    def is_visible_without_requests(self) -> bool:
+        """Whether it harms clients only through processes, links and leaders, which every run records."""
+        if self.start.custom:  # it can do anything, whatever its category says
+            return False
+        return self.can_impair or self.start.category in ("clock", "admin", "heal", "restart")
+
+    @property
+    def description(self) -> str:
+        """The user's name for the fault, or else what happened."""
+        return self.start.description or self.start.event
+
+
+def fault_spans(records: Sequence[Record]) -> list[FaultSpan]:
+    """Return every occurrence of a fault, ordered by its start. An instantaneous fault has no duration."""
+    occurrences: list[FaultSpan] = []
+    active: dict[tuple[int, tuple[str, ...]], list[FaultStarted]] = {}
+    for record in records:
+        if type(record) is FaultStarted:
+            if record.at_once:
+                occurrences.append(FaultSpan(record, record.at_ns))
+            else:
+                active.setdefault((record.fault, record.targets), []).append(record)
+        elif type(record) is FaultEnded and active.get((record.fault, record.targets)):
+            start = active[record.fault, record.targets].pop(0)
+            occurrences.append(FaultSpan(start, record.at_ns, was_undone=True))
+    occurrences += [FaultSpan(start, records[-1].at_ns) for starts in active.values() for start in starts]
+    return sorted(occurrences, key=lambda span: (span.from_ns, span.start.fault))
+
+
+@dataclass(frozen=True, slots=True)
+class ListedFault:
+    """What an entry of `faults:` did in a run. `analysis.measures.columns` describes the attributes."""
+
+    fault: int
+    name: str
+    action: str
+    random: bool
+    occurrences: int
+    hits: int
+    last_ns: int | None
+
+    @property
+    def is_missed(self) -> bool:
+        """Whether it should have hit a node, but never did. A random fault need not do so in every run."""
+        return not self.hits and not self.random
+
+
+def list_faults(start: RunStarted, occurrences: Sequence[FaultStarted]) -> Iterator[ListedFault]:
+    """Yield each entry of the scenario's `faults:`, and then any other fault that occurred."""
+    struck: dict[int, list[FaultStarted]] = {index: [] for index in range(len(start.faults))}
+    for record in occurrences:
+        struck.setdefault(record.fault, []).append(record)
+    for index, records in struck.items():
+        yield ListedFault(
+            index,
+            name=start.faults[index] if index < len(start.faults) else records[0].noun,
+            action=records[0].action if records else "",
+            random=index in start.random_faults or any(record.random for record in records),
+            occurrences=len(records),
+            hits=sum(not record.missed for record in records),
+            last_ns=records[-1].at_ns if records else None,
+        )
+
+
+class FaultHistory:
+    """The occurrences of faults that hit a node, for looking them up by time."""
+
+    def __init__(self, start: RunStarted, faults: Sequence[FaultSpan]) -> None:
+        self._spans = [span for span in faults if not span.start.missed]
+        self._starts_ns = [span.from_ns for span in self._spans]
+        self._start = start
+
+    def select_started(self, from_ns: int, to_ns: int) -> list[FaultSpan]:
+        """Return the faults that started between two times, inclusive, in order."""
+        return self._spans[bisect_left(self._starts_ns, from_ns) : bisect_right(self._starts_ns, to_ns)]
+
+    def has_hit(self, at_ns: int) -> bool:
+        """Return whether any fault had hit a node by then."""
+        return bool(self._starts_ns) and self._starts_ns[0] <= at_ns
+
+    def find_suspect(self, from_ns: int, to_ns: int) -> FaultStarted | None:
+        """Return the only entry of `faults:` that was in effect between two times, in its latest occurrence.
+
+        If none was, it is the only one that had ended within the recovery bound before. Background faults can
+        strike at any time, so beside them a fault must be in effect, and have begun within that bound.
+        """
+        recent_ns = from_ns - self._start.recovery_bound_ns
+        spans = self.select_started(recent_ns if self._start.background_faults else 0, to_ns)
+        suspects = [span.start for span in spans if span.to_ns >= from_ns]
+        if not suspects and not self._start.background_faults:
+            suspects = [span.start for span in spans if span.to_ns >= recent_ns]
+        return suspects[-1] if len({suspect.fault for suspect in suspects}) == 1 else None
+
+    def name_cause(self, fault: FaultStarted | None, at_ns: int) -> str:
+        """Return a fault's description or else its action; without a fault, "none" or "unknown"."""
+        if fault is not None:
+            return fault.description or fault.action
+        # Until the first fault, the run is identical to the fault-free run of its seed.
+        return "unknown" if self.has_hit(at_ns) else "none"
