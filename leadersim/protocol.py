@@ -58,7 +58,14 @@ from protocols.api import (
 from protocols.common.image import Image
 from protocols.common.randomness import Random
 from protocols.common.script import Call, Gather, Script, ScriptRunner, Sleep
-from protocols.lease.base import Contender, RequestId, assume_bounds, contender_role, server_role, shortened
+from protocols.lease.base import (
+    Contender,
+    RequestId,
+    assume_bounds,
+    contender_role,
+    server_role,
+    shorten_for_drift,
+)
 from protocols.quorum_rules import ClusterView, ElectionBlocked, IndependentServers, NoQuorum, QuorumRules
 from protocols.registry import get, names, register
 from sim.workloads.client import Client, workload
@@ -124,6 +131,6 @@ __all__ = [
     "record",
     "register",
     "server_role",
-    "shortened",
+    "shorten_for_drift",
     "workload",
 ]

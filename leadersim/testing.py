@@ -20,7 +20,7 @@ from protocols.testing import (
     TimerCancelled,
     TimerSet,
     barriers,
-    unbarriered,
+    find_unbarriered,
 )
 from sim.steps.bench import Bench, Envelope
 
@@ -40,5 +40,5 @@ __all__ = [
     "TimerCancelled",
     "TimerSet",
     "barriers",
-    "unbarriered",
+    "find_unbarriered",
 ]

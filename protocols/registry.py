@@ -223,14 +223,14 @@ def _meant(name: str, known: list[str]) -> tuple[str, ...]:
     if "-".join(words) in known:
         return ("-".join(words),)
     joined = "".join(words)
-    if protocols := _called(joined):
+    if protocols := _find_by_word(joined):
         return protocols
     if similar := get_close_matches(name.lower(), known, n=1, cutoff=0.8):
         return tuple(similar)
-    return next(filter(None, map(_called, words)), tuple(get_close_matches(name.lower(), known, n=1)))
+    return next(filter(None, map(_find_by_word, words)), tuple(get_close_matches(name.lower(), known, n=1)))
 
 
-def _called(word: str) -> tuple[str, ...]:
+def _find_by_word(word: str) -> tuple[str, ...]:
     return next((protocols for protocols, words in OTHER_NAMES.items() if word in words), of_product(word))
 
 
@@ -263,13 +263,15 @@ def _built_in(name: str) -> ProtocolSpec:
 
 def _load(name: str, target: str) -> ProtocolSpec:
     try:
-        spec: ProtocolSpec = imported(target, "a ProtocolSpec", lambda value: isinstance(value, ProtocolSpec))
+        spec: ProtocolSpec = import_object(
+            target, "a ProtocolSpec", lambda value: isinstance(value, ProtocolSpec)
+        )
     except LookupError as error:
         raise UnknownProtocol(f"protocol {name!r}: {error.args[0]}") from error
     return spec
 
 
-def imported(target: str, what: str, fits: Callable[[Any], bool]) -> Any:
+def import_object(target: str, what: str, fits: Callable[[Any], bool]) -> Any:
     """Import and return the object that `module:Attribute` names.
 
     Raises:

@@ -116,7 +116,7 @@ class Exited:
 Effect = Sent | Saved | TimerSet | TimerCancelled | LedNow | FollowedNow | Noted | Exited
 
 
-def unbarriered(effects: Sequence[Effect]) -> list[Sent]:
+def find_unbarriered(effects: Sequence[Effect]) -> list[Sent]:
     """Find the messages that do not wait for the disk.
 
     Args:
@@ -126,8 +126,8 @@ def unbarriered(effects: Sequence[Effect]) -> list[Sent]:
         The messages sent before the first save.
 
     Example:
-        >>> from leadersim.testing import Saved, Sent, unbarriered
-        >>> unbarriered([Sent("n2", "ping"), Saved("vote"), Sent("n2", "granted")])
+        >>> from leadersim.testing import Saved, Sent, find_unbarriered
+        >>> find_unbarriered([Sent("n2", "ping"), Saved("vote"), Sent("n2", "granted")])
         [Sent(to='n2', message='ping')]
     """
     saves = [position for position, effect in enumerate(effects) if isinstance(effect, Saved)]

@@ -29,7 +29,7 @@ from protocols.api import (
     fields_of_kind,
     timeout_fields,
 )
-from protocols.common.validation import rounded_up
+from protocols.common.validation import round_up
 from sim.cluster.topology import Topology
 from sim.faults.process import Pause
 from sim.rng.distributions import Distribution
@@ -249,7 +249,7 @@ def _scaled(parameters: Any, field: Field[Any], factor: float) -> Any:
         return round(value * factor, 9)
     scaled = int(value * factor)
     if field.metadata["unit"] == "duration" and value % SECOND == 0 and scaled > 2 * SECOND:
-        return rounded_up(scaled, SECOND)  # some products accept only whole seconds
+        return round_up(scaled, SECOND)  # some products accept only whole seconds
     return scaled
 
 
@@ -257,7 +257,7 @@ def _longer_pauses(scenario: Scenario) -> Iterator[Mitigation]:
     """Yield a pause bound that covers the scenario's longest pause, or else a half or a quarter of it."""
     protocol = scenario.protocol
     field = next(iter(fields_of_kind(protocol.parameters, "pause_bound")), None)
-    tolerated = protocol.spec.assumed(protocol.parameters).pause_ns
+    tolerated = protocol.spec.assumptions_for(protocol.parameters).pause_ns
     if field is None or tolerated is None:  # there is no such parameter, or it has no effect
         return
     longest = max(
@@ -353,7 +353,7 @@ def _is_allowed(scenario: Scenario, values: Mapping[str, Any]) -> bool:
         rule.code not in before or values.keys() & rule.parameters for rule in spec.rules(new, environment)
     ):
         return False
-    return _tolerates(spec.assumed(new), spec.assumed(old))
+    return _tolerates(spec.assumptions_for(new), spec.assumptions_for(old))
 
 
 def _tolerates(new: Assumptions, old: Assumptions) -> bool:

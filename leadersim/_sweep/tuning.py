@@ -17,7 +17,7 @@ from leadersim._run.loading import load
 from leadersim._run.trials import DEPOSED_MIN, TRIALS, deposing_ns, leaders_deposed, timeout_ns
 from leadersim._sweep.grid import Configuration, settings
 from protocols.api import SECOND, fields_of_kind, timeout_fields
-from protocols.common.validation import rounded_up
+from protocols.common.validation import round_up
 from sim.cluster.topology import Topology
 from sim.errors import UserError
 from sim.scenario import Scenario
@@ -115,8 +115,8 @@ def _adding(scenario: Scenario, fault: Mapping[str, str], length_ns: int, startu
 
     It has to come first, because the others may leave too few nodes to replace a leader.
     """
-    written, step_ns = scenario.written, rounded_up(timeout_ns(scenario), SECOND // 10)
-    first_ns = max(rounded_up(startup_ns + 1, step_ns), 3 * step_ns)  # no earlier than in the trials
+    written, step_ns = scenario.written, round_up(timeout_ns(scenario), SECOND // 10)
+    first_ns = max(round_up(startup_ns + 1, step_ns), 3 * step_ns)  # no earlier than in the trials
     settled_ns = first_ns + step_ns + 4 * max(length_ns, step_ns)
     faults = written.get("faults", ())
     times = {
@@ -126,7 +126,7 @@ def _adding(scenario: Scenario, fault: Mapping[str, str], length_ns: int, startu
     }
     times = {index: ends for index, ends in times.items() if ends[0] > startup_ns}
     earliest_ns = min((ends[0] for ends in times.values()), default=scenario.duration_ns)
-    delay_ns = rounded_up(max(0, settled_ns - earliest_ns), SECOND)
+    delay_ns = round_up(max(0, settled_ns - earliest_ns), SECOND)
     keys = {"at": _window([first_ns, first_ns + step_ns]), **fault, "for": write_duration(length_ns)}
     entry = "{" + ", ".join(f"{key}: {value}" for key, value in keys.items()) + "}"
     added = [f"faults.{len(faults)}={entry}" if faults else f"faults=[{entry}]"]

@@ -50,7 +50,7 @@ class Parameters:
 
 
 def check(parameters: Parameters) -> list[str]:
-    """Return the rules that the parameters break."""
+    """Return the reasons why these parameters are refused."""
     if parameters.heartbeat_interval >= parameters.election_timeout[0]:
         return ["heartbeat_interval must be shorter than the minimum election_timeout"]
     return []

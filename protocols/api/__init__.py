@@ -52,9 +52,9 @@ from protocols.api.parameters import (
     effective_fields,
     fields_of_kind,
     has_effect,
-    listed_fields,
     longest_poll_ns,
     parameter,
+    public_fields,
     timeout_fields,
 )
 from protocols.api.spec import (
@@ -124,10 +124,10 @@ __all__ = [
     "fields_of_kind",
     "has_effect",
     "label_of",
-    "listed_fields",
     "longest_poll_ns",
     "message",
     "parameter",
+    "public_fields",
     "record",
     "timeout_fields",
 ]

@@ -80,7 +80,9 @@ def parameter(
     """
     if kind is not None and kind not in get_args(ParameterKind):
         raise ValueError(f"unknown kind {kind!r}; expected one of {', '.join(get_args(ParameterKind))}")
-    if (mitigation is not None) != (kind == "safeguard" or (kind is not None and unit in ("flag", "text"))):
+    # A number can be halved or doubled. Of any other parameter, `explain` must be told what to try.
+    needs_mitigation = kind == "safeguard" or (kind is not None and unit in ("flag", "text"))
+    if needs_mitigation != (mitigation is not None):
         raise ValueError(
             "`mitigation` is required for a flag or text with a `kind` or a safeguard, and only allowed there"
         )
@@ -136,10 +138,11 @@ def has_effect(requires: str | None, value_of: Callable[[str], Any]) -> bool:
         return True
     name, _, wanted = requires.removeprefix("not ").partition("=")
     value = value_of(name)
-    return (value == wanted if wanted else bool(value)) != requires.startswith("not ")
+    is_met = value == wanted if wanted else bool(value)
+    return not is_met if requires.startswith("not ") else is_met
 
 
-def listed_fields(parameters: Any) -> list[Field[Any]]:
+def public_fields(parameters: Any) -> list[Field[Any]]:
     """Return the fields of a parameters dataclass that are meant for users: all but the internal ones."""
     return [declared for declared in fields(parameters) if not declared.metadata["internal"]]
 
@@ -147,7 +150,9 @@ def listed_fields(parameters: Any) -> list[Field[Any]]:
 def effective_fields(parameters: Any) -> list[Field[Any]]:
     """Return the fields of a parameters dataclass that have an effect, given the values of this instance."""
     value_of = partial(getattr, parameters)
-    return [each for each in fields(parameters) if has_effect(each.metadata["requires"], value_of)]
+    return [
+        declared for declared in fields(parameters) if has_effect(declared.metadata["requires"], value_of)
+    ]
 
 
 def fields_of_kind(parameters: Any, kind: ParameterKind) -> list[Field[Any]]:
@@ -159,9 +164,9 @@ def timeout_fields(parameters: Any) -> list[Field[Any]]:
     """Return the fields that decide how long a leader may be silent. Without kinds, any duration may."""
     effective = effective_fields(parameters)
     if not any(declared.metadata["kind"] for declared in fields(parameters)):
-        return [each for each in effective if each.metadata["unit"].startswith("duration")]
+        return [declared for declared in effective if declared.metadata["unit"].startswith("duration")]
     kinds = ("lease", "election_timeout", "renew_deadline", "timeout", "tick")
-    return [each for each in effective if each.metadata["kind"] in kinds]
+    return [declared for declared in effective if declared.metadata["kind"] in kinds]
 
 
 def longest_poll_ns(parameters: Any) -> int:

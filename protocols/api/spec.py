@@ -213,7 +213,7 @@ class ProtocolSpec:
         """Whether `leadersim.service` made it from a user's program, unlike a hosted database."""
         return self.is_hosted and not self.replication
 
-    def assumed(self, parameters: Any) -> Assumptions:
+    def assumptions_for(self, parameters: Any) -> Assumptions:
         """Return the protocol's assumptions for an instance of its parameters dataclass.
 
         Args:

@@ -117,7 +117,7 @@ class RingMember(Member):
         super().__init__(*given)
         self.identity = self.host.random.randrange(0, IDENTITIES)
         self.participant = False  # in this round
-        self._successors = tuple((self.members * 2)[self.rank + 1 : self.rank + len(self.members)])
+        self._successors = self.members[self.rank + 1 :] + self.members[: self.rank]
         self._serial = 0
         # Unacknowledged hops by serial: the receiver's index among the successors, and the message.
         self._hops: dict[int, tuple[int, Probe | Elected]] = {}

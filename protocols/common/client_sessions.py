@@ -71,7 +71,7 @@ class MachineWithSessions(ABC):
             return NEW
         return STALE if request.serial < session.oldest else session.results.get(request.serial, NEW)
 
-    def readable(self, command: Any) -> bool:
+    def is_read_only(self, command: Any) -> bool:
         """Return whether a client's command only reads, so that it can be executed without the log."""
         return False
 
@@ -91,7 +91,7 @@ class MachineWithSessions(ABC):
     def restore(self, state: Any) -> None:
         """Replace the state and the sessions with a snapshot."""
 
-    def _saved_sessions(self) -> SavedSessions:
+    def _save_sessions(self) -> SavedSessions:
         return tuple(
             (client, session.oldest, tuple(session.results.items()))
             for client, session in self.sessions.items()
@@ -134,7 +134,7 @@ class Sessions(MachineWithSessions):
 
     def snapshot(self) -> SessionsState:
         """Return the whole state, with the sessions in order of creation."""
-        return SessionsState(self.machine.snapshot(), self._saved_sessions())
+        return SessionsState(self.machine.snapshot(), self._save_sessions())
 
     def restore(self, state: SessionsState) -> None:
         """Replace the state and the sessions with a snapshot."""
@@ -176,7 +176,7 @@ class KeyValue(MachineWithSessions):
             "put": self.data.__setitem__,
             "get": self.data.get,
             "cas": self._compare_and_set,
-            "noop": _nothing,
+            "noop": _do_nothing,
         }
 
     def apply(self, request: Request) -> Any:
@@ -210,13 +210,13 @@ class KeyValue(MachineWithSessions):
                 session.prune()
         return result
 
-    def readable(self, command: tuple[Any, ...]) -> bool:
+    def is_read_only(self, command: tuple[Any, ...]) -> bool:
         """Return whether a command only reads."""
         return bool(command[0] == "get")
 
     def snapshot(self) -> KeyValueState:
         """Return the whole state; later commands do not change what was returned."""
-        return KeyValueState(tuple(self.data.items()), self._saved_sessions())
+        return KeyValueState(tuple(self.data.items()), self._save_sessions())
 
     def restore(self, state: KeyValueState) -> None:
         """Replace the whole state by a snapshot."""
@@ -243,5 +243,5 @@ class KeyValue(MachineWithSessions):
         return True
 
 
-def _nothing() -> None:
+def _do_nothing() -> None:
     return None

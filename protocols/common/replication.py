@@ -51,11 +51,11 @@ class Position(NamedTuple):
     history: tuple[Branch, ...] = ()
     offset: int = 0
 
-    def advanced(self, size: int) -> Position:
+    def advance(self, size: int) -> Position:
         """Return the position after `size` more bytes on the same branch."""
         return Position(self.history, self.offset + size)
 
-    def branched(self, host: Host) -> Position:
+    def branch(self, host: Host) -> Position:
         """Return the start of a new branch, on which `host` continues the stream from here."""
         branch = Branch(len(self.history) + 1, self.offset, host.id, host.random.randrange(0, 1 << 30))
         return Position((*self.history, branch), self.offset)

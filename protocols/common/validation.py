@@ -23,6 +23,6 @@ def check_choices(parameters: Any) -> Iterator[str]:
             yield f"{declared.name} must be one of {', '.join(choices)}, not {value!r}"
 
 
-def rounded_up(value: int, step: int) -> int:
+def round_up(value: int, step: int) -> int:
     """Return the smallest multiple of `step` that is at least `value`."""
     return value + -value % step

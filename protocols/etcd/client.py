@@ -84,7 +84,7 @@ class ClientWatch:
     key: str
     prefix: bool
     next_revision: int
-    changed: OnChange
+    on_change: OnChange
     endpoint: Endpoint | None = None
 
 
@@ -94,7 +94,7 @@ class EtcdClient:
     def __init__(self, host: Host, servers: tuple[NodeId, ...], parameters: EtcdParameters) -> None:
         self.host = host
         self._parameters = parameters
-        self._connections = Connections(host, self._delivered, self._closed)
+        self._connections = Connections(host, self._on_payload, self._on_closed)
         # gRPC's round-robin order is random, whatever the order of the configured endpoints.
         self._endpoints = [Endpoint(name) for name in host.random.sample(servers, len(servers))]
         self._pending: dict[int, PendingCall] = {}
@@ -159,10 +159,10 @@ class EtcdClient:
 
     # Watches -------------------------------------------------------------------------------------
 
-    def watch(self, key: str, revision: int, changed: OnChange, prefix: bool = False) -> ClientWatch:
+    def watch(self, key: str, revision: int, on_change: OnChange, prefix: bool = False) -> ClientWatch:
         """Watch a key, or all keys with a prefix, starting at `revision`."""
         self._serial += 1
-        watch = self._watches[self._serial] = ClientWatch(self._serial, key, prefix, revision, changed)
+        watch = self._watches[self._serial] = ClientWatch(self._serial, key, prefix, revision, on_change)
         self._place(watch)
         return watch
 
@@ -191,11 +191,11 @@ class EtcdClient:
             return
         if response.compact_revision:
             del self._watches[watch.id]
-            watch.changed(None)
+            watch.on_change(None)
         else:
             # If the watch moves to another member, it resumes here so that no event is repeated.
             watch.next_revision = response.events[-1].kv.mod_revision + 1
-            watch.changed(list(response.events))
+            watch.on_change(list(response.events))
 
     # The stream of keep-alives -------------------------------------------------------------------
 
@@ -239,12 +239,12 @@ class EtcdClient:
         endpoint.connection.owner = endpoint
         endpoint.pinged_at = 0
 
-    def _delivered(self, connection: Connection, payload: Any) -> None:
+    def _on_payload(self, connection: Connection, payload: Any) -> None:
         endpoint: Endpoint = connection.owner
         endpoint.failures = endpoint.pinged_at = 0
         self._payloads[type(payload)](endpoint, payload)
 
-    def _closed(self, connection: Connection) -> None:
+    def _on_closed(self, connection: Connection) -> None:
         """Move watches and reads to another member. Outstanding writes fail with an unknown outcome."""
         endpoint: Endpoint = connection.owner
         self._back_off(endpoint)
@@ -281,7 +281,7 @@ class EtcdClient:
                 endpoint.pinged_at = 0
             if endpoint.pinged_at and now - endpoint.pinged_at >= timeout:
                 self._connections.close(connection)
-                self._closed(connection)
+                self._on_closed(connection)
             elif not endpoint.pinged_at and now - connection.heard_at >= interval - PING_SLACK:
                 endpoint.pinged_at = now
                 connection.send(Ping())
@@ -473,14 +473,14 @@ class EtcdScriptRunner:
             self._begin_watch(run, step)
 
     def _begin_watch(self, run: int, step: Changed | Deleted) -> None:
-        def changed(events: list[WatchEvent] | None) -> None:
+        def on_change(events: list[WatchEvent] | None) -> None:
             if isinstance(step, Deleted) and events and all(event.kind != "delete" for event in events):
                 return
             self._end_watch()
             self._resume(run, events)
 
         prefix = isinstance(step, Changed) and step.prefix
-        self._watch = self._client.watch(step.key, step.revision, changed, prefix)
+        self._watch = self._client.watch(step.key, step.revision, on_change, prefix)
 
     def _end_watch(self) -> None:
         watch, self._watch = self._watch, None

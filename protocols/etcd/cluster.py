@@ -9,10 +9,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from protocols.api import MS, SECOND, BrokenRule, Environment, Preset, Setting, parameter
-from protocols.common.validation import rounded_up, seconds
+from protocols.common.validation import round_up, seconds
 from protocols.etcd.streams import LINK_HEARTBEAT, READ_TIMEOUT, StreamingRaft
 from protocols.raft import product_spec
-from protocols.raft.parameters import ROUND_TRIPS_MIN, RaftParameters, check_features, inherited
+from protocols.raft.parameters import ROUND_TRIPS_MIN, RaftParameters, check_features, inherit
 
 HEARTBEATS_MIN = 5
 """The fewest heartbeat intervals in an election timeout."""
@@ -24,7 +24,7 @@ _TUNING = "https://etcd.io/docs/v3.5/tuning/"
 class ClusterParameters:
     """The settings of etcd's members. The defaults are those of etcd 3.5."""
 
-    nodes: int = inherited("nodes", 3)
+    nodes: int = inherit("nodes", 3)
     heartbeat_interval: int = parameter(
         100 * MS,
         "duration",
@@ -40,13 +40,13 @@ class ClusterParameters:
         minimum=MS,
         kind="election_timeout",
     )
-    pre_vote: bool = inherited("pre_vote", True)
+    pre_vote: bool = inherit("pre_vote", True)
     snapshot_count: int = parameter(
         100_000, "count", "etcd's --snapshot-count: the number of entries between snapshots.", minimum=1
     )
-    membership: str = inherited("membership")
-    voters: int = inherited("voters")
-    learners: int = inherited("learners")
+    membership: str = inherit("membership")
+    voters: int = inherit("voters")
+    learners: int = inherit("learners")
 
     @property
     def raft(self) -> RaftParameters:
@@ -133,10 +133,10 @@ def _fix(heartbeat_ns: int, election_ns: int, environment: Environment) -> dict[
     """Return the timers to change so that all rules hold, or nothing if etcd would refuse them."""
     rtt_ns, fix = environment.round_trip_ns, {}
     if 2 * heartbeat_ns < rtt_ns:
-        heartbeat_ns = fix["heartbeat_interval"] = rounded_up(rtt_ns, 10 * MS)
+        heartbeat_ns = fix["heartbeat_interval"] = round_up(rtt_ns, 10 * MS)
     slowest_ns = max((fsync_ns for fsync_ns, _ in environment.slow_fsyncs), default=0)
     least_ns = max(ROUND_TRIPS_MIN * rtt_ns, slowest_ns + 2 * heartbeat_ns, HEARTBEATS_MIN * heartbeat_ns)
-    least_ns = rounded_up(least_ns, heartbeat_ns)
+    least_ns = round_up(least_ns, heartbeat_ns)
     if election_ns < least_ns:
         fix["election_timeout"] = least_ns
     return fix if least_ns <= ELECTION_TIMEOUT_MAX else {}

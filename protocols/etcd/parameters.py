@@ -22,12 +22,12 @@ from protocols.etcd.cluster import (
     election_ticks,
     timer_notices,
 )
-from protocols.lease.base import check_rate_bound, shortened
+from protocols.lease.base import check_rate_bound, shorten_for_drift
 from protocols.raft.parameters import (
     NO_RANGE,
     RaftParameters,
     check_features,
-    inherited,
+    inherit,
     service_conditions,
     timeouts,
 )
@@ -43,8 +43,8 @@ class EtcdParameters(RaftParameters):
     nodes: int = parameter(3, "count", "Number of contenders, which are etcd clients.", minimum=1)
     servers: int = parameter(3, "count", "Number of members of the etcd cluster.", minimum=1)
     # Members, with the defaults of etcd 3.5. `ClusterParameters.raft` gives their sources.
-    heartbeat_interval: int = inherited("heartbeat_interval", of=ClusterParameters)
-    election_timeout: int = inherited("election_timeout", of=ClusterParameters)  # type: ignore[assignment]
+    heartbeat_interval: int = inherit("heartbeat_interval", of=ClusterParameters)
+    election_timeout: int = inherit("election_timeout", of=ClusterParameters)  # type: ignore[assignment]
     # etcd derives Raft's other timers from these two. As class variables they are no longer settings.
     tick: ClassVar[Any] = property(lambda self: self.heartbeat_interval)  # type: ignore[misc]
     election_ticks: ClassVar[Any] = property(  # type: ignore[misc]
@@ -53,18 +53,18 @@ class EtcdParameters(RaftParameters):
     heartbeat_ticks: ClassVar[int] = 1  # type: ignore[misc]
     candidate_timeout: ClassVar[tuple[int, int]] = NO_RANGE  # type: ignore[misc]
     polled_contact: ClassVar[bool] = False  # type: ignore[misc]
-    check_quorum: bool = inherited("check_quorum", True, internal=True)
-    voter_stickiness: bool = inherited("voter_stickiness", True, internal=True)
-    announce_commits: bool = inherited("announce_commits", True)
-    reads: str = inherited("reads", "read_index", internal=True)
-    pre_vote: bool = inherited("pre_vote", True)
-    leadership_transfer: bool = inherited("leadership_transfer", True, internal=True)
-    on_stop: str = inherited("on_stop", "transfer_to_active")
-    snapshot_entries: int = inherited("snapshot_entries", 100_000)
-    clock_drift_bound: float = inherited("clock_drift_bound", internal=True)
-    membership: str = inherited("membership", internal=True)
-    voters: int = inherited("voters", internal=True)
-    learners: int = inherited("learners", internal=True)
+    check_quorum: bool = inherit("check_quorum", True, internal=True)
+    voter_stickiness: bool = inherit("voter_stickiness", True, internal=True)
+    announce_commits: bool = inherit("announce_commits", True)
+    reads: str = inherit("reads", "read_index", internal=True)
+    pre_vote: bool = inherit("pre_vote", True)
+    leadership_transfer: bool = inherit("leadership_transfer", True, internal=True)
+    on_stop: str = inherit("on_stop", "transfer_to_active")
+    snapshot_entries: int = inherit("snapshot_entries", 100_000)
+    clock_drift_bound: float = inherit("clock_drift_bound", internal=True)
+    membership: str = inherit("membership", internal=True)
+    voters: int = inherit("voters", internal=True)
+    learners: int = inherit("learners", internal=True)
     ensure_leadership: bool = parameter(
         True,
         "flag",
@@ -188,7 +188,7 @@ class EtcdParameters(RaftParameters):
         """
         return -(-3 * self.election // (2 * SECOND)) * SECOND
 
-    def granted(self, ttl: int) -> int:
+    def grant_ttl(self, ttl: int) -> int:
         """Return the TTL that etcd grants for a requested `ttl`, in ns."""
         return max(ttl, self.minimum_ttl)
 
@@ -205,7 +205,7 @@ class EtcdParameters(RaftParameters):
     @property
     def validity(self) -> int:
         """Return how long after a request a session lasts with `deadline: request`, in ns."""
-        return shortened(self.granted(self.ttl), self.rate_bound) - self.pause_bound
+        return shorten_for_drift(self.grant_ttl(self.ttl), self.rate_bound) - self.pause_bound
 
 
 @dataclass(frozen=True, slots=True)

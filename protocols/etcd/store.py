@@ -80,7 +80,7 @@ class Store:
         """Return the requested keys, or `Failed` if the revision is compacted or in the future."""
         if failed := self.unreadable(request.revision):
             return failed
-        kvs = self._matching(request)
+        kvs = self._find_matches(request)
         if request.max_create_revision:
             kvs = [kv for kv in kvs if kv.create_revision <= request.max_create_revision]
         if request.order != "key" and kvs:
@@ -94,7 +94,7 @@ class Store:
             return Failed("future_revision")
         return Failed("compacted", self.compact_revision) if 0 < revision < self.compact_revision else None
 
-    def _matching(self, request: Get) -> list[KeyValue]:
+    def _find_matches(self, request: Get) -> list[KeyValue]:
         names = [request.key]
         if request.prefix:
             # An earlier revision may contain keys that have since been deleted.
@@ -107,6 +107,7 @@ class Store:
             return self.current.get(key)
         versions = self._history.get(key, [])
         index = bisect_right(versions, revision, key=_revision)
+        # Version 0 is the tombstone of a deleted key.
         return versions[index - 1] if index and versions[index - 1].version else None
 
     def holds(self, compare: Compare) -> bool:
@@ -133,7 +134,7 @@ class Store:
 
     def delete(self, request: Delete) -> DeleteResponse:
         """Delete the matching keys."""
-        keys = [kv.key for kv in self._matching(Get(request.key, request.prefix))]
+        keys = [kv.key for kv in self._find_matches(Get(request.key, request.prefix))]
         for key in keys:
             del self.current[key]
             tombstone = KeyValue(key, None, 0, self.revision + 1, 0, NO_LEASE)
@@ -230,7 +231,7 @@ class EtcdMachine:
         response = self._run[type(command)](command)
         events = self.store.end()
         if events and self.watches is not None:
-            self.watches.changed(events)
+            self.watches.on_change(events)
         return response
 
     def read(self, operation: Get | Txn) -> Response:
@@ -262,7 +263,7 @@ class EtcdMachine:
     def _txn(self, txn: Txn) -> Response:
         # All conditions, even nested ones, are evaluated before the first change (`compareToPath`).
         outcomes: list[bool] = []
-        for operation in self._chosen(txn, outcomes):
+        for operation in self._choose_operations(txn, outcomes):
             # One invalid operation fails the whole transaction (`checkRequestPut`, `checkRequestRange`).
             if self._lacks_lease(operation):
                 return Failed("lease_not_found")
@@ -270,11 +271,11 @@ class EtcdMachine:
                 return failed
         return self._branch(txn, iter(outcomes))
 
-    def _chosen(self, txn: Txn, outcomes: list[bool]) -> Iterator[Put | Get | Delete]:
+    def _choose_operations(self, txn: Txn, outcomes: list[bool]) -> Iterator[Put | Get | Delete]:
         """Yield the operations that will run, and append the outcome of each transaction to `outcomes`."""
         outcomes.append(all(map(self.store.holds, txn.compare)))
         for step in txn.success if outcomes[-1] else txn.failure:
-            yield from self._chosen(step, outcomes) if isinstance(step, Txn) else (step,)
+            yield from self._choose_operations(step, outcomes) if isinstance(step, Txn) else (step,)
 
     def _branch(self, txn: Txn, outcomes: Iterator[bool]) -> TxnResponse:
         succeeded = next(outcomes)
@@ -289,7 +290,7 @@ class EtcdMachine:
             return Failed("lease_exists")
         self.leases[grant.lease] = Lease(grant.ttl_ns)
         if self.lessor is not None:
-            self.lessor.granted(grant.lease)
+            self.lessor.on_grant(grant.lease)
         return LeaseGrantResponse(grant.lease, grant.ttl_ns)
 
     def _revoke(self, revoke: LeaseRevoke) -> Response:
@@ -299,7 +300,7 @@ class EtcdMachine:
             self.store.delete(Delete(key))
         del self.leases[revoke.lease]
         if self.lessor is not None:
-            self.lessor.revoked(revoke.lease)
+            self.lessor.on_revoke(revoke.lease)
         return Done(self.store.revision)
 
     def _checkpoint(self, checkpoint: LeaseCheckpoint) -> Response:
@@ -307,7 +308,7 @@ class EtcdMachine:
             if lease in self.leases:
                 self.leases[lease].remaining_ns = remaining_ns
                 if self.lessor is not None:
-                    self.lessor.recorded(lease)
+                    self.lessor.on_checkpoint(lease)
         return Done(self.store.revision)
 
 
@@ -354,20 +355,20 @@ class Watches:
         self._synced.pop((connection, message.watch), None)
         self._behind.pop((connection, message.watch), None)
 
-    def closed(self, connection: Connection) -> None:
+    def on_closed(self, connection: Connection) -> None:
         """End the watches of a connection."""
         for watches in (self._synced, self._behind):
             for key in [key for key in watches if key[0] is connection]:
                 del watches[key]
 
-    def changed(self, events: list[WatchEvent]) -> None:
+    def on_change(self, events: list[WatchEvent]) -> None:
         """Send new changes to the watches that have seen all earlier ones."""
         for watch in self._synced.values():
             matching = [event for event in events if matches(watch.key, watch.prefix, event)]
             if matching:
                 self._send(watch, matching)
 
-    def restored(self) -> None:
+    def on_restore(self) -> None:
         """Mark all watches as behind: a snapshot replaced the store, so they may have missed events."""
         self._behind = {**self._synced, **self._behind}
         self._synced = {}

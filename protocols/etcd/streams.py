@@ -17,7 +17,7 @@ from protocols.common.tcp import Connection, Connections
 from protocols.raft.log import RaftStorage
 from protocols.raft.parameters import RaftParameters, timeouts
 from protocols.raft.server import Raft
-from protocols.raft.transport import sending_through
+from protocols.raft.transport import divert_messages
 
 READ_TIMEOUT = 5 * SECOND
 """The silence after which a reader dials again (`ConnReadTimeout`)."""
@@ -47,7 +47,7 @@ class StreamingRaft(Raft):
         self._writers: dict[NodeId, Connection] = {}
         self._readers: dict[NodeId, Connection] = {}
         self._post = host.send
-        super().__init__(sending_through(host, self._send), group, parameters, storage)
+        super().__init__(divert_messages(host, self._send), group, parameters, storage)
         self._connections = Connections(host, self._on_payload, self._on_closed)
         self._dial_timeout_ns = SECOND + timeouts(parameters)[0]  # `PeerDialTimeout`
         self._link_timer = host.timer("link heartbeat", self._on_link_timer)

@@ -29,7 +29,7 @@ from protocols.api import (
 )
 from protocols.common.image import Image
 from protocols.common.script import Call, Script, ScriptRunner, Sleep
-from protocols.common.validation import rounded_up, seconds
+from protocols.common.validation import round_up, seconds
 
 PPM = 1_000_000
 NEVER = 1 << 63
@@ -42,7 +42,7 @@ RequestId = tuple[int, int]
 # Settings -----------------------------------------------------------------------------------------
 
 
-def shortened(length_ns: int, rate_bound: float) -> int:
+def shorten_for_drift(length_ns: int, rate_bound: float) -> int:
     """Compute how long the holder of a lease may rely on it, given a bound on clock drift.
 
     The result V for a lease T and a bound r satisfies V / (1 - r) <= T / (1 + r). The holder therefore stops
@@ -57,8 +57,8 @@ def shortened(length_ns: int, rate_bound: float) -> int:
         The safe duration on the holder's clock, in nanoseconds.
 
     Example:
-        >>> from leadersim.protocol import SECOND, shortened
-        >>> shortened(10 * SECOND, 0.25) / SECOND
+        >>> from leadersim.protocol import SECOND, shorten_for_drift
+        >>> shorten_for_drift(10 * SECOND, 0.25) / SECOND
         6.0
     """
     ppm = round(rate_bound * PPM)
@@ -95,7 +95,7 @@ def check_rate_bound(rate_bound: float) -> Iterator[str]:
         yield f"rate_bound must be a fraction of at least 0 and less than 100%, not {rate_bound:g}"
 
 
-def renewed_in_time(setting: str, interval_ns: int, validity_ns: int) -> Iterator[str]:
+def check_renewal(setting: str, interval_ns: int, validity_ns: int) -> Iterator[str]:
     """Yield an error message if a lease would expire before its first renewal, which `setting` times."""
     if interval_ns >= validity_ns:
         yield (
@@ -532,7 +532,7 @@ def reply_rules(
     """
     timeout_ns, rtt_ns = getattr(parameters, name), environment.contender_round_trip_ns
     if timeout_ns <= rtt_ns:
-        fix = {name: rounded_up(3 * rtt_ns, 10 * MS)}
+        fix = {name: round_up(3 * rtt_ns, 10 * MS)}
         if any(check(replace(parameters, **fix))):
             fix = {}
         fields = {"name": name, "timeout": timeout_ns / SECOND, "rtt": rtt_ns / SECOND}

@@ -38,7 +38,7 @@ from protocols.lease.consul_rpc import Failed, Pool, Respond
 from protocols.raft import server_role
 from protocols.raft.hashicorp import CONSUL, ConsulParameters, make_autopilot
 from protocols.raft.log import RaftStorage
-from protocols.raft.parameters import RaftParameters, inherited, service_conditions
+from protocols.raft.parameters import RaftParameters, inherit, service_conditions
 from protocols.raft.server import Raft
 from protocols.raft.service import Member, Proposal, Service
 
@@ -117,10 +117,10 @@ class ConsulLockParameters:
         "time until its supervisor starts it again.",
         1,
     )
-    raft_multiplier: int = inherited("raft_multiplier", of=ConsulParameters)
-    raft_prevote_disabled: bool = inherited("raft_prevote_disabled", of=ConsulParameters)
-    cleanup_dead_servers: bool = inherited("cleanup_dead_servers", of=ConsulParameters)
-    min_quorum: int = inherited("min_quorum", of=ConsulParameters)
+    raft_multiplier: int = inherit("raft_multiplier", of=ConsulParameters)
+    raft_prevote_disabled: bool = inherit("raft_prevote_disabled", of=ConsulParameters)
+    cleanup_dead_servers: bool = inherit("cleanup_dead_servers", of=ConsulParameters)
+    min_quorum: int = inherit("min_quorum", of=ConsulParameters)
     release_on_stop: bool = release_on_stop_parameter(True)
     unsafe: bool = parameter(
         False, "flag", "Accept a session_ttl below 10s, as a lower session_ttl_min does."
@@ -299,7 +299,8 @@ class Store:
             self.holder = None
         if asked.operation == "destroy":
             self.sessions.pop(session, None)
-        self.index += self.holder != holder
+        if self.holder != holder:
+            self.index += 1
         return Done(asked.request, session in (holder, self.holder), self.index)
 
     def snapshot(self) -> tuple[tuple[Session, ...], Session | None, int]:
@@ -348,7 +349,7 @@ class Endpoints(Service):
         if self.member.current_term == 0 and self.host.id == self.member.members[0]:
             self.after(0, self.member.campaign)
 
-    def stopped_leading(self) -> None:
+    def on_step_down(self) -> None:
         """Stop all timers, and fail what needs a majority. Blocking queries keep waiting."""
         self._is_ready = False
         self._renewed_at.clear()
@@ -357,7 +358,7 @@ class Endpoints(Service):
         for then in [*self._replicating.values()]:
             then(False)
 
-    def applied(self, index: int, entry: Entry, result: Any) -> None:
+    def on_apply(self, index: int, entry: Entry, result: Any) -> None:
         """Start the timers of new sessions and the lock-delay, and answer blocking queries."""
         if not self._is_ready and self.member.is_leader and entry.term == self.member.current_term:
             self._is_ready = True
@@ -377,13 +378,13 @@ class Endpoints(Service):
                 self._delayed_until = self.host.now() + min(self.parameters.lock_delay, LOCK_DELAY_MAX)
             if asked.operation == "destroy" and self._is_ready:
                 self._note_if_last(asked.session)
-            self.restored(index)
+            self.on_restore(index)
 
     def _note_if_last(self, destroyed: Session) -> None:
         if all(session.node != destroyed.node for session in self.store.sessions):
             self.host.note("lease_observed", destroyed.node, 0)
 
-    def restored(self, index: int) -> None:
+    def on_restore(self, index: int) -> None:
         """Answer the blocking queries that the state has overtaken."""
         for request in [r for r, (asked, _) in self._blocked.items() if asked.index != self.store.index]:
             self._unblock(request)

@@ -34,15 +34,15 @@ from protocols.lease.base import (
     RequestId,
     assume_bounds,
     check_rate_bound,
+    check_renewal,
     contender_role,
     hold_for_parameter,
     pause_bound_parameter,
     rate_bound_parameter,
     release_on_stop_parameter,
-    renewed_in_time,
     reply_rules,
     server_role,
-    shortened,
+    shorten_for_drift,
     unsafe_parameter,
 )
 from protocols.lease.connections import TcpContender, TcpServer
@@ -156,7 +156,7 @@ class DatabaseRowParameters:
         """
         if self.time == "client":
             return self.ttl
-        return shortened(self.ttl, self.rate_bound) - self.pause_bound - 2 * self.clock_error
+        return shorten_for_drift(self.ttl, self.rate_bound) - self.pause_bound - 2 * self.clock_error
 
 
 def check(parameters: DatabaseRowParameters) -> Iterator[str]:
@@ -167,7 +167,7 @@ def check(parameters: DatabaseRowParameters) -> Iterator[str]:
         yield f"replicas must be 0 or 1, not {parameters.replicas}"
     if parameters.unsafe:
         return
-    yield from renewed_in_time("renew_interval", parameters.renew_interval, parameters.validity)
+    yield from check_renewal("renew_interval", parameters.renew_interval, parameters.validity)
     if parameters.time == "client":
         yield (
             "time: client is unsafe because the clients' clocks differ; use the database's clock (statement)"
@@ -224,7 +224,7 @@ class Row:
         """Return whether the row has no holder."""
         return self.owner is None or self.expires_at < now
 
-    def updated(self, owner: NodeId | None, term: int, expires_at: int) -> Row:
+    def build_successor(self, owner: NodeId | None, term: int, expires_at: int) -> Row:
         """Return the row after the next commit."""
         return Row(owner, term, expires_at, self.serial + 1)
 
@@ -249,7 +249,7 @@ class Claim:
     def run(self, row: Row, now: int) -> Row | None:
         """Return the claimed row, or None if another client holds it."""
         if row.owner == self.owner or row.is_free(now):
-            return row.updated(self.owner, row.term + 1, now + self.ttl)
+            return row.build_successor(self.owner, row.term + 1, now + self.ttl)
         return None
 
 
@@ -268,7 +268,7 @@ class Extend:
     def run(self, row: Row, now: int) -> Row | None:
         """Return the extended row, or None if it is no longer held in this term."""
         if (row.owner, row.term) == (self.owner, self.term) and row.expires_at > now:
-            return row.updated(self.owner, self.term, now + self.ttl)
+            return row.build_successor(self.owner, self.term, now + self.ttl)
         return None
 
 
@@ -300,7 +300,7 @@ class Overwrite:
 
     def run(self, row: Row, now: int) -> Row:
         """Return the overwritten row."""
-        return row.updated(self.owner, self.term, now + self.ttl)
+        return row.build_successor(self.owner, self.term, now + self.ttl)
 
 
 @message
@@ -316,7 +316,7 @@ class Surrender:
     def run(self, row: Row, now: int) -> Row | None:
         """Return the row without an owner, if it is held under that term."""
         if (row.owner, row.term) == (self.owner, self.term):
-            return row.updated(None, row.term, row.expires_at)
+            return row.build_successor(None, row.term, row.expires_at)
         return None
 
 
@@ -495,7 +495,8 @@ class Database(TcpServer):
                 self._execute(source, statement, began)
 
     def _answer(self, source: NodeId, reply: RowReply, written: bool) -> None:
-        if written and self.connected and self.parameters.synchronous and self.standby is not None:
+        waits_for_standby = self.parameters.synchronous and self.standby is not None and self.connected
+        if written and waits_for_standby:
             self._unacknowledged.append((self.row.serial, source, reply))
         else:
             self.reply(source, reply)

@@ -302,7 +302,7 @@ class LeaderElectionRecord:
     renew_time: int
     leader_transitions: int
 
-    def as_compared(self) -> LeaderElectionRecord:
+    def round_for_comparison(self) -> LeaderElectionRecord:
         """Return the record as LeaseLock.Get serialises it for comparison, with times in whole seconds."""
         return LeaderElectionRecord(
             self.holder_identity,
@@ -477,10 +477,10 @@ class LeaderElector(TcpContender):
             if not self.identity or parameters.is_leader == "callbacks":
                 self._start_anew()
             yield from self._acquire()
-            self._started_leading()
+            self._on_started_leading()
             cancelled = yield from self._renew()
             if cancelled:
-                self._stopped_leading("cancelled")
+                self._on_stopped_leading("cancelled")
             else:
                 self.host.narrate(
                     "could not renew the Lease within the renew deadline of {deadline_ns}",
@@ -492,7 +492,7 @@ class LeaderElector(TcpContender):
                 yield from self.release(self.term)
             if not cancelled and parameters.is_leader == "callbacks":
                 # The context of a leader that failed to renew is cancelled only here, after the release.
-                self._lost_lease()
+                self._on_lease_lost()
                 return
             yield Sleep(self._jitter())
 
@@ -601,24 +601,24 @@ class LeaderElector(TcpContender):
             reply = yield from self._ask(
                 UpdateLease(self.next_request(), record, lease.resource_version), deadline
             )
-            if reply is None or self._written(reply):  # only a conflict is retried
+            if reply is None or self._accept_write(reply):  # only a conflict is retried
                 return
 
     def _write(self, request: CreateLease | UpdateLease, deadline: int | None) -> Script:
         """Acquire or renew the Lease with this request, and return whether that succeeded."""
-        compared = request.record.as_compared()
+        compared = request.record.round_for_comparison()
         if compared != self._changed[0]:
             self._changed = compared, self.host.now()
-        written = self._written((yield from self._ask(request, deadline)))
+        written = self._accept_write((yield from self._ask(request, deadline)))
         if written:
             self._watch_margin()
         return written
 
-    def _written(self, reply: WriteReply | None) -> bool:
+    def _accept_write(self, reply: WriteReply | None) -> bool:
         if reply is None or reply.lease is None:
             return False
         self.observed = reply.lease
-        self._observed_now()
+        self._note_observation()
         return True
 
     def _watch_margin(self) -> None:
@@ -643,15 +643,15 @@ class LeaderElector(TcpContender):
 
     def _observe(self, lease: StoredLease) -> None:
         """Record the Lease that was read. The observation time advances only if it looks different."""
-        self.observed, compared = lease, lease.record.as_compared()
+        self.observed, compared = lease, lease.record.round_for_comparison()
         if compared != self._compared:
             self._compared = compared
-            self._observed_now()
+            self._note_observation()
         holder = lease.record.holder_identity
         if holder not in ("", self.identity):
             self.learn(self._node_of(holder), lease.record.leader_transitions + 1)
 
-    def _observed_now(self) -> None:
+    def _note_observation(self) -> None:
         assert self.observed is not None
         self.observed_time, record = self.clock(), self.observed.record
         holder = self._node_of(record.holder_identity) if record.holder_identity else None
@@ -679,15 +679,15 @@ class LeaderElector(TcpContender):
         assert self.observed is not None
         return self.observed_time + self.observed.record.lease_duration_seconds * SECOND > now
 
-    def _started_leading(self) -> None:
+    def _on_started_leading(self) -> None:
         if self.parameters.is_leader == "callbacks":
             self._lead()
 
-    def _stopped_leading(self, reason: str) -> None:
+    def _on_stopped_leading(self, reason: str) -> None:
         if self.parameters.is_leader == "callbacks":
             self.lose(reason)
 
-    def _lost_lease(self) -> None:
+    def _on_lease_lost(self) -> None:
         self.lose("renewal failed")
         self.host.exit("leader election lost")
 

@@ -31,6 +31,7 @@ from protocols.lease.base import (
     RequestId,
     assume_bounds,
     check_rate_bound,
+    check_renewal,
     clock_must_not_step,
     clock_of,
     contender_role,
@@ -38,10 +39,9 @@ from protocols.lease.base import (
     pause_bound_parameter,
     rate_bound_parameter,
     release_on_stop_parameter,
-    renewed_in_time,
     reply_rules,
     server_role,
-    shortened,
+    shorten_for_drift,
     unsafe_parameter,
 )
 from protocols.lease.connections import TcpContender, TcpServer
@@ -133,7 +133,7 @@ class LockServerParameters:
     @property
     def validity(self) -> int:
         """Return how long a holder treats its lease as valid, in ns on its own clock."""
-        return shortened(self.ttl, self.rate_bound) - self.pause_bound
+        return shorten_for_drift(self.ttl, self.rate_bound) - self.pause_bound
 
     @property
     def renew_interval(self) -> int:
@@ -149,7 +149,7 @@ def check(parameters: LockServerParameters) -> Iterator[str]:
         yield "renew_fraction must give a renewal interval greater than 0"
     if parameters.unsafe:
         return
-    yield from renewed_in_time("renew_fraction", parameters.renew_interval, parameters.validity)
+    yield from check_renewal("renew_fraction", parameters.renew_interval, parameters.validity)
     yield from clock_must_not_step("client_clock", parameters.client_clock)
     yield from clock_must_not_step("server_clock", parameters.server_clock)
     if parameters.validity_from == "reply":

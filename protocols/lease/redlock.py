@@ -453,7 +453,8 @@ class RedlockContender(TcpContender):
         agreed = 0
         for server in self.servers:
             reply = yield from self.ask(server, command(self.next_request()), self.parameters.node_timeout)
-            agreed += reply is not None and reply.ok
+            if reply is not None and reply.ok:
+                agreed += 1
         return agreed
 
     def _valid_until(self, start: int) -> int:

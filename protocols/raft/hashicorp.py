@@ -12,10 +12,10 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from protocols.api import MS, SECOND, BrokenRule, Environment, Group, ProtocolSpec, Remark, parameter
-from protocols.common.validation import rounded_up, seconds
+from protocols.common.validation import round_up, seconds
 from protocols.raft import product_spec
 from protocols.raft.autopilot import Autopilot, AutopilotSettings
-from protocols.raft.parameters import ROUND_TRIPS_MIN, RaftParameters, inherited
+from protocols.raft.parameters import ROUND_TRIPS_MIN, RaftParameters, inherit
 from protocols.raft.rpc import CallingRaft
 from protocols.raft.server import Raft
 
@@ -28,7 +28,7 @@ MULTIPLIER_MAX = 10
 class LibraryParameters:
     """The fields of `raft.Config` that affect elections, with the values of `DefaultConfig`."""
 
-    nodes: int = inherited("nodes", 3)
+    nodes: int = inherit("nodes", 3)
     heartbeat_timeout: int = parameter(
         SECOND,
         "duration",
@@ -59,7 +59,7 @@ class LibraryParameters:
         minimum=MS,
         internal=True,
     )
-    pre_vote: bool = inherited("pre_vote", True)
+    pre_vote: bool = inherit("pre_vote", True)
 
     @property
     def raft(self) -> RaftParameters:
@@ -105,7 +105,7 @@ def _round_trips(raft: RaftParameters, rtt_ns: int, name: str, fix: dict[str, in
 
 
 def _library_rules(parameters: LibraryParameters, environment: Environment) -> Iterator[BrokenRule]:
-    least_ns = rounded_up(ROUND_TRIPS_MIN * environment.round_trip_ns, 10 * MS)
+    least_ns = round_up(ROUND_TRIPS_MIN * environment.round_trip_ns, 10 * MS)
     names = ("heartbeat_timeout", "election_timeout")
     fix = {name: least_ns for name in names if getattr(parameters, name) < least_ns}
     return _round_trips(parameters.raft, environment.round_trip_ns, names[0], fix)
@@ -150,7 +150,7 @@ def _min_quorum() -> Any:
     )
 
 
-def _scaled(nodes: int, multiplier: int, **settings: Any) -> RaftParameters:
+def _scale_defaults(nodes: int, multiplier: int, **settings: Any) -> RaftParameters:
     """Return the library's defaults with the three timeouts multiplied."""
     default = LibraryParameters()
     return LibraryParameters(
@@ -182,7 +182,7 @@ class _Product:
 class ConsulParameters(_Product):
     """The settings of Consul's servers."""
 
-    nodes: int = inherited("nodes", 3)
+    nodes: int = inherit("nodes", 3)
     raft_multiplier: int = _multiplier(5, "performance.raft_multiplier", f"At most {MULTIPLIER_MAX}.")
     raft_prevote_disabled: bool = parameter(
         False,
@@ -204,7 +204,7 @@ class ConsulParameters(_Product):
     @property
     def raft(self) -> RaftParameters:
         """The settings of the model."""
-        scaled = _scaled(self.nodes, self.raft_multiplier, pre_vote=not self.raft_prevote_disabled)
+        scaled = _scale_defaults(self.nodes, self.raft_multiplier, pre_vote=not self.raft_prevote_disabled)
         return replace(scaled, snapshot_entries=16384, membership="single")
 
     @property
@@ -219,7 +219,7 @@ class ConsulParameters(_Product):
 class NomadParameters(_Product):
     """The settings of Nomad's servers."""
 
-    nodes: int = inherited("nodes", 3)
+    nodes: int = inherit("nodes", 3)
     raft_multiplier: int = _multiplier(1, "server.raft_multiplier", f"At most {MULTIPLIER_MAX}.")
     pre_vote: bool = _pre_vote("Nomad", "1.9")
     cleanup_dead_servers: bool = _cleanup_dead_servers()
@@ -229,7 +229,7 @@ class NomadParameters(_Product):
     def raft(self) -> RaftParameters:
         """The settings of the model. Nomad scales CommitTimeout too, and does not leave on SIGTERM."""
         commit_timeout = self.raft_multiplier * LibraryParameters().commit_timeout
-        scaled = _scaled(
+        scaled = _scale_defaults(
             self.nodes, self.raft_multiplier, commit_timeout=commit_timeout, pre_vote=self.pre_vote
         )
         return replace(scaled, membership="single")
@@ -244,7 +244,7 @@ class NomadParameters(_Product):
 class VaultParameters(_Product):
     """The settings of Vault's servers with integrated storage."""
 
-    nodes: int = inherited("nodes", 3)
+    nodes: int = inherit("nodes", 3)
     performance_multiplier: int = _multiplier(
         5, 'performance_multiplier in storage "raft"', "It has no limit."
     )
@@ -253,7 +253,7 @@ class VaultParameters(_Product):
     @property
     def raft(self) -> RaftParameters:
         """The settings of the model. On SIGTERM, Vault releases its HA lock by a leadership transfer."""
-        scaled = _scaled(self.nodes, self.performance_multiplier, pre_vote=self.pre_vote)
+        scaled = _scale_defaults(self.nodes, self.performance_multiplier, pre_vote=self.pre_vote)
         return replace(scaled, on_stop="transfer")
 
 
@@ -263,7 +263,7 @@ def _check_multiplier(parameters: ConsulParameters | NomadParameters) -> Iterato
 
 
 def _least_multiplier(environment: Environment) -> int:
-    return rounded_up(ROUND_TRIPS_MIN * environment.round_trip_ns, SECOND) // SECOND
+    return round_up(ROUND_TRIPS_MIN * environment.round_trip_ns, SECOND) // SECOND
 
 
 def _agent_rules(

@@ -17,6 +17,6 @@ class _Diverted:
         return getattr(self._host, name)
 
 
-def sending_through(host: Host, send: Callable[[NodeId, Any], None]) -> Host:
+def divert_messages(host: Host, send: Callable[[NodeId, Any], None]) -> Host:
     """Return a host that is like `host`, except that it passes its messages to `send`."""
     return cast(Host, _Diverted(host, send))

@@ -176,7 +176,10 @@ class Redis:
         """Drop the silent replicas, send a snapshot to those that wait for one, and ping the others."""
         self._cron_loops += 1
         delay = self.parameters.repl_diskless_sync_delay // SECOND
-        forks = any(not each.is_online and now - each.heard_at >= delay for each in self._replicas.values())
+        # Once one replica has waited long enough, one fork serves all that wait.
+        forks = any(
+            not replica.is_online and now - replica.heard_at >= delay for replica in self._replicas.values()
+        )
         for connection, replica in list(self._replicas.items()):
             if replica.is_online and now - replica.heard_at > timeout:
                 self._disconnect(connection)
@@ -195,7 +198,7 @@ class Redis:
             self._commits.refuse(request)
         elif not self._is_stopping:  # a shutdown pauses the clients
             waits = self.parameters.wait_replicas > 0
-            self._advance(Changes(self.position.advanced(self.parameters.write_size), waits))
+            self._advance(Changes(self.position.advance(self.parameters.write_size), waits))
             self._commits.write(request, self.position, self.term)
             if not waits:
                 self._commits.confirm(self.position.offset)
@@ -239,14 +242,14 @@ class Redis:
             self.term = command.epoch
             self.host.lead(self.term)
         kept = connection, self._link, *self._replicas
-        self._disconnect(*(each for each in self._tcp if each not in kept))
+        self._disconnect(*(client for client in self._tcp if client not in kept))
 
     # As a master --------------------------------------------------------------------------------
 
     def _become_master(self, term: int) -> None:
         """Take a new replication ID, which replicas learn by reconnecting (replicationUnsetMaster)."""
         self.term = term
-        self.position = self.position.branched(self.host)
+        self.position = self.position.branch(self.host)
         self._link_down_since = None
         self._disconnect(*self._replicas)
         self._count_good_replicas()
@@ -288,13 +291,16 @@ class Redis:
         replica.heard_at, replica.offset = self._seconds(), ack.offset
         wanted = self.parameters.wait_replicas
         if 0 < wanted <= len(self._replicas):
-            self._commits.confirm(sorted(each.offset for each in self._replicas.values())[-wanted])
+            offsets = sorted(other.offset for other in self._replicas.values())
+            self._commits.confirm(offsets[-wanted])  # the highest that so many replicas have reached
         self._shut_down_if_ready()
 
     def _count_good_replicas(self) -> None:
         """Apply min-replicas-to-write (refreshGoodSlavesCount)."""
         max_lag, now = self.parameters.min_replicas_max_lag // SECOND, self._seconds()
-        good = sum(each.is_online and now - each.heard_at <= max_lag for each in self._replicas.values())
+        good = sum(
+            replica.is_online and now - replica.heard_at <= max_lag for replica in self._replicas.values()
+        )
         self._has_enough_replicas = not max_lag or good >= self.parameters.min_replicas_to_write
 
     # As a replica -------------------------------------------------------------------------------
@@ -378,7 +384,9 @@ class Redis:
         self._shut_down_if_ready()
 
     def _shut_down_if_ready(self) -> None:
-        if self._is_stopping and all(each.offset == self.position.offset for each in self._replicas.values()):
+        if self._is_stopping and all(
+            replica.offset == self.position.offset for replica in self._replicas.values()
+        ):
             self._shutdown.set(0)
 
     def _finish_shutdown(self) -> None:

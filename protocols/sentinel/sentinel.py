@@ -282,9 +282,12 @@ class Sentinel:
     def _is_elected(self, now: int) -> bool:
         """Cast the own vote, for the leading candidate if there is one, and count (sentinelGetLeader)."""
         votes = Counter(
-            each.leader for each in self.sentinels if each.leader and each.leader_epoch == self.current_epoch
+            sentinel.leader
+            for sentinel in self.sentinels
+            if sentinel.leader and sentinel.leader_epoch == self.current_epoch
         )
-        self._vote(votes.most_common(1)[0][0] if votes else self.host.id, self._failover_epoch, now)
+        favourite = votes.most_common(1)[0][0] if votes else self.host.id
+        self._vote(favourite, self._failover_epoch, now)
         if self.leader and self.leader_epoch == self._failover_epoch:
             votes[self.leader] += 1
         return votes[self.host.id] >= max(self.parameters.quorum, self.parameters.sentinels // 2 + 1)
@@ -327,17 +330,19 @@ class Sentinel:
         """Return the best replica that may be promoted (sentinelSelectSlave, compareSlavesForPromotion)."""
         master = self.master
         max_link_down = 10 * self.parameters.down_after_milliseconds
-        max_link_down += now - master.s_down_since if master.is_down else 0
+        if master.is_down:
+            max_link_down += now - master.s_down_since
         max_info_age = 5 * PING_PERIOD if master.is_down else 3 * INFO_PERIOD
+        # The lowest priority wins, then the most data, then the lowest run ID.
         ranked = [
-            (each.replica_info.priority, -each.replica_info.offset, each.info.run_id, index)
-            for index, each in enumerate(self.replicas)
-            if each.info
-            and not (each.is_down or each.is_disconnected)
-            and now - each.last_pong <= 5 * PING_PERIOD
-            and each.replica_info.priority != 0
-            and now - each.info_refresh <= max_info_age
-            and each.master_link_down_time <= max_link_down
+            (replica.replica_info.priority, -replica.replica_info.offset, replica.info.run_id, index)
+            for index, replica in enumerate(self.replicas)
+            if replica.info
+            and not (replica.is_down or replica.is_disconnected)
+            and now - replica.last_pong <= 5 * PING_PERIOD
+            and replica.replica_info.priority != 0
+            and now - replica.info_refresh <= max_info_age
+            and replica.master_link_down_time <= max_link_down
         ]
         return self.replicas[min(ranked)[-1]] if ranked else None
 
@@ -347,8 +352,12 @@ class Sentinel:
 
     def _reconfigure_replicas(self, promoted: Instance, now: int) -> None:
         """Point the other replicas to the new master (sentinelFailoverReconfNextSlave, ...DetectEnd)."""
-        rest = [each for each in self.replicas if each is not promoted and each.reconfiguration != "done"]
-        in_progress = sum(bool(each.reconfiguration) for each in rest)
+        rest = [
+            replica
+            for replica in self.replicas
+            if replica is not promoted and replica.reconfiguration != "done"
+        ]
+        in_progress = sum(bool(replica.reconfiguration) for replica in rest)
         for replica in rest:
             if in_progress >= self.parameters.parallel_syncs:
                 break
@@ -435,8 +444,8 @@ class Sentinel:
                 self.config_epoch = self._failover_epoch
                 self._enter("reconfigure", now)
                 self._flush_config()
-                for each in (self.master, *self._others):
-                    each.last_publish = each.idle_until = NEVER
+                for instance in (self.master, *self._others):
+                    instance.last_publish = instance.idle_until = NEVER
         elif info.master is None:  # +convert-to-slave
             self._correct(instance, instance.role_reported_at, 4 * PUBLISH_PERIOD, now)
         elif info.master != self.master.name:  # +fix-slave-config

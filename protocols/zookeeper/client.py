@@ -58,7 +58,7 @@ class ZooKeeperClient:
         self._changed = changed
         self._event = event
         self._late = late
-        self.connections = Connections(host, self._delivered, self._on_closed, lambda port: False)
+        self.connections = Connections(host, self._on_payload, self._on_closed, lambda port: False)
         self._servers = host.random.sample(servers, len(servers))  # as in StaticHostProvider
         self._next = 0
         self._last_connected = 0  # the index of that server
@@ -144,7 +144,7 @@ class ZooKeeperClient:
 
     # Packets from the server --------------------------------------------------------------------
 
-    def _delivered(self, connection: Connection, packet: Any) -> None:
+    def _on_payload(self, connection: Connection, packet: Any) -> None:
         if self.state == CONNECTED:
             self._silence_timer.set(self.read_timeout)
         match packet:
@@ -257,8 +257,8 @@ class KazooClient(ZooKeeperClient):
         self._backoff_ns, self._unanswered = KAZOO_FIRST_DELAY_NS, False
         super()._resume(connected)
 
-    def _delivered(self, connection: Connection, packet: Any) -> None:
-        super()._delivered(connection, packet)
+    def _on_payload(self, connection: Connection, packet: Any) -> None:
+        super()._on_payload(connection, packet)
         if type(packet) is ClientPong:
             self._unanswered = False
         if self.state == CONNECTED and connection is self._connection:

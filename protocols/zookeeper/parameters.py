@@ -180,7 +180,7 @@ class ZooKeeperParameters(EnsembleParameters):
         """
         return (max(2 * self.sync_limit, self.init_limit) + 3) * self.tick_time
 
-    def granted(self, requested: int) -> int:
+    def grant_timeout(self, requested: int) -> int:
         """Return the session timeout that a client gets (ZooKeeperServer.processConnectRequest), in ns."""
         shortest, longest = self.session_bounds
         return min(max(requested, shortest), longest)
@@ -195,7 +195,7 @@ class FixedRecipeParameters(ZooKeeperParameters):
 
 def rules(parameters: ZooKeeperParameters, environment: Environment) -> Iterator[BrokenRule]:
     """Yield a rule if a session can expire before a partitioned server disconnects its client."""
-    granted, least = parameters.granted(parameters.session_timeout), parameters.safe_session
+    granted, least = parameters.grant_timeout(parameters.session_timeout), parameters.safe_session
     if parameters.servers == 1 or granted >= least:
         return
     fix = {"session_timeout": least} if parameters.session_timeout < least else {}
@@ -214,7 +214,7 @@ def rules(parameters: ZooKeeperParameters, environment: Environment) -> Iterator
 def notices(parameters: ZooKeeperParameters) -> Iterator[str]:
     """Yield a line if servers change the session timeout, or if a setting does not suit the recipe."""
     requested, default = parameters.session_timeout, ZooKeeperParameters()
-    granted = parameters.granted(requested)
+    granted = parameters.grant_timeout(requested)
     if granted != requested:
         verb, name, ticks = (
             ("cap it at", "max_session_timeout", 20)
@@ -259,7 +259,7 @@ def _client_conditions(parameters: ZooKeeperParameters) -> dict[str, Assumptions
     A client is Disconnected after two thirds of its session timeout. With clock rates off by 10 %, that
     leaves a sixth as the longest safe reply delay. The leading contender reports any slower reply itself.
     """
-    long_enough = parameters.granted(parameters.session_timeout) >= parameters.safe_session
+    long_enough = parameters.grant_timeout(parameters.session_timeout) >= parameters.safe_session
     bounds = Assumptions(pause_ns=0) if long_enough else None
     if parameters.recipe == "kazoo":
         # kazoo's leader continues until its function returns, even if the session is lost.

@@ -149,7 +149,7 @@ class Contender:
             except ZooKeeperError as error:
                 if error.code != CONNECTION_LOSS:
                     raise
-            yield from self.connected()
+            yield from self.wait_for_connection()
 
     def read(self, *operation: Any) -> Script:
         """Return the value of a read. With `sync_reads`, the server catches up with its leader first."""
@@ -157,7 +157,7 @@ class Contender:
             yield from self.ask("sync")
         return (yield from self.ask(*operation))
 
-    def connected(self) -> Script:
+    def wait_for_connection(self) -> Script:
         """Wait until there is a connection."""
         while self.client.state != CONNECTED:
             yield WAIT
@@ -219,9 +219,9 @@ class Contender:
             self._waits = True
         else:
             self._asked += 1
-            self.client.call(step, partial(self._done, self._asked))
+            self.client.call(step, partial(self._on_done, self._asked))
 
-    def _done(self, number: int, error: str, value: Any) -> None:
+    def _on_done(self, number: int, error: str, value: Any) -> None:
         if number == self._asked and self._script is not None:
             self._resume(value, error)
 
@@ -247,7 +247,7 @@ class Sequential(Recipe):
         yield from contender.prepare()
         own, epoch = yield from self.enter()
         while True:
-            yield from contender.connected()
+            yield from contender.wait_for_connection()
             children = yield from self.candidates()
             if own not in children:
                 self.interrupt("its node is gone")
@@ -374,7 +374,7 @@ class CreateWatch(Recipe):
         contender = self.contender
         yield from contender.prepare()
         while True:
-            yield from contender.connected()
+            yield from contender.wait_for_connection()
             epoch = yield from self.claim()
             if epoch is not None:
                 contender.host.narrate("found that it owned the znode")

@@ -61,7 +61,7 @@ class QuorumPeer:
         self.majority = majority(len(group.servers))
         self.me = group.servers.index(host.id) + 1
         self.service = service(self)
-        self.history = History(host, storage, self.service.applied)
+        self.history = History(host, storage, self.service.on_apply)
         self.log = self.history.log  # read by the invariants
         self.connections = Connections(host, self._on_packet, self._on_closed, self._listens)
         self.election = FastLeaderElection(
@@ -296,7 +296,11 @@ class Leader:
     def _note_quorum(self) -> None:
         """Report whether it can commit. Without a quorum, it still leads until the end of the tick."""
         if self.peer.serving:
-            synced = {each.server for each in self.learners if each.up_to_date and each.closed_at is None}
+            synced = {
+                learner.server
+                for learner in self.learners
+                if learner.up_to_date and learner.closed_at is None
+            }
             self.host.note("followed_by_quorum", 1 + len(synced) >= self.peer.majority)
 
     # Discovery ----------------------------------------------------------------------------------
@@ -533,7 +537,7 @@ class Follower:
             case Commit():
                 self._commit(history.log.index_up_to(packet.zxid))
             case QuorumPing():
-                self.send(QuorumPing(self.peer.service.touched()))
+                self.send(QuorumPing(self.peer.service.take_touched_sessions()))
             case LeaderInfo():
                 self._promise(packet.epoch)
             case Trunc():
@@ -543,7 +547,7 @@ class Follower:
             case Diff():
                 history.append(packet.entries)
             case NewLeader():
-                self._synchronised(packet.zxid)
+                self._finish_synchronisation(packet.zxid)
             case UpToDate():
                 self._commit(packet.index)
                 self.peer.establish(self.epoch)
@@ -564,7 +568,7 @@ class Follower:
             history.accept(epoch)
         self.send(AckEpoch(current, history.log.last_zxid))
 
-    def _synchronised(self, zxid: int) -> None:
+    def _finish_synchronisation(self, zxid: int) -> None:
         """Acknowledge the history, once it and its epoch are durable (Learner.syncWithLeader)."""
         self.history.enter(self.epoch)
         self._timeout = self.parameters.sync_limit * self.parameters.tick_time
@@ -594,7 +598,7 @@ class Service:
     def stop(self) -> None:
         """Called when this server stops serving clients to start an election."""
 
-    def applied(self, txn: Txn, outcome: Outcome) -> None:
+    def on_apply(self, txn: Txn, outcome: Outcome) -> None:
         """Called after this server has applied a transaction."""
 
     def on_packet(self, connection: Connection, packet: Any) -> None:
@@ -609,6 +613,6 @@ class Service:
     def on_answer(self, packet: Any) -> None:
         """Handle the leader's reply to such a request."""
 
-    def touched(self) -> tuple[tuple[int, int], ...]:
+    def take_touched_sessions(self) -> tuple[tuple[int, int], ...]:
         """Return the sessions that a follower heard from since the last call, with their timeouts."""
         return ()

@@ -85,7 +85,7 @@ class ClientService(Service):
         super().__init__(peer)
         self.tracker = SessionTracker(self.host, peer.parameters.tick_time, self._expire)
         assert isinstance(peer.parameters, ZooKeeperParameters)
-        self._granted = peer.parameters.granted
+        self._granted = peer.parameters.grant_timeout
         self.watches = Watches(self._notify)
         self.clients: dict[Connection, Client] = {}
         self.sessions: dict[int, Client] = {}  # the same clients, by session ID
@@ -176,7 +176,7 @@ class ClientService(Service):
         else:
             self._touched[client.session] = client.timeout
 
-    def touched(self) -> tuple[tuple[int, int], ...]:
+    def take_touched_sessions(self) -> tuple[tuple[int, int], ...]:
         """Return the sessions that were heard from since the last call, with their timeouts."""
         touched, self._touched = self._touched, {}
         return tuple(touched.items())
@@ -227,7 +227,7 @@ class ClientService(Service):
         if client is None:
             return
         if isinstance(packet, Synced):
-            self._done(client, packet.xid, "", None)
+            self._on_done(client, packet.xid, "", None)
         elif packet.valid:
             self._welcome(client, packet.session)
         else:
@@ -256,14 +256,14 @@ class ClientService(Service):
     def _answer(self, client: Client, xid: int, error: str, value: Any) -> None:
         client.connection.send(Answer(xid, self.peer.history.committed_zxid, error, value))
 
-    def _done(self, client: Client, xid: int, error: str, value: Any) -> None:
+    def _on_done(self, client: Client, xid: int, error: str, value: Any) -> None:
         """Reply to a completed write or sync, and resume the calls queued behind it."""
         if client.waiting == xid:
             client.waiting = 0
             self._answer(client, xid, error, value)
             self._serve(client)
 
-    def applied(self, txn: Txn, outcome: Outcome) -> None:
+    def on_apply(self, txn: Txn, outcome: Outcome) -> None:
         """Fire watches before replying, so that no client sees the new state before its watch event."""
         for event, path in outcome.events:
             self._note(txn, event, path)
@@ -283,7 +283,7 @@ class ClientService(Service):
         elif client is not None and outcome.error == "session_moved":
             self._dismiss(client)  # otherwise all its writes would fail, until it reconnects (ZOOKEEPER-710)
         elif client is not None:
-            self._done(client, txn.xid, outcome.error, outcome.value)
+            self._on_done(client, txn.xid, outcome.error, outcome.value)
 
     def _note(self, txn: Txn, event: str, path: str) -> None:
         if event == "created" and self.peer.history.tree.nodes[path].owner:
@@ -297,13 +297,13 @@ class ClientService(Service):
         """Register a reconnected client's watches, immediately firing those whose event it missed."""
         for kind, paths in (("data", wanted.data), ("exist", wanted.exist), ("child", wanted.child)):
             for path in paths:
-                missed = self._missed(kind, path, wanted.since_zxid)
+                missed = self._find_missed_event(kind, path, wanted.since_zxid)
                 if missed:
                     self._notify(connection, missed, path)
                 else:
                     self.watches.add(kind, path, connection)
 
-    def _missed(self, kind: str, path: str, since_zxid: int) -> str:
+    def _find_missed_event(self, kind: str, path: str, since_zxid: int) -> str:
         """Return the event that would have fired the watch since `since_zxid`, or "" if there was none."""
         node = self.peer.history.tree.nodes.get(path)
         if kind == "exist":
@@ -347,7 +347,7 @@ class KeyValueService(Service):
         if not proposed:
             leader.propose(0, request.serial, request)
 
-    def applied(self, txn: Txn, outcome: Outcome) -> None:
+    def on_apply(self, txn: Txn, outcome: Outcome) -> None:
         """Answer the client, if its command was proposed here."""
         key = txn.operation.client, txn.operation.serial
         if key in self._waiting:

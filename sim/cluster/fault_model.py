@@ -76,7 +76,7 @@ def _limits(assumed: Assumptions) -> dict[str, int | None]:
 
 def strictest_assumptions(spec: ProtocolSpec, parameters: Any) -> Assumptions:
     """Return the fault model within which all guarantees of a protocol hold, also the conditional ones."""
-    every = [spec.assumed(parameters), *filter(None, spec.conditions(parameters).values())]
+    every = [spec.assumptions_for(parameters), *filter(None, spec.conditions(parameters).values())]
     strictest: dict[str, Any] = {}
     for limit in fields(Assumptions):
         values = [getattr(assumed, limit.name) for assumed in every]
@@ -90,7 +90,7 @@ class FaultModel:
     def __init__(self, world: World, scenario: Scenario) -> None:
         self._world = world
         self._nodes: list[Node] = [world.nodes[name] for name in world.roles]
-        assumed, required = world.protocol.assumed(world.parameters), scenario.must_tolerate
+        assumed, required = world.protocol.assumptions_for(world.parameters), scenario.must_tolerate
         limits = _limits(assumed)
         self._bounds = (
             Bound("clock_rate", limits["clock_rate"], required.clock_rate_ppb),

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from protocols.registry import imported
+from protocols.registry import import_object
 from sim.faults import admin, disk_and_clock, network, process, requests
 from sim.faults.base import Fault
 
@@ -53,5 +53,7 @@ def fault_name(entry: Mapping[str, Any]) -> str:
 
 def import_fault(target: str) -> type[Fault]:
     """Import the class that `module:Class` names. Raise LookupError if there is no such fault."""
-    kind: type[Fault] = imported(target, "a Fault", lambda it: isinstance(it, type) and issubclass(it, Fault))
+    kind: type[Fault] = import_object(
+        target, "a Fault", lambda it: isinstance(it, type) and issubclass(it, Fault)
+    )
     return kind

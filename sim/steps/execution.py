@@ -267,7 +267,7 @@ class Execution:
         group = replace(group_of(spec, parameters), clients=(CLIENT,) if keeps_log(spec) else ())
         self.world = StepWorld(spec, parameters, group, self._post, self._report)
         self.machines = {node: StepHost(self, node) for node in self.world.roles}
-        self._down_at_once = spec.assumed(parameters).down_at_once
+        self._down_at_once = spec.assumptions_for(parameters).down_at_once
         self._channels: defaultdict[tuple[NodeId, NodeId, int, bool], deque[Sent]] = defaultdict(deque)
         self._requests: dict[int, tuple[Request, int]] = {}  # each with the newest term that had answered
         self._newest_answer = -1

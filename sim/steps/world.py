@@ -80,7 +80,9 @@ class StepWorld:
         self._conditions = spec.conditions(parameters)
         self.lapsed = {name for name, condition in self._conditions.items() if condition is None}
         self.listen("condition_broken", self._lapse)
-        for kind in ("started",) if spec.assumed(parameters).stable_storage else ("led", "leader_known"):
+        for kind in (
+            ("started",) if spec.assumptions_for(parameters).stable_storage else ("led", "leader_known")
+        ):
             self.listen(kind, lambda node, *values: self.down.discard(node))
         invariants.attach(invariants.applicable(spec, parameters), self, self.listen, self.report)
 

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from protocols.api import EmptyStorage
-from protocols.registry import imported
+from protocols.registry import import_object
 
 if TYPE_CHECKING:
     from protocols.api import Host, Process, ProtocolSpec, Storage
@@ -112,7 +112,9 @@ def get(name: str) -> WorkloadSpec:
     if ":" not in target:
         raise KeyError(name)
     try:
-        spec: WorkloadSpec = imported(target, "a WorkloadSpec", lambda value: isinstance(value, WorkloadSpec))
+        spec: WorkloadSpec = import_object(
+            target, "a WorkloadSpec", lambda value: isinstance(value, WorkloadSpec)
+        )
     except LookupError as error:
         raise KeyError(error.args[0]) from error
     return spec

@@ -26,8 +26,8 @@ COINCIDENCES = {
         "etcd-election",
         "A session allows for a slow clock of its client, but not for a fast clock of the server.",
         vars(EtcdParameters)["validity"].fget,
-        "shortened(self.granted(self.ttl), self.rate_bound)",
-        "int(self.granted(self.ttl) * (1 - self.rate_bound))",
+        "shorten_for_drift(self.grant_ttl(self.ttl), self.rate_bound)",
+        "int(self.grant_ttl(self.ttl) * (1 - self.rate_bound))",
     ),
     "T03": SourceMutant(
         "redlock",
@@ -47,7 +47,7 @@ COINCIDENCES = {
         "lock-server",
         "A lease allows for a slow clock of its holder, but not for a fast clock of the server.",
         vars(LockServerParameters)["validity"].fget,
-        "shortened(self.ttl, self.rate_bound)",
+        "shorten_for_drift(self.ttl, self.rate_bound)",
         "int(self.ttl * (1 - self.rate_bound))",
     ),
     "T06": SourceMutant(

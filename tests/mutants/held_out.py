@@ -24,7 +24,7 @@ HELD_OUT = {
         "raft",
         "A snapshot omits the client sessions, so a retried command is executed again.",
         KeyValue.snapshot,
-        "self._saved_sessions()",
+        "self._save_sessions()",
         "()",
     ),
     "N02": SourceMutant(

@@ -135,7 +135,7 @@ class NoTimeout(LeaderElector):
 
 
 class StopNotCalled(LeaderElector):
-    def _lost_lease(self) -> None:
+    def _on_lease_lost(self) -> None:
         pass
 
 
@@ -166,7 +166,7 @@ class StaleRelease(LeaderElector):
 class ObservedOnEveryGet(LeaderElector):
     def _observe(self, lease: StoredLease) -> None:
         super()._observe(lease)
-        self._observed_now()
+        self._note_observation()
 
 
 class SlowStopHooks(LeaderElector):

@@ -273,7 +273,7 @@ def test_e09_while_leaders_change_a_lease_ends_only_by_its_checkpoints(mutated: 
     assert run(scenario, seed=1).verdict.status == ("fail" if mutated else "pass")
 
 
-def revoked_and_renewed(lessor: Lessor, lease: LeaseId, revoked: Any = Lessor.revoked) -> None:
+def revoked_and_renewed(lessor: Lessor, lease: LeaseId, revoked: Any = Lessor.on_revoke) -> None:
     """A renewal that waited succeeds, though the lease was revoked meanwhile (etcd PR 20616)."""
     for answer in lessor._waiting.pop(lease, ()):
         answer(60 * S)

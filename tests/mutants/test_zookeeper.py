@@ -461,7 +461,7 @@ class CreatesAgain(Sequential):
     """Z08: the answer to the create was lost, so we create again."""
 
     def find(self, prefix: str) -> Script:
-        yield from self.contender.connected()
+        yield from self.contender.wait_for_connection()
         return None
 
 

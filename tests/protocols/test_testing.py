@@ -20,7 +20,7 @@ from protocols.testing import (
     TimerCancelled,
     TimerSet,
     barriers,
-    unbarriered,
+    find_unbarriered,
 )
 from sim.steps.bench import Bench
 
@@ -61,7 +61,7 @@ def test_barriers_tell_what_each_message_waits_for() -> None:
         Sent("n3", "c"),
     ]
 
-    assert unbarriered(effects) == [Sent("n2", "a")]
+    assert find_unbarriered(effects) == [Sent("n2", "a")]
     assert barriers(effects) == [
         (Sent("n2", "a"), ()),
         (Sent("n2", "b"), ("r1",)),
@@ -71,7 +71,7 @@ def test_barriers_tell_what_each_message_waits_for() -> None:
 
 def test_without_a_save_nothing_waits() -> None:
     """The view is whole when there is no barrier at all."""
-    assert unbarriered([Sent("n2", "a"), Sent("n3", "b")]) == [Sent("n2", "a"), Sent("n3", "b")]
+    assert find_unbarriered([Sent("n2", "a"), Sent("n3", "b")]) == [Sent("n2", "a"), Sent("n3", "b")]
 
 
 def test_time_and_draws_are_the_tests_to_choose() -> None:

@@ -11,7 +11,7 @@ import pytest
 
 from leadersim import run
 from protocols.api import SECOND
-from protocols.lease.base import shortened
+from protocols.lease.base import shorten_for_drift
 
 TTL_S = 5
 BOUND = 0.01
@@ -42,7 +42,7 @@ def scenario(of: str, rate: float) -> dict[str, Any]:
 def overlap_s(of: str, rate: float) -> float:
     """Return how long the holder counts on the lease after the server gave it up; negative: before."""
     holder, server = (rate if of == "leader" else 0), (rate if of == "s1" else 0)
-    counted = shortened(TTL_S * SECOND, BOUND) / SECOND
+    counted = shorten_for_drift(TTL_S * SECOND, BOUND) / SECOND
     # Counted from the send, 1 ms before the server grants it.
     return counted / (1 + holder) - (TTL_S / (1 + server) + 0.001)
 

@@ -58,18 +58,18 @@ class Watched(Service):
     def on_watch(self, source: NodeId, message: Watch) -> None:
         self._watchers.append(source)
 
-    def applied(self, index: int, entry: Entry, result: Any) -> None:
+    def on_apply(self, index: int, entry: Entry, result: Any) -> None:
         self.heard.append((index, entry.term, result))
         for watcher in self._watchers:
             self._member.host.send(watcher, Changed(result))
 
-    def restored(self, index: int) -> None:
+    def on_restore(self, index: int) -> None:
         self.heard.append(("restored", index))
 
-    def became_leader(self, term: int) -> None:
+    def on_elected(self, term: int) -> None:
         self.heard.append(("leads", term))
 
-    def stopped_leading(self) -> None:
+    def on_step_down(self) -> None:
         self.heard.append("stopped")
 
 

@@ -58,7 +58,7 @@ class Database:
             self.host.timer("promote", self.promote).set(self.parameters.promote_at)
 
     def promote(self) -> None:
-        self.position, self.term = self.position.branched(self.host), int(self.host.id[1])
+        self.position, self.term = self.position.branch(self.host), int(self.host.id[1])
         self.host.lead(self.term)
 
     def demote(self) -> None:
@@ -70,7 +70,7 @@ class Database:
         if not self.term:
             self.commits.refuse(request)
             return
-        self.position = self.position.advanced(100)
+        self.position = self.position.advance(100)
         self.commits.write(request, self.position, self.term)
         if self.term == 1:
             self.host.send("n2", Changes(self.position))

@@ -17,7 +17,7 @@ from protocols.lease import kubernetes
 from protocols.lease.kubernetes import KubernetesParameters
 from protocols.quorum_rules import QuorumRules
 from protocols.raft.hashicorp import LIBRARY, LibraryParameters
-from protocols.raft.parameters import inherited
+from protocols.raft.parameters import inherit
 from sim.errors import UserError
 from validation.conformance.build import BUILT, build, numbers
 from validation.conformance.machine import Journal, Program
@@ -63,7 +63,7 @@ class Common:
 class Raft(Common):
     """The settings of both Raft libraries."""
 
-    pre_vote: bool = inherited("pre_vote", True)
+    pre_vote: bool = inherit("pre_vote", True)
     write_interval: int = parameter(0, "duration", "The time between the leader's proposals. 0 means none.")
 
 
@@ -71,17 +71,17 @@ class Raft(Common):
 class Etcd(Raft):
     """The settings of `go/etcdraft`."""
 
-    heartbeat_interval: int = inherited("heartbeat_interval", of=ClusterParameters)
-    election_timeout: int = inherited("election_timeout", of=ClusterParameters)
+    heartbeat_interval: int = inherit("heartbeat_interval", of=ClusterParameters)
+    election_timeout: int = inherit("election_timeout", of=ClusterParameters)
 
 
 @dataclass(frozen=True, slots=True)
 class Hashicorp(Raft):
     """The settings of `go/hashicorp`."""
 
-    heartbeat_timeout: int = inherited("heartbeat_timeout", of=LibraryParameters)
-    election_timeout: int = inherited("election_timeout", of=LibraryParameters)
-    leader_lease_timeout: int = inherited("leader_lease_timeout", of=LibraryParameters)
+    heartbeat_timeout: int = inherit("heartbeat_timeout", of=LibraryParameters)
+    election_timeout: int = inherit("election_timeout", of=LibraryParameters)
+    leader_lease_timeout: int = inherit("leader_lease_timeout", of=LibraryParameters)
     leadership_transfer: bool = parameter(False, "flag", "Call LeadershipTransfer on SIGTERM.")
     nonvoters: int = parameter(0, "count", "How many of the last nodes have no vote.")
 
@@ -90,10 +90,10 @@ class Hashicorp(Raft):
 class ClientGo(Common):
     """The settings of `go/clientgo`."""
 
-    lease_duration: int = inherited("lease_duration", of=KubernetesParameters)
-    renew_deadline: int = inherited("renew_deadline", of=KubernetesParameters)
-    retry_period: int = inherited("retry_period", of=KubernetesParameters)
-    release_on_cancel: bool = inherited("release_on_cancel", of=KubernetesParameters)
+    lease_duration: int = inherit("lease_duration", of=KubernetesParameters)
+    renew_deadline: int = inherit("renew_deadline", of=KubernetesParameters)
+    retry_period: int = inherit("retry_period", of=KubernetesParameters)
+    release_on_cancel: bool = inherit("release_on_cancel", of=KubernetesParameters)
 
 
 def _check_etcd(settings: Etcd) -> Iterator[str]:
@@ -153,7 +153,7 @@ hashicorp = _protocol("hashicorp", Hashicorp, _check_hashicorp, quorum_rules=_qu
 class OldEtcd(Etcd):
     """The last release with the pre-vote deadlock as a default, because `leadersim fuzz` has no `--set`."""
 
-    version: str = inherited("version", "v3.2.32", of=Common)
+    version: str = inherit("version", "v3.2.32", of=Common)
 
 
 old_etcdraft = replace(etcdraft, parameters=OldEtcd)

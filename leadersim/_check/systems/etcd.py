@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from leadersim._check.systems.base import FigureName, Values
 from leadersim._check.systems.coordination import ConsensusSystem
 from protocols.api import MS
-from protocols.common.validation import rounded_up
+from protocols.common.validation import round_up
 
 
 class Etcd(ConsensusSystem):
@@ -34,7 +34,7 @@ class Etcd(ConsensusSystem):
         heartbeat_ns = min(suitable_ns, timeout_ns // 10 // MS * MS)
         return {
             "heartbeat_interval": heartbeat_ns,
-            "election_timeout": rounded_up(timeout_ns, heartbeat_ns),
+            "election_timeout": round_up(timeout_ns, heartbeat_ns),
         }
 
     def assumptions(self) -> list[str]:

@@ -99,7 +99,7 @@ class ZooKeeperClients(LeaseSystem):
     @property
     def timeout_ns(self) -> int:
         """The session timeout that the servers grant."""
-        return int(self.parameters.granted(self.values["session_timeout"]))
+        return int(self.parameters.grant_timeout(self.values["session_timeout"]))
 
     @property
     def period_ns(self) -> int:

@@ -23,7 +23,7 @@ from analysis.measures.metrics import METRICS, anomaly_metric
 from analysis.render import Answer, Block, Code, Column, Paragraph, Section, Step, Table
 from analysis.render.catalogue import catalogue
 from leadersim._cli.output.console import Exit, color_option, json_of, rendered, say
-from protocols.api import ParameterKind, has_effect, listed_fields
+from protocols.api import ParameterKind, has_effect, public_fields
 from sim.errors import UserError
 from sim.trace.expectation import DETAIL, VIOLATION_PREFIX
 from sim.untrusted.file_kinds import FileKind, mismatch
@@ -348,7 +348,7 @@ def _workloads() -> list[Item]:
 
 
 def _component(spec: Any) -> Item:
-    parameters = [_parameter(field) for field in listed_fields(spec.parameters)]
+    parameters = [_parameter(field) for field in public_fields(spec.parameters)]
     return {"name": spec.name, "summary": _one_line(spec.summary), "parameters": parameters}
 
 
@@ -371,7 +371,7 @@ def _parameter(field: Field[Any]) -> Item:
 def _preset(spec: Any, preset: Any) -> Item:
     from sim.syntax.quantities import write_parameter
 
-    units = {field.name: field.metadata["unit"] for field in listed_fields(spec.parameters)}
+    units = {field.name: field.metadata["unit"] for field in public_fields(spec.parameters)}
     settings = [
         {"name": name, "value": write_parameter(setting.value, units[name]), "source": setting.source}
         for name, setting in preset.settings.items()

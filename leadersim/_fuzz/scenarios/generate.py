@@ -329,7 +329,7 @@ class CaseGenerator:
 
     def _fault_model(self, rng: Stream, parameters: Any) -> Assumptions:
         """Return the protocol's assumptions, usually tightened by those of its conditional guarantees."""
-        tolerates = self.spec.assumed(parameters)
+        tolerates = self.spec.assumptions_for(parameters)
         if rng.chance(0.7):
             tolerates = strictest_assumptions(self.spec, parameters)
         # Drift adds up in the wall clock, and nothing counts once its error has passed the bound.

@@ -27,7 +27,7 @@ TURNS = (300, 1000, 2000)
 
 def is_asynchronous(spec: ProtocolSpec) -> bool:
     """Return whether a protocol is safe in any order of events, unlike a lease. Step search suits it best."""
-    assumed = spec.assumed(spec.parameters())
+    assumed = spec.assumptions_for(spec.parameters())
     return (
         takes_steps(spec) and len(spec.roles) == 1 and assumed.pause_ns is None and assumed.delay_ns is None
     )

@@ -177,7 +177,7 @@ def read_config(source: str | Mapping[str, Any], overridden: Container[str] = ()
         place = "at the top level" if is_dynamic else "directly under bootstrap.dcs"
         remarks.append(f"Patroni ignores {', '.join(misplaced)}: such settings belong {place}")
     if names:
-        remarks.append(f"not used: {_grouped(names)}")
+        remarks.append(f"not used: {_group_names(names)}")
     kept = [line for line in earlier if str(line).isprintable()] if isinstance(earlier, list | tuple) else []
     return _parameters(used) | {"config": PatroniConfig(used | {"notices": (*kept, *remarks)})}
 
@@ -202,7 +202,7 @@ def parse(text: str) -> Mapping[str, Any]:
     return document
 
 
-def _abridged(value: Any) -> Any:
+def _abridge(value: Any) -> Any:
     """Return a value for a reader of scalars, which needs to know of a collection only whether it is empty.
 
     A collection may be huge through aliases.
@@ -231,7 +231,7 @@ def _select(section: Any, table: Table, path: str, unused: list[str]) -> dict[st
             unused.append(name)
         else:
             try:
-                selected[key] = read(value if read is _checksums else _abridged(value))
+                selected[key] = read(value if read is _checksums else _abridge(value))
             except ValueError as error:
                 raise type(error)(f"{name}: {error}") from None
             if selected[key] is None:
@@ -312,7 +312,7 @@ def _remarks_on_settings(document: Mapping[str, Any], used: Mapping[str, Any]) -
     return remarks
 
 
-def _grouped(names: list[str]) -> str:
+def _group_names(names: list[str]) -> str:
     """Return names without repeating their section: `a, b.{c, d}`."""
     sections: dict[str, list[str]] = {}
     for name in names:

@@ -99,7 +99,8 @@ class _Log(logging.Handler):
         if record.name not in ("patroni.ha", "patroni.__main__", "patroni.watchdog.base"):
             return
         message = re.sub(r"(?s)(?<=/failsafe) \(.*", "", record.getMessage())  # without urllib3's error
-        self._lasting |= {message} & {_NO_STANDBYS}
+        if message == _NO_STANDBYS:
+            self._lasting.add(message)
         if message.startswith(_ROUTINE):
             self._said, self._lasting = self._lasting, set()
         elif _REASONS.search(message) and (key := message.replace("demoted", "demoting")) not in self._said:

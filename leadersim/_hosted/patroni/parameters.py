@@ -11,7 +11,7 @@ from functools import cache
 from typing import Any
 
 from protocols.api import MS, SECOND, BrokenRule, Environment, parameter
-from protocols.common.validation import rounded_up
+from protocols.common.validation import round_up
 from protocols.quorum_rules import ClusterView, QuorumRules
 
 TIMERS = ("ttl", "loop_wait", "retry_timeout")
@@ -174,7 +174,9 @@ class PatroniRules(QuorumRules):
 
     def can_remain_leader(self, view: ClusterView, node: str) -> bool:
         """Return whether the primary can update the leader key, or need not."""
-        reaches_all = all(each in view.running and view.is_connected(node, each) for each in view.contenders)
+        reaches_all = all(
+            member in view.running and view.is_connected(node, member) for member in view.contenders
+        )
         return (self.failsafe_mode and reaches_all) or self.has_quorum(view, node)
 
 
@@ -195,9 +197,9 @@ def rules(parameters: PatroniParameters, environment: Environment) -> Iterator[B
     source = "https://patroni.readthedocs.io/en/latest/dynamic_configuration.html"
     adjusted = {name: s for name, s in parameters.timers.items() if s * SECOND != getattr(parameters, name)}
     if adjusted:
-        loop_wait = rounded_up(parameters.loop_wait, SECOND)
-        retry_timeout = max(rounded_up(parameters.retry_timeout, SECOND), 3 * SECOND)
-        ttl = max(rounded_up(parameters.ttl, SECOND), 20 * SECOND, loop_wait + 2 * retry_timeout)
+        loop_wait = round_up(parameters.loop_wait, SECOND)
+        retry_timeout = max(round_up(parameters.retry_timeout, SECOND), 3 * SECOND)
+        ttl = max(round_up(parameters.ttl, SECOND), 20 * SECOND, loop_wait + 2 * retry_timeout)
         valid = zip(TIMERS, (ttl, loop_wait, retry_timeout), strict=True)
         fix = {name: value for name, value in valid if value != getattr(parameters, name)}
         used = [f"{name} {seconds} s" for name, seconds in adjusted.items()]

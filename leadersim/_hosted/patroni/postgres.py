@@ -153,14 +153,14 @@ class Postgres:
 
     def _on_started(self) -> None:
         self.phase, self.database.state = "running", "in archive recovery"
-        self.settings.load(self.configured())
+        self.settings.load(self.read_settings())
         self._tick.set(TICK_NS)
         if self.is_standby:
             self.receiver.connect()
         else:
             self._accept_writes()
 
-    def configured(self) -> dict[str, str]:
+    def read_settings(self) -> dict[str, str]:
         """Return the settings that postgresql.conf and the command line give now."""
         lines = re.findall(r"(?m)^([\w.]+) = '(.*)'$", self.files.read("postgresql.conf") or "")
         return DEFAULTS | {name: value.replace("''", "'") for name, value in lines} | self._options
@@ -173,7 +173,7 @@ class Postgres:
         if self.phase != "running":
             return
         old = dict(self.settings)
-        self.settings.load(self.configured())
+        self.settings.load(self.read_settings())
         moved = any(old[name] != self.settings[name] for name in ("primary_conninfo", "primary_slot_name"))
         if self.is_standby and not self._is_promoting and (moved or self.receiver.connection is None):
             self.receiver.connect()
@@ -192,7 +192,7 @@ class Postgres:
     def _on_promoted(self) -> None:
         self.is_standby = False
         self.files.write("standby.signal", None)
-        self.extend(self.position.branched(self.host).advanced(RECORD_SIZE))
+        self.extend(self.position.branch(self.host).advance(RECORD_SIZE))
         self._accept_writes()
 
     def _accept_writes(self) -> None:
@@ -231,7 +231,7 @@ class Postgres:
         database.checkpoint = self.position
         database.state = "shut down in recovery" if as_standby else "shut down"
         if not as_standby:
-            self.extend(self.position.advanced(RECORD_SIZE))
+            self.extend(self.position.advance(RECORD_SIZE))
 
     def _exit_if_replicated(self) -> None:
         """Exit once every standby has confirmed all WAL, or its walsender has timed out."""
@@ -295,7 +295,7 @@ class Postgres:
         if not self._term:
             self._commits.refuse(request)
             return
-        self.extend(self.position.advanced(self.parameters.commit_size))
+        self.extend(self.position.advance(self.parameters.commit_size))
         self._commits.write(request, self.position, self._term)
         self._confirm()
 

@@ -112,7 +112,7 @@ class Popen:
         elif arguments == ["--describe-config"]:
             self._output = "\n".join([*_SETTINGS.split(), *DEFAULTS])
         elif "-C" in arguments:
-            self._output = server.configured().get(arguments[arguments.index("-C") + 1], "")
+            self._output = server.read_settings().get(arguments[arguments.index("-C") + 1], "")
         elif "--single" not in arguments:
             gap(f"postgres {arguments[0]}")
         elif self._work(server.recovery_ns):

@@ -353,7 +353,7 @@ class Gateway(EtcdService):
         }
         return {"header": _json(cluster_id=1, **numbers)}
 
-    def _delivered(self, connection: Connection, payload: Data) -> None:
+    def _on_payload(self, connection: Connection, payload: Data) -> None:
         patches.last_sender = payload.line
         connection.owner = connection.owner or GatewayClient(connection, self)
         if payload.origin is not None:
@@ -361,8 +361,8 @@ class Gateway(EtcdService):
             WriteChecker.current.received(payload.origin)
         connection.owner.http.receive(payload.data)
 
-    def _closed(self, connection: Connection) -> None:
-        super()._closed(connection.owner)
+    def _on_closed(self, connection: Connection) -> None:
+        super()._on_closed(connection.owner)
 
     def serve(self, client: GatewayClient, request: HttpRequest) -> None:
         """Begin to execute a request."""
@@ -403,11 +403,11 @@ class Gateway(EtcdService):
             PROPOSALS.add(operation, client.origin)
         self._on_unary(client, api.Unary(0, operation, serializable))
 
-    def applied(self, index: int, entry: Entry, result: Any) -> None:
+    def on_apply(self, index: int, entry: Entry, result: Any) -> None:
         """Report a write, and proceed as usual."""
         if type(entry.command) is Proposal:
             PROPOSALS.applied(self._host.id, entry.command.command, _has_changed_keys(result))
-        super().applied(index, entry, result)
+        super().on_apply(index, entry, result)
 
     def _grant(self, client: GatewayClient, fields: Fields) -> None:
         if fields.number("ttl") > MAX_TTL_S:

@@ -198,13 +198,13 @@ class PortService(ClientService):
         self.peer.connections.close(client.connection.real)
         self.on_closed(client.connection)
 
-    def applied(self, txn: Txn, outcome: Outcome) -> None:
+    def on_apply(self, txn: Txn, outcome: Outcome) -> None:
         """Reply to a closeSession request if its client is connected here, then proceed as usual."""
         PROPOSALS.applied(self.host.id, txn.operation, not outcome.error)
         client = self.sessions.get(txn.session)
         if txn.operation[0] == "close_session" and txn.xid and client is not None:
             self._answer(client, txn.xid, "", None)
-        super().applied(txn, outcome)
+        super().on_apply(txn, outcome)
 
 
 class WirePeer(QuorumPeer):

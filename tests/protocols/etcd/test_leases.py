@@ -48,7 +48,7 @@ def test_only_the_primary_knows_when_a_lease_ends() -> None:
     """A demoted primary forgets all deadlines, and sets none for new leases."""
     made = Primary()
     made.lessor.demote()
-    made.lessor.granted(7)
+    made.lessor.on_grant(7)
 
     assert made.scan_at(200 * S) == []
     assert made.lessor.expiry == {}
@@ -85,11 +85,11 @@ def test_leader_becomes_primary_after_its_first_commit() -> None:
 def test_renewal_that_overtakes_a_checkpoint_voids_the_guarantees(applied: bool) -> None:
     """Renew looks only at the applied checkpoint. One that is still being replicated stays in force."""
     made = Primary(lease_checkpoint_interval=2 * S)
-    made.lessor.revoked(8)
+    made.lessor.on_revoke(8)
     assert made.scan_at(4 * S) == [LeaseCheckpoint(((7, 7 * S),))]
     for remaining_ns in (7 * S, 0) if applied else ():  # the checkpoint, and the entry that clears it
         made.leases[7].remaining_ns = remaining_ns
-        made.lessor.recorded(7)
+        made.lessor.on_checkpoint(7)
     made.lessor.renew(7, lambda _: None)
     notes = [effect.kind for effect in made.host.effects if isinstance(effect, Noted)]
 
@@ -118,7 +118,7 @@ def test_renewal_starts_the_ttl_anew() -> None:
 def test_checkpoints_are_of_long_leases_only() -> None:
     """A lease needs a checkpoint if it outlives the interval. The remaining time is rounded up to seconds."""
     made = Primary(lease_checkpoint_interval=300 * S)
-    made.lessor.revoked(7)
+    made.lessor.on_revoke(7)
 
     assert made.scan_at(300 * S + 1) == [LeaseCheckpoint(((8, 701 * S),))]
     assert made.scan_at(301 * S) == []

@@ -199,13 +199,13 @@ def test_watches_and_lessor_hear_of_changes_as_they_are_applied() -> None:
     heard: list[Any] = []
 
     class Listener:
-        def changed(self, events: list[WatchEvent]) -> None:
+        def on_change(self, events: list[WatchEvent]) -> None:
             heard.append([(event.kind, event.kv.key) for event in events])
 
-        def granted(self, lease: int) -> None:
+        def on_grant(self, lease: int) -> None:
             heard.append(("granted", lease))
 
-        def revoked(self, lease: int) -> None:
+        def on_revoke(self, lease: int) -> None:
             heard.append(("revoked", lease))
 
     made, listener = machine(), Listener()
@@ -332,7 +332,7 @@ def test_cancelled_and_closed_watches_are_silent() -> None:
     served.watches.cancel(served.channel, WatchCancel(1))
     served.apply(Put("a", 1))
     assert [response.watch for response in served.channel.sent] == [2]
-    served.watches.closed(served.channel)
+    served.watches.on_closed(served.channel)
     served.apply(Put("a", 2))
 
     assert len(served.channel.sent) == 1
@@ -344,7 +344,7 @@ def test_watches_go_on_after_a_snapshot() -> None:
     served = Served(Put("a", 1))
     served.watch("a", 0)
     served.machine.restore(ahead.machine.snapshot())
-    served.watches.restored()
+    served.watches.on_restore()
     served.sync()
     served.apply(Put("a", 4))
 

@@ -8,7 +8,7 @@ import pytest
 
 from protocols import registry
 from protocols.api import SECOND
-from protocols.lease.base import shortened
+from protocols.lease.base import shorten_for_drift
 
 PROTOCOLS = (
     "lock-server",
@@ -89,7 +89,7 @@ def test_nonsense_is_refused_even_if_unsafe(protocol: str, settings: dict[str, A
 @pytest.mark.parametrize("rate_bound", [0.0, 0.001, 0.05, 0.25])
 def test_a_shortened_lease_ends_before_the_granted_one(rate_bound: float) -> None:
     """Leases: with the slowest holder and the fastest grantor that the bound allows."""
-    validity = shortened(30 * SECOND, rate_bound)
+    validity = shorten_for_drift(30 * SECOND, rate_bound)
 
     assert validity / (1 - rate_bound) <= 30 * SECOND / (1 + rate_bound)
     assert validity / (1 - rate_bound) == pytest.approx(30 * SECOND / (1 + rate_bound), rel=1e-8)
@@ -99,7 +99,7 @@ def test_a_shortened_lease_ends_before_the_granted_one(rate_bound: float) -> Non
 def test_what_a_protocol_needs_is_declared(protocol: str) -> None:
     """Every lease has a bound on clock rates and on pauses."""
     spec = registry.get(protocol)
-    assumed = spec.assumed(spec.parameters())
+    assumed = spec.assumptions_for(spec.parameters())
 
     assert assumed.clock_rate_ppm is not None
     assert assumed.pause_ns is not None

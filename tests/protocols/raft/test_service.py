@@ -234,7 +234,7 @@ def test_a_service_that_needs_little_says_little() -> None:
         def __init__(self, member: Member, parameters: Any) -> None:
             self.count = 0
 
-        def applied(self, index: int, entry: Entry, result: Any) -> None:
+        def on_apply(self, index: int, entry: Entry, result: Any) -> None:
             self.count += entry.command is not NOOP
 
     bench = RaftBench(1, make_spec("toy", service=Counting))

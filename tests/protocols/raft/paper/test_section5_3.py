@@ -7,7 +7,7 @@ import pytest
 from protocols.api import Reply
 from protocols.raft.log import Appended
 from protocols.raft.messages import AppendEntries, AppendEntriesReply
-from protocols.testing import Saved, Sent, barriers, unbarriered
+from protocols.testing import Saved, Sent, barriers, find_unbarriered
 from tests.support.raft import (
     RaftBench,
     append,
@@ -58,7 +58,7 @@ def test_the_leader_writes_in_parallel_with_its_followers() -> None:
 
     effects = effects_of(raft, host, "c1", request(1))
 
-    ahead = [(message.to, type(message.message)) for message in unbarriered(effects)]
+    ahead = [(message.to, type(message.message)) for message in find_unbarriered(effects)]
     assert ahead == [(peer, AppendEntries) for peer in raft.peers]
     own = Sent("n1", AppendEntriesReply(1, True, 2, 0, 0))
     assert barriers(effects)[-1] == (own, (Appended(1, (raft.log.entry(2),)),))
