@@ -148,7 +148,7 @@ def barriers(effects: Sequence[Effect]) -> list[tuple[Sent, tuple[Any, ...]]]:
         >>> barriers([Sent("n2", "ping"), Saved("vote"), Sent("n2", "granted")])
         [(Sent(to='n2', message='ping'), ()), (Sent(to='n2', message='granted'), ('vote',))]
     """
-    saved: list[Any] = []
+    saved: list[object] = []
     waiting: list[tuple[Sent, tuple[Any, ...]]] = []
     for effect in effects:
         if isinstance(effect, Saved):
@@ -251,7 +251,7 @@ class RecordingHost:
         self.now_ns = 0
         self.wall_ns = 0
 
-    def send(self, to: NodeId, message: Any) -> None:
+    def send(self, to: NodeId, message: object) -> None:
         """Record a `Sent`.
 
         Args:
@@ -260,7 +260,7 @@ class RecordingHost:
         """
         self.effects.append(Sent(to, message))
 
-    def save(self, record: Any) -> None:
+    def save(self, record: object) -> None:
         """Record a `Saved`.
 
         Args:
@@ -317,7 +317,7 @@ class RecordingHost:
         """
         self.effects.append(FollowedNow(reason))
 
-    def note(self, kind: str, *values: Any) -> None:
+    def note(self, kind: str, *values: object) -> None:
         """Record a `Noted`.
 
         Args:
@@ -334,7 +334,7 @@ class RecordingHost:
         """
         return partial(self.note, kind)
 
-    def narrate(self, sentence: str, /, **values: Any) -> None:
+    def narrate(self, sentence: str, /, **values: object) -> None:
         """Ignore a step for `explain`, so that no test of a protocol depends on its wording.
 
         Args:
@@ -355,7 +355,7 @@ class _RecordingMachine:
     def __init__(self, host: RecordingHost) -> None:
         self._host = host
 
-    def transmit(self, to: NodeId, packet: Any) -> None:
+    def transmit(self, to: NodeId, packet: object) -> None:
         self._host.send(to, packet)
 
     def after_saves(self, call: Callable[[Any], None], argument: Any) -> None:
@@ -365,7 +365,7 @@ class _RecordingMachine:
         work()
 
 
-def group_of(spec: ProtocolSpec, parameters: Any) -> Group:
+def group_of(spec: ProtocolSpec, parameters: object) -> Group:
     """Return the names of a protocol's nodes."""
     names = {
         role.name: tuple(f"{role.prefix}{number + 1}" for number in range(role.count(parameters)))
@@ -376,7 +376,7 @@ def group_of(spec: ProtocolSpec, parameters: Any) -> Group:
 
 
 def samples(
-    spec: ProtocolSpec, parameters: Any, nodes: Collection[NodeId]
+    spec: ProtocolSpec, parameters: object, nodes: Collection[NodeId]
 ) -> Iterator[tuple[Role, RecordingHost, Process]]:
     """Yield one process, which is not started, for each role among `nodes`, to inspect its abilities."""
     group = group_of(spec, parameters)

@@ -68,7 +68,7 @@ class Host(Protocol):
     def random(self) -> Random:
         """The random stream of this node."""
 
-    def send(self, to: NodeId, message: Any) -> None:
+    def send(self, to: NodeId, message: object) -> None:
         """Send a message once all records saved so far are durable.
 
         The network may delay, drop, duplicate or reorder the message. A message to the node itself arrives
@@ -80,7 +80,7 @@ class Host(Protocol):
             message: An instance of a class decorated with `message`.
         """
 
-    def save(self, record: Any) -> None:
+    def save(self, record: object) -> None:
         """Write a record to this node's disk. Messages sent afterwards wait until it is durable.
 
         Args:
@@ -129,7 +129,7 @@ class Host(Protocol):
                 "resigned", the wait for the next holder counts as idle time and not as an outage.
         """
 
-    def note(self, kind: str, *values: Any) -> None:
+    def note(self, kind: str, *values: object) -> None:
         """Report a protocol event to the trace and the invariants.
 
         Args:
@@ -144,7 +144,7 @@ class Host(Protocol):
             kind: A key of `NOTES`.
         """
 
-    def narrate(self, sentence: str, /, **values: Any) -> None:
+    def narrate(self, sentence: str, /, **values: object) -> None:
         """Record a step that this process takes now, and why, for `leadersim explain` to tell.
 
         Only a full trace keeps it, and it changes nothing in the run. Call it before the `lead` or `follow`
@@ -205,7 +205,7 @@ class EmptyStorage:
         >>> EmptyStorage().apply("a record")
     """
 
-    def apply(self, record: Any) -> None:
+    def apply(self, record: object) -> None:
         """Discard a record.
 
         Args:
@@ -340,7 +340,7 @@ class LeaseReader(Protocol):
 class UsesPageCache(Protocol):
     """A process that writes without fsync. Such data survives its crash, but not that of its machine."""
 
-    def unsynced(self) -> Iterable[Any]:
+    def unsynced(self) -> Iterable[object]:
         """Return the records that the kernel would still write to the disk if the process ended now."""
 
 

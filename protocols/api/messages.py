@@ -76,7 +76,7 @@ def record(cls: type[T]) -> type[T]:
     return message(cls)
 
 
-def label_of(message: Any) -> str:
+def label_of(message: object) -> str:
     """Return the label of a message, or else the name of its class in words."""
     label = getattr(message, "label", None)
     if isinstance(label, str):

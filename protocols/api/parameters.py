@@ -20,7 +20,7 @@ ParameterKind = Literal[
 
 
 def parameter(
-    default: Any,
+    default: object,
     unit: Unit,
     doc: str,
     minimum: int | float | None = None,
@@ -132,7 +132,7 @@ class Preset:
 
 
 # What the commands ask about parameters ---------------------------------------------------------
-def has_effect(requires: str | None, value_of: Callable[[str], Any]) -> bool:
+def has_effect(requires: str | None, value_of: Callable[[str], object]) -> bool:
     """Return whether a parameter's `requires` is met; `value_of` returns the value of a named parameter."""
     if requires is None:
         return True

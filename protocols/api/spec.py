@@ -213,7 +213,7 @@ class ProtocolSpec:
         """Whether `leadersim.service` made it from a user's program, unlike a hosted database."""
         return self.is_hosted and not self.replication
 
-    def assumptions_for(self, parameters: Any) -> Assumptions:
+    def assumptions_for(self, parameters: object) -> Assumptions:
         """Return the protocol's assumptions for an instance of its parameters dataclass.
 
         Args:
@@ -221,7 +221,7 @@ class ProtocolSpec:
         """
         return self.assumptions if self.assume is None else self.assume(parameters)
 
-    def guarantees_for(self, parameters: Any) -> tuple[str, ...]:
+    def guarantees_for(self, parameters: object) -> tuple[str, ...]:
         """Return the names of the non-generic invariants that hold with these parameters.
 
         Args:
@@ -287,7 +287,7 @@ class BrokenRule:
     only_if_stated: bool = False
 
     @classmethod
-    def unsafe(cls, reason: str, /, **fix: Any) -> BrokenRule:
+    def unsafe(cls, reason: str, /, **fix: object) -> BrokenRule:
         """Return the rule that settings must be safe, even if the faults of a scenario do no harm.
 
         Args:

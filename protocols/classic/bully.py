@@ -10,10 +10,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
-from typing import Any
 
-from protocols.api import MS, Assumptions, Handler, NodeId, ProtocolSpec, message, parameter
+from protocols.api import MS, Assumptions, Group, Handler, Host, NodeId, ProtocolSpec, message, parameter
 from protocols.classic.base import Alive, Member, roles
+from protocols.common.image import Image
 from protocols.quorum_rules import NoQuorum
 
 
@@ -115,8 +115,8 @@ class Bully(Member):
 
     parameters: BullyParameters
 
-    def __init__(self, *given: Any) -> None:
-        super().__init__(*given)
+    def __init__(self, host: Host, group: Group, parameters: BullyParameters, image: Image) -> None:
+        super().__init__(host, group, parameters, image)
         self.electing = False
         self._claimed = 0  # the latest term that this member tried to lead in
         self._failure = self.host.timer("coordinator is silent", self._on_silence)

@@ -10,10 +10,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
-from typing import Any
 
-from protocols.api import MS, Assumptions, Handler, NodeId, ProtocolSpec, message, parameter
+from protocols.api import MS, Assumptions, Group, Handler, Host, NodeId, ProtocolSpec, message, parameter
 from protocols.classic.base import Alive, Member, roles
+from protocols.common.image import Image
 from protocols.quorum_rules import NoQuorum
 
 IDENTITIES = 1 << 48
@@ -113,8 +113,8 @@ class RingMember(Member):
 
     parameters: RingParameters
 
-    def __init__(self, *given: Any) -> None:
-        super().__init__(*given)
+    def __init__(self, host: Host, group: Group, parameters: RingParameters, image: Image) -> None:
+        super().__init__(host, group, parameters, image)
         self.identity = self.host.random.randrange(0, IDENTITIES)
         self.participant = False  # in this round
         self._successors = self.members[self.rank + 1 :] + self.members[: self.rank]

@@ -28,7 +28,7 @@ PRUNE_THRESHOLD = 32
 NEW: Final = Unknown.NEW
 STALE: Final = Unknown.STALE
 
-SavedSessions = tuple[tuple[NodeId, int, tuple[tuple[int, Any], ...]], ...]
+SavedSessions = tuple[tuple[NodeId, int, tuple[tuple[int, object], ...]], ...]
 """The sessions in a snapshot: (client, oldest, (serial, result) pairs) for each."""
 
 
@@ -37,7 +37,7 @@ class Session:
     """The session of one client: the results of its requests, from serial `oldest` on."""
 
     oldest: int
-    results: dict[int, Any]
+    results: dict[int, object]
 
     def prune(self) -> None:
         """Drop the results that the client will not ask for again."""
@@ -48,10 +48,10 @@ class Session:
 class StateMachine(Protocol):
     """A state machine to replicate. The same commands in the same order must produce the same state."""
 
-    def apply(self, command: Any) -> Any:
+    def apply(self, command: Any) -> object:
         """Execute a command and return its result, which the client gets."""
 
-    def snapshot(self) -> Any:
+    def snapshot(self) -> object:
         """Return the whole state; later commands must not change what was returned."""
 
     def restore(self, state: Any) -> None:
@@ -64,27 +64,27 @@ class MachineWithSessions(ABC):
     def __init__(self) -> None:
         self.sessions: dict[NodeId, Session] = {}
 
-    def recall(self, request: Request) -> Any:
+    def recall(self, request: Request) -> object:
         """Return the remembered result of a request, `NEW` or `STALE`."""
         session = self.sessions.get(request.client)
         if session is None:
             return NEW
         return STALE if request.serial < session.oldest else session.results.get(request.serial, NEW)
 
-    def is_read_only(self, command: Any) -> bool:
+    def is_read_only(self, command: tuple[object, ...]) -> bool:
         """Return whether a client's command only reads, so that it can be executed without the log."""
         return False
 
     @abstractmethod
-    def apply(self, request: Request) -> Any:
+    def apply(self, request: Request) -> object:
         """Execute a request unless that was done before; return its result, or `STALE`."""
 
     @abstractmethod
-    def execute(self, command: Any) -> Any:
+    def execute(self, command: Any) -> object:
         """Execute a command outside any session and return its result."""
 
     @abstractmethod
-    def snapshot(self) -> Any:
+    def snapshot(self) -> object:
         """Return the whole state with the sessions."""
 
     @abstractmethod
@@ -105,7 +105,7 @@ class MachineWithSessions(ABC):
 class SessionsState:
     """A snapshot of the state machine and its sessions."""
 
-    state: Any
+    state: object
     sessions: SavedSessions
 
 
@@ -116,7 +116,7 @@ class Sessions(MachineWithSessions):
         super().__init__()
         self.machine = machine
 
-    def apply(self, request: Request) -> Any:
+    def apply(self, request: Request) -> object:
         """Execute the request and return its result, at most once per (client, serial); or `STALE`."""
         session = self.sessions.setdefault(request.client, Session(request.oldest, {}))
         known = self.recall(request)
@@ -128,7 +128,7 @@ class Sessions(MachineWithSessions):
             session.prune()
         return result
 
-    def execute(self, command: Any) -> Any:
+    def execute(self, command: Any) -> object:
         """Execute a command outside any session and return its result."""
         return self.machine.apply(command)
 
@@ -162,7 +162,7 @@ class KeyValueState:
     Both are in insertion order, which is the same on every server.
     """
 
-    pairs: tuple[tuple[Hashable, Any], ...]
+    pairs: tuple[tuple[Hashable, object], ...]
     sessions: SavedSessions
 
 
@@ -171,15 +171,15 @@ class KeyValue(MachineWithSessions):
 
     def __init__(self) -> None:
         super().__init__()
-        self.data: dict[Hashable, Any] = {}
-        self._operations: dict[str, Callable[..., Any]] = {
+        self.data: dict[Hashable, object] = {}
+        self._operations: dict[str, Callable[..., object]] = {
             "put": self.data.__setitem__,
             "get": self.data.get,
             "cas": self._compare_and_set,
             "noop": _do_nothing,
         }
 
-    def apply(self, request: Request) -> Any:
+    def apply(self, request: Request) -> object:
         """Execute the request and return its result, at most once per (client, serial) (Raft §8).
 
         A retry returns the stored result. A request that its client has abandoned (its serial is below the
@@ -210,9 +210,9 @@ class KeyValue(MachineWithSessions):
                 session.prune()
         return result
 
-    def is_read_only(self, command: tuple[Any, ...]) -> bool:
+    def is_read_only(self, command: tuple[object, ...]) -> bool:
         """Return whether a command only reads."""
-        return bool(command[0] == "get")
+        return command[0] == "get"
 
     def snapshot(self) -> KeyValueState:
         """Return the whole state; later commands do not change what was returned."""
@@ -225,7 +225,7 @@ class KeyValue(MachineWithSessions):
         self.data.update(state.pairs)
         self._restore_sessions(state.sessions)
 
-    def execute(self, command: tuple[Any, ...]) -> Any:
+    def execute(self, command: tuple[Any, ...]) -> object:
         """Execute a command outside any session and return its result.
 
         Raises:
@@ -236,7 +236,7 @@ class KeyValue(MachineWithSessions):
             raise ValueError(f"{command[0]!r} is not one of {', '.join(self._operations)}")
         return operation(*command[1:])
 
-    def _compare_and_set(self, key: Hashable, old: Any, new: Any) -> bool:
+    def _compare_and_set(self, key: Hashable, old: object, new: object) -> bool:
         if self.data.get(key) != old:
             return False
         self.data[key] = new

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, TypeVar
+from typing import TypeVar
 
 T = TypeVar("T")
 
@@ -24,10 +24,10 @@ class Image:
         Granted(token=2)
     """
 
-    def __init__(self, *records: Any) -> None:
+    def __init__(self, *records: object) -> None:
         self._last = {type(record): record for record in records}
 
-    def apply(self, record: Any) -> None:
+    def apply(self, record: object) -> None:
         """Store a record in place of the previous one of its class.
 
         Args:
@@ -45,4 +45,5 @@ class Image:
         Args:
             kind: The class of the record.
         """
-        return self._last.get(kind)
+        record = self._last.get(kind)
+        return record if isinstance(record, kind) else None

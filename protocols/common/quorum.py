@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Container, Iterable
-from typing import Any
 
 
 def majority(voters: int) -> int:
@@ -15,7 +14,7 @@ def majority(voters: int) -> int:
     return voters // 2 + 1
 
 
-def has_majority(voters: Collection[Any], acks: Container[Any]) -> bool:
+def has_majority(voters: Collection[object], acks: Container[object]) -> bool:
     """Return whether more than half of `voters` are in `acks`. Non-voters in `acks` are ignored."""
     return sum(1 for voter in voters if voter in acks) >= majority(len(voters))
 

@@ -11,7 +11,7 @@ from collections.abc import MutableSequence, Sequence
 from decimal import Context, Decimal
 from itertools import accumulate
 from math import sqrt
-from typing import Any, TypeVar
+from typing import TypeVar
 
 T = TypeVar("T")
 
@@ -131,7 +131,7 @@ class Random:
         left = list(population)
         return [left.pop(self.randrange(0, len(left))) for _ in range(k)]
 
-    def shuffle(self, x: MutableSequence[Any]) -> None:
+    def shuffle(self, x: MutableSequence[T]) -> None:
         """Put a list into random order, in place.
 
         Args:

@@ -135,7 +135,7 @@ class ScriptRunner:
         self._script = script
         self._timer = host.timer(name, self._on_timer)
         self._waiting: Call | Gather | None = None
-        self._replies: dict[NodeId, Any] = {}
+        self._replies: dict[NodeId, object] = {}
         self.done = False
 
     def start(self) -> None:
@@ -153,7 +153,7 @@ class ScriptRunner:
         self._script, self.done = script, False
         self.start()
 
-    def on_reply(self, source: NodeId, reply: Any) -> None:
+    def on_reply(self, source: NodeId, reply: object) -> None:
         """Deliver a message to the current `Call` or `Gather`. It is ignored unless it matches.
 
         Args:
@@ -189,7 +189,7 @@ class ScriptRunner:
     def _on_timer(self) -> None:
         self._resume(self._replies if isinstance(self._waiting, Gather) else None)
 
-    def _resume(self, value: Any) -> None:
+    def _resume(self, value: object) -> None:
         self._waiting = None
         try:
             step = self._script.send(value)

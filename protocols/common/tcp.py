@@ -172,7 +172,7 @@ class Connection:
         self.is_open = self.exists = True
         self.failure: Failure | None = None
         self.unread = 0
-        self.unacknowledged: deque[Any] = deque()
+        self.unacknowledged: deque[object] = deque()
         self._stack = program.stack
         self._machine = program.stack.machine
         self._timeouts = _NO_TIMEOUTS
@@ -180,7 +180,7 @@ class Connection:
         self._number = 0  # of the next segment to write
         self._transmitted = 0  # the segments below this number have left at least once
         self._expected = 0  # of the next segment to receive
-        self._out_of_order: dict[int, Any] = {}  # segments that wait for an earlier one
+        self._out_of_order: dict[int, object] = {}  # segments that wait for an earlier one
         self._owed: Acknowledged | None = None  # while the program has the chance to reply
         self._rtt = self._rtt_variation = 0  # SRTT and RTTVAR; 0 before the first sample
         # The accepting side would have measured the handshake, whose last packet is left out here.
@@ -196,7 +196,7 @@ class Connection:
 
     # Calls of the program -----------------------------------------------------------------------
 
-    def send(self, payload: Any) -> None:
+    def send(self, payload: object) -> None:
         """Send a message, which arrives once and in order unless the connection ends first.
 
         As with `Host.send`, it waits until the records saved so far are durable, unless it `overtakes_saves`.
@@ -208,7 +208,7 @@ class Connection:
         else:
             self._machine.after_saves(self.send_now, payload)
 
-    def send_now(self, payload: Any) -> None:
+    def send_now(self, payload: object) -> None:
         """Hand a message to the kernel at once. From then on, it can outlive the program."""
         if self._fin_sent or not self.exists:
             return
@@ -494,7 +494,7 @@ class Connections:
         self._delivered = delivered
         self._closed = closed
         self._open: dict[Connection, None] = {}
-        self._events: deque[tuple[Connection, Event, Any]] = deque()
+        self._events: deque[tuple[Connection, Event, object]] = deque()
         self.stack.programs.append(self)
 
     def __iter__(self) -> Iterator[Connection]:
@@ -537,7 +537,7 @@ class Connections:
             if connection.program is self:
                 connection.release()
 
-    def post(self, connection: Connection, event: Event, payload: Any = None) -> None:
+    def post(self, connection: Connection, event: Event, payload: object = None) -> None:
         """Have the process handle an event as soon as it can run."""
         if connection.is_open:
             self._events.append((connection, event, payload))
@@ -578,7 +578,7 @@ class Connections:
 class Machine(Protocol):
     """What a `Stack` needs from its machine."""
 
-    def transmit(self, to: NodeId, packet: Any) -> None:
+    def transmit(self, to: NodeId, packet: object) -> None:
         """Put a packet on the network, whatever the state of the process and the disk."""
 
     def after_saves(self, call: Callable[[Any], None], argument: Any) -> None:

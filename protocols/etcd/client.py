@@ -124,7 +124,7 @@ class EtcdClient:
 
     # Requests ------------------------------------------------------------------------------------
 
-    def call(self, operation: Any, answered: OnAnswer, serializable: bool = False) -> None:
+    def call(self, operation: object, answered: OnAnswer, serializable: bool = False) -> None:
         """Send a request. A failed read is retried on another member until the timeout; a write is not."""
         self._serial += 1
         deadline = self.host.now() + self._parameters.request_timeout
@@ -239,7 +239,7 @@ class EtcdClient:
         endpoint.connection.owner = endpoint
         endpoint.pinged_at = 0
 
-    def _on_payload(self, connection: Connection, payload: Any) -> None:
+    def _on_payload(self, connection: Connection, payload: object) -> None:
         endpoint: Endpoint = connection.owner
         endpoint.failures = endpoint.pinged_at = 0
         self._payloads[type(payload)](endpoint, payload)
@@ -457,7 +457,7 @@ class EtcdScriptRunner:
         self._timer.cancel()
         self._end_watch()
 
-    def _resume(self, run: int, value: Any) -> None:
+    def _resume(self, run: int, value: object) -> None:
         if run != self._run or self._script is None:
             return
         try:

@@ -11,9 +11,8 @@ Source: `client/v3/concurrency` (election.go, mutex.go, key.go); etcd documentat
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from typing import Any
 
-from protocols.api import MS, Group, Handler, Host, NodeId, Stop
+from protocols.api import MS, Group, Handler, Host, NodeId, Stop, Storage
 from protocols.common.script import Sleep
 from protocols.etcd.client import Changed, Deleted, Do, EtcdClient, EtcdScriptRunner, Script, Session
 from protocols.etcd.messages import (
@@ -39,7 +38,7 @@ class ElectionError(Exception):
     """A recipe failed because a request timed out, or the session or the leadership ended."""
 
 
-def ask(operation: Any) -> Script:
+def ask(operation: object) -> Script:
     """Return the response to a request.
 
     Raises:
@@ -181,7 +180,7 @@ class Contender:
     It opens a session, runs the recipe, leads until the session ends, and repeats.
     """
 
-    def __init__(self, host: Host, group: Group, parameters: EtcdParameters, image: Any) -> None:
+    def __init__(self, host: Host, group: Group, parameters: EtcdParameters, image: Storage) -> None:
         self.host = host
         self.parameters = parameters
         self._number = group.contenders.index(host.id)

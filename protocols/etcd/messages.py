@@ -151,7 +151,7 @@ class Compact:
     label = "compact"
 
 
-def only_reads(operation: Any) -> bool:
+def only_reads(operation: object) -> bool:
     """Return whether a request changes nothing."""
     if isinstance(operation, Txn):
         return all(isinstance(step, Get) for step in (*operation.success, *operation.failure))

@@ -226,7 +226,7 @@ class EtcdMachine:
             tuple: self._plain.execute,
         }
 
-    def apply(self, command: Any) -> Any:
+    def apply(self, command: object) -> Any:
         """Execute a command, report the changes to the watches, and return the response."""
         response = self._run[type(command)](command)
         events = self.store.end()
@@ -254,7 +254,7 @@ class EtcdMachine:
     def _keys(self, lease: LeaseId) -> tuple[str, ...]:
         return tuple(key for key, kv in self.store.current.items() if kv.lease == lease)
 
-    def _lacks_lease(self, operation: Any) -> bool:
+    def _lacks_lease(self, operation: object) -> bool:
         return isinstance(operation, Put) and operation.lease not in (NO_LEASE, *self.leases)
 
     def _put(self, put: Put) -> Response:

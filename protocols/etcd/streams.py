@@ -10,7 +10,6 @@ entries. Without a stream it posts each message in an HTTP request of its own, w
 from __future__ import annotations
 
 from functools import partial
-from typing import Any
 
 from protocols.api import MS, SECOND, Group, Host, NodeId, message
 from protocols.common.tcp import Connection, Connections
@@ -64,7 +63,7 @@ class StreamingRaft(Raft):
         for peer in self._read_timers:
             self._keep_reading(peer)
 
-    def _send(self, to: NodeId, message: Any) -> None:
+    def _send(self, to: NodeId, message: object) -> None:
         if to in self._writers:
             self._writers[to].send(message)
         else:
@@ -89,7 +88,7 @@ class StreamingRaft(Raft):
         reader.send(StreamRequest())
         timer.set(min(self._dial_timeout_ns, READ_TIMEOUT))
 
-    def _on_payload(self, connection: Connection, payload: Any) -> None:
+    def _on_payload(self, connection: Connection, payload: object) -> None:
         peer = connection.peer
         if handler := self.handlers.get(type(payload)):
             handler(peer, payload)

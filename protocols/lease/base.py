@@ -441,7 +441,7 @@ class Contender:
         self._serial += 1
         return self._session, self._serial
 
-    def send(self, to: NodeId, message: Any) -> None:
+    def send(self, to: NodeId, message: object) -> None:
         """Send the message of a `Call` or `Gather`. Override this to use another transport.
 
         Args:

@@ -7,7 +7,6 @@ and opens it when it first needs it. `protocols/common/tcp.py` does the retransm
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any
 
 from protocols.api import Handler, Host, NodeId
 from protocols.common.script import Script, Sleep
@@ -30,11 +29,11 @@ class TcpServer:
     def start(self) -> None:
         """Do nothing, as a server that only reacts to requests."""
 
-    def reply(self, client: NodeId, message: Any) -> None:
+    def reply(self, client: NodeId, message: object) -> None:
         """Send a message to a client that has made a request. It is dropped if the connection has ended."""
         self._newest[client].send(message)
 
-    def _on_request(self, connection: Connection, request: Any) -> None:
+    def _on_request(self, connection: Connection, request: object) -> None:
         client = connection.peer
         if connection.id >= self._newest.get(client, connection).id:
             self._newest[client] = connection
@@ -50,7 +49,7 @@ class TcpContender(Contender):
         self._to: dict[NodeId, Connection] = {}
         self._awaited: Connection | None = None  # the connection whose handshake the script waits for
 
-    def ask(self, server: NodeId, request: Any, timeout_ns: int, but: type | None = None) -> Script:
+    def ask(self, server: NodeId, request: object, timeout_ns: int, but: type | None = None) -> Script:
         """Send a request and return the reply, or None.
 
         The handshake and the reply may each take the timeout. After a timeout the connection is closed, as
@@ -88,12 +87,12 @@ class TcpContender(Contender):
         if server in self._to:
             self._connections.close(self._to.pop(server))
 
-    def send(self, to: NodeId, message: Any) -> None:
+    def send(self, to: NodeId, message: object) -> None:
         """Send a message on the connection to a server. Without a connection, it is dropped."""
         if to in self._to:
             self._to[to].send(message)
 
-    def _on_reply(self, connection: Connection, reply: Any) -> None:
+    def _on_reply(self, connection: Connection, reply: object) -> None:
         self._script.on_reply(connection.peer, reply)
 
     def _on_opened(self, connection: Connection) -> None:

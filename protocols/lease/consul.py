@@ -26,11 +26,12 @@ from protocols.api import (
     ProtocolSpec,
     Remark,
     Setting,
+    Storage,
     message,
     parameter,
 )
 from protocols.common.client_sessions import MachineWithSessions
-from protocols.common.script import Script, ScriptRunner, Sleep
+from protocols.common.script import Call, Script, ScriptRunner, Sleep
 from protocols.common.tcp import Connection, Connections, Timeouts
 from protocols.common.validation import seconds
 from protocols.lease.base import Contender, RequestId, contender_role, release_on_stop_parameter
@@ -307,7 +308,7 @@ class Store:
         """Return the whole state."""
         return tuple(self.sessions), self.holder, self.index
 
-    def restore(self, state: Any) -> None:
+    def restore(self, state: tuple[tuple[Session, ...], Session | None, int]) -> None:
         """Replace the whole state by a snapshot."""
         sessions, self.holder, self.index = state
         self.sessions = dict.fromkeys(sessions)
@@ -358,7 +359,7 @@ class Endpoints(Service):
         for then in [*self._replicating.values()]:
             then(False)
 
-    def on_apply(self, index: int, entry: Entry, result: Any) -> None:
+    def on_apply(self, index: int, entry: Entry, result: object) -> None:
         """Start the timers of new sessions and the lock-delay, and answer blocking queries."""
         if not self._is_ready and self.member.is_leader and entry.term == self.member.current_term:
             self._is_ready = True
@@ -374,7 +375,7 @@ class Endpoints(Service):
         if type(entry.command) is Proposal and type(asked := entry.command.command) is Write:
             if asked.operation == "create" and self._is_ready:
                 self._renew(asked.session)
-            elif asked.operation == "destroy" and result.ok:
+            elif asked.operation == "destroy" and isinstance(result, Done) and result.ok:
                 self._delayed_until = self.host.now() + min(self.parameters.lock_delay, LOCK_DELAY_MAX)
             if asked.operation == "destroy" and self._is_ready:
                 self._note_if_last(asked.session)
@@ -408,7 +409,7 @@ class Endpoints(Service):
             self.after(delay_ns, partial(self.serve, asked, respond, held_ns + delay_ns))
 
     def _execute(self, asked: Write | Renew | Get, respond: Respond) -> None:
-        def then(is_done: bool, result: Any = None) -> None:
+        def then(is_done: bool, result: object = None) -> None:
             if self._replicating.pop(asked.request, None) is None:
                 return
             if is_done and isinstance(asked, Get):
@@ -473,7 +474,7 @@ class Endpoints(Service):
     def _destroy(self, session: Session, attempt: int) -> None:
         """End a session, and try again if Raft refuses, as it does during a transfer (invalidateSession)."""
 
-        def retry(outcome: str, result: Any) -> None:
+        def retry(outcome: str, result: object) -> None:
             if outcome != "ok" and attempt + 1 < INVALIDATE_ATTEMPTS:
                 self.after(INVALIDATE_RETRY_BASE << attempt, partial(self._destroy, session, attempt + 1))
 
@@ -532,7 +533,7 @@ def _create_server(
 class Lock(Contender):
     """A process that uses `api.Lock`, and the agent on its machine. The lock's index is its term."""
 
-    def __init__(self, host: Host, group: Group, parameters: ConsulLockParameters, image: Any) -> None:
+    def __init__(self, host: Host, group: Group, parameters: ConsulLockParameters, image: Storage) -> None:
         super().__init__(host, release_on_stop=parameters.release_on_stop)
         self.parameters = parameters
         # In random order, as in the agent's RebalanceServers.
@@ -625,17 +626,17 @@ class Lock(Contender):
             else:
                 return
 
-    def _write(self, operation: str) -> Any:
+    def _write(self, operation: str) -> Call:
         return self.call(self.server, Write(self.next_request(), operation, self.session), CLIENT_TIMEOUT)
 
-    def _get(self, index: int | None, wait_ns: int, consistent: bool = False) -> Any:
+    def _get(self, index: int | None, wait_ns: int, consistent: bool = False) -> Call:
         timeout_ns = CLIENT_TIMEOUT if index is None else wait_ns + wait_ns // JITTER_FRACTION + HOLD_TIMEOUT
         return self.call(self.server, Get(self.next_request(), index, wait_ns, consistent), timeout_ns)
 
     def send(self, to: NodeId, message: Any) -> None:
         """Send a request through the agent, which turns to the next server after an error."""
 
-        def deliver(reply: Any) -> None:
+        def deliver(reply: object) -> None:
             if type(reply) is Failed and self.server == to:
                 self.server = self.servers[(self.servers.index(to) + 1) % len(self.servers)]
             self._script.on_reply(to, reply)

@@ -12,7 +12,6 @@ from collections import deque
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Any
 
 from protocols.api import (
     MS,
@@ -22,6 +21,7 @@ from protocols.api import (
     Host,
     NodeId,
     ProtocolSpec,
+    Storage,
     message,
     parameter,
     record,
@@ -472,10 +472,11 @@ class Database(TcpServer):
         else:
             narrate("found that the lease of {holder} had {left_ns} left", holder=holder, left_ns=left_ns)
 
-    def _time(self, statement: Any, began: int) -> int:
+    def _time(self, statement: object, began: int) -> int:
         """Return the current time as the statement sees it."""
-        if getattr(statement, "now", None) is not None:
-            return int(statement.now)
+        client_time: int | None = getattr(statement, "now", None)
+        if client_time is not None:
+            return client_time
         return began if self.parameters.time == "transaction" else self.host.wall()
 
     def _commit(self, row: Row) -> None:
@@ -608,7 +609,7 @@ class Database(TcpServer):
 class RowContender(TcpContender):
     """A contender that leads while it owns the row. The row's term is its fencing token."""
 
-    def __init__(self, host: Host, group: Group, parameters: DatabaseRowParameters, image: Any) -> None:
+    def __init__(self, host: Host, group: Group, parameters: DatabaseRowParameters, image: Storage) -> None:
         super().__init__(
             host, "wall" if parameters.time == "client" else "monotonic", parameters.release_on_stop
         )
@@ -659,7 +660,7 @@ class RowContender(TcpContender):
         if term is not None:
             yield from self._ask(Surrender(self.next_request(), self.host.id, term))
 
-    def _ask(self, statement: Any) -> Script:
+    def _ask(self, statement: object) -> Script:
         """Return the primary's reply. If there is none, switch to the next server and return None."""
         server = self.servers[self._server]
         reply = yield from self.ask(server, statement, self.parameters.request_timeout)

@@ -12,7 +12,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import Any
 
 from protocols.api import (
     SECOND,
@@ -26,6 +25,7 @@ from protocols.api import (
     ProtocolSpec,
     Remark,
     Setting,
+    Storage,
     message,
     parameter,
     record,
@@ -448,7 +448,7 @@ class LeaderElector(TcpContender):
     a leader that resumes from a pause keeps leading until its renewal loop fails.
     """
 
-    def __init__(self, host: Host, group: Group, parameters: KubernetesParameters, image: Any) -> None:
+    def __init__(self, host: Host, group: Group, parameters: KubernetesParameters, image: Storage) -> None:
         super().__init__(host, parameters.clock, parameters.release_on_cancel)
         self.parameters = parameters
         self.server = group.servers[0]
@@ -699,7 +699,7 @@ class LeaderElector(TcpContender):
         lasts = self.parameters.lease_duration // SECOND
         return LeaderElectionRecord(self.identity, lasts, acquire_time, renew_time, transitions)
 
-    def _ask(self, request: Any, deadline: int | None) -> Script:
+    def _ask(self, request: object, deadline: int | None) -> Script:
         """Return the reply, or None. The request timeout includes the time to connect."""
         now = self.host.now
         end = min(now() + self.parameters.timeout, NEVER if deadline is None else deadline)
@@ -737,7 +737,7 @@ def _preset(
     name: str, summary: str, source: str, timers: tuple[int, int, int], rule: str, release: bool
 ) -> Preset:
     names = "lease_duration", "renew_deadline", "retry_period"
-    values: dict[str, Any] = {key: length * SECOND for key, length in zip(names, timers, strict=True)}
+    values: dict[str, object] = {key: length * SECOND for key, length in zip(names, timers, strict=True)}
     values |= {"timeout_rule": rule, "release_on_cancel": release}
     return Preset(name, summary, {key: Setting(value, source) for key, value in values.items()})
 

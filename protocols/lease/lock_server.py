@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Any
 
 from protocols.api import (
     SECOND,
@@ -18,6 +17,7 @@ from protocols.api import (
     Host,
     NodeId,
     ProtocolSpec,
+    Storage,
     message,
     parameter,
     record,
@@ -475,7 +475,7 @@ class LockServer(TcpServer):
 class LockContender(TcpContender):
     """A contender that leads while it holds the lock. The fencing token is its term."""
 
-    def __init__(self, host: Host, group: Group, parameters: LockServerParameters, image: Any) -> None:
+    def __init__(self, host: Host, group: Group, parameters: LockServerParameters, image: Storage) -> None:
         super().__init__(host, parameters.client_clock, parameters.release_on_stop)
         self.parameters = parameters
         self.server: NodeId = group.servers[0]
@@ -530,7 +530,7 @@ class LockContender(TcpContender):
         start = self.clock() if self.parameters.validity_from == "reply" else sent
         return start + self.parameters.validity
 
-    def _ask(self, message: Any) -> Script:
+    def _ask(self, message: object) -> Script:
         """Send a request. Return the reply, or None after a timeout."""
         # An `Available` notification may overtake the refusal, and must not count as the reply.
         return (yield from self.ask(self.server, message, self.parameters.request_timeout, but=Available))

@@ -11,7 +11,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from functools import partial
-from typing import Any
 
 from protocols.api import (
     MS,
@@ -23,6 +22,7 @@ from protocols.api import (
     ProtocolSpec,
     Remark,
     Stop,
+    Storage,
     message,
     parameter,
     record,
@@ -398,7 +398,7 @@ class RedisNode(TcpServer):
 class RedlockContender(TcpContender):
     """A contender that leads while its lock on a majority is valid. The lock's value is its term."""
 
-    def __init__(self, host: Host, group: Group, parameters: RedlockParameters, image: Any) -> None:
+    def __init__(self, host: Host, group: Group, parameters: RedlockParameters, image: Storage) -> None:
         super().__init__(host, parameters.client_clock, parameters.release_on_stop)
         self.parameters = parameters
         self.servers = group.servers
@@ -448,7 +448,7 @@ class RedlockContender(TcpContender):
         if value is not None:
             yield from self._ask_all(lambda request: DeleteIfEqual(request, value))
 
-    def _ask_all(self, command: Callable[[RequestId], Any]) -> Script:
+    def _ask_all(self, command: Callable[[RequestId], object]) -> Script:
         """Send the command to each node in turn (step 2), and return the number of successes."""
         agreed = 0
         for server in self.servers:

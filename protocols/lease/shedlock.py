@@ -14,7 +14,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
-from typing import Any
 
 from protocols.api import (
     MS,
@@ -28,6 +27,7 @@ from protocols.api import (
     ProtocolSpec,
     Remark,
     Setting,
+    Storage,
     message,
     parameter,
     record,
@@ -224,7 +224,7 @@ class LockDatabase(TcpServer):
 class Scheduler(TcpContender):
     """An instance of the application. Its term is the number of the run."""
 
-    def __init__(self, host: Host, group: Group, parameters: ShedLockParameters, image: Any) -> None:
+    def __init__(self, host: Host, group: Group, parameters: ShedLockParameters, image: Storage) -> None:
         super().__init__(host, "monotonic", parameters.release_on_stop)
         self.parameters = parameters
         self.server = group.servers[0]

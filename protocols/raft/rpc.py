@@ -11,7 +11,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any
 
 from protocols.api import MS, SECOND, Group, Host, NodeId, message
 from protocols.common.tcp import Connection, Connections
@@ -76,8 +75,8 @@ class Transport:
     def __init__(
         self,
         host: Host,
-        requested: Callable[[NodeId, Any], Any],
-        answered: Callable[[Caller, Any], None],
+        requested: Callable[[NodeId, object], object],
+        answered: Callable[[Caller, object], None],
         failed: Callable[[Caller], None],
     ) -> None:
         self._now, self._requested, self._answered, self._failed = host.now, requested, answered, failed
@@ -90,7 +89,7 @@ class Transport:
         """Start to watch the deadlines."""
         self._on_timer()
 
-    def call(self, caller: Caller, request: Any) -> None:
+    def call(self, caller: Caller, request: object) -> None:
         """Send a request. Nobody reads from an idle connection, so only a call notices its end."""
         if caller.connection is None:
             pool = self._pools.setdefault(caller.peer, [])
@@ -130,7 +129,7 @@ class Transport:
         caller.failures += 1
         self._failed(caller)
 
-    def _on_payload(self, connection: Connection, payload: Any) -> None:
+    def _on_payload(self, connection: Connection, payload: object) -> None:
         if not connection.opener:
             connection.send(self._requested(connection.peer, payload))
             return
@@ -163,8 +162,8 @@ class CallingRaft(Raft):
         self._transport = Transport(host, self._on_call, self._on_response, self._on_failure)
         self._heartbeaters: dict[NodeId, Caller] = {}
         self._replicators: dict[NodeId, Caller] = {}
-        self._held: dict[Caller, Any] = {}  # what a blocked replicator sends next
-        self._response: Any = None  # to the call that is being handled
+        self._held: dict[Caller, AppendEntries | InstallSnapshot] = {}  # what a blocked replicator sends next
+        self._response: object = None  # to the call that is being handled
 
     def start(self) -> None:
         """Start Raft and the transport."""
@@ -183,11 +182,11 @@ class CallingRaft(Raft):
         self._heartbeaters, self._replicators, self._held = {}, {}, {}
         super()._stop_leading(reason)
 
-    def _send(self, to: NodeId, message: Any) -> None:
+    def _send(self, to: NodeId, message: object) -> None:
         kind = type(message)
         if kind in RESPONSES and to != self.id:
             self._response = message
-        elif kind is AppendEntries or kind is InstallSnapshot:
+        elif type(message) is AppendEntries or type(message) is InstallSnapshot:
             self._replicate(self._replicators[to], message)
         elif kind is AsyncHeartbeat:
             if not self._heartbeaters[to].in_flight:
@@ -204,12 +203,12 @@ class CallingRaft(Raft):
         elif isinstance(request, InstallSnapshot) or request.entries:
             self._held[caller] = request
 
-    def _on_call(self, source: NodeId, request: Any) -> Any:
+    def _on_call(self, source: NodeId, request: object) -> object:
         self._response = None
         self.handlers[type(request)](source, request)
         return self._response or EmptyResponse()
 
-    def _on_response(self, caller: Caller, response: Any) -> None:
+    def _on_response(self, caller: Caller, response: object) -> None:
         peer = caller.peer
         is_accepted = type(response) is AppendEntriesReply and response.success
         if is_accepted and caller is self._replicators.get(peer):

@@ -9,7 +9,7 @@ from protocols.api import Host, NodeId
 
 
 class _Diverted:
-    def __init__(self, host: Host, send: Callable[[NodeId, Any], None]) -> None:
+    def __init__(self, host: Host, send: Callable[[NodeId, object], None]) -> None:
         self._host, self.send = host, send
         self.id, self.now, self.random, self.save = host.id, host.now, host.random, host.save
 
@@ -17,6 +17,6 @@ class _Diverted:
         return getattr(self._host, name)
 
 
-def divert_messages(host: Host, send: Callable[[NodeId, Any], None]) -> Host:
+def divert_messages(host: Host, send: Callable[[NodeId, object], None]) -> Host:
     """Return a host that is like `host`, except that it passes its messages to `send`."""
     return cast(Host, _Diverted(host, send))

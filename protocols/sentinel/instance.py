@@ -6,7 +6,7 @@ All times are nanoseconds of the wall clock.
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Literal
 
 from protocols.api import SECOND, NodeId
 from protocols.common.tcp import Connection, Connections
@@ -56,7 +56,7 @@ class Instance:
         self.leader: NodeId | None = None
         self.leader_epoch = 0
 
-    def send(self, command: Any) -> None:
+    def send(self, command: object) -> None:
         """Send a command that has a reply."""
         assert self.commands is not None
         self.pending_commands += 1

@@ -129,7 +129,7 @@ class Redis:
     def _seconds(self) -> int:
         return self.host.wall() // SECOND
 
-    def _on_data(self, connection: Connection, command: Any) -> None:
+    def _on_data(self, connection: Connection, command: object) -> None:
         if self._is_stopping and (isinstance(command, Hello) or connection.owner):
             connection.owner = "paused"  # PUBLISH counts as a write, and the PINGs behind it wait too
         else:

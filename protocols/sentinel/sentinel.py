@@ -398,7 +398,7 @@ class Sentinel:
         if connection.owner is not None:
             connection.owner.close(connection)
 
-    def _execute(self, source: NodeId, command: Ping | IsMasterDown, now: int) -> Any:
+    def _execute(self, source: NodeId, command: Ping | IsMasterDown, now: int) -> Pong | MasterDownReply:
         """Return the reply to another sentinel's command (sentinelCommand)."""
         if isinstance(command, Ping):
             return Pong()

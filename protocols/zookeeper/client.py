@@ -144,7 +144,7 @@ class ZooKeeperClient:
 
     # Packets from the server --------------------------------------------------------------------
 
-    def _on_payload(self, connection: Connection, packet: Any) -> None:
+    def _on_payload(self, connection: Connection, packet: object) -> None:
         if self.state == CONNECTED:
             self._silence_timer.set(self.read_timeout)
         match packet:
@@ -214,7 +214,7 @@ class ZooKeeperClient:
         self._send(Call(self._xid, operation))
         self._schedule_ping()
 
-    def _send(self, packet: Any) -> None:
+    def _send(self, packet: object) -> None:
         assert self._connection is not None
         self._sent_at = self._host.now()
         self._connection.send(packet)
@@ -257,7 +257,7 @@ class KazooClient(ZooKeeperClient):
         self._backoff_ns, self._unanswered = KAZOO_FIRST_DELAY_NS, False
         super()._resume(connected)
 
-    def _on_payload(self, connection: Connection, packet: Any) -> None:
+    def _on_payload(self, connection: Connection, packet: object) -> None:
         super()._on_payload(connection, packet)
         if type(packet) is ClientPong:
             self._unanswered = False

@@ -123,7 +123,7 @@ class ZooKeeperStorage:
     log: TxnLog = field(default_factory=TxnLog)
     snapshot: SnapshotReceived | None = None
 
-    def apply(self, record: Any) -> None:
+    def apply(self, record: Logged | Truncated | SnapshotReceived | AcceptedEpoch | CurrentEpoch) -> None:
         """Apply one saved record."""
         match record:
             case Logged():

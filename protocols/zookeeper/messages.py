@@ -305,7 +305,7 @@ FIRED_BY = {
 """Event -> the kinds of watches that it fires."""
 
 
-def watch_left_by(read: str, value: Any) -> str:
+def watch_left_by(read: str, value: object) -> str:
     """Return the kind of watch that a read sets. An "exist" watch waits for an absent znode."""
     if read == "get_children":
         return "child"
@@ -326,7 +326,7 @@ class ClientPong:
     label = "pong"
 
 
-def _operation_label(operation: tuple[Any, ...]) -> str:
+def _operation_label(operation: tuple[object, ...]) -> str:
     """Return the name of an operation, followed by its path if it has one."""
     name, *arguments = operation
     words = str(name).replace("_", " ")

@@ -35,7 +35,7 @@ GUID_BITS = 48
 ANY_VERSION = -1
 
 Script = Generator[tuple[Any, ...], Any, Any]
-WAIT: tuple[Any, ...] = ()
+WAIT: tuple[object, ...] = ()
 
 
 class ZooKeeperError(Exception):
@@ -81,7 +81,7 @@ class Contender:
         host: Host,
         group: Group,
         parameters: ZooKeeperParameters,
-        storage: Any,
+        storage: object,
         recipe: Callable[[Contender], Recipe] | None = None,  # default: parameters.recipe
     ) -> None:
         self.host = host
@@ -141,7 +141,7 @@ class Contender:
 
     # Operations for recipes ---------------------------------------------------------------------
 
-    def ask(self, *operation: Any) -> Script:
+    def ask(self, *operation: object) -> Script:
         """Return the result of an operation, retrying it after each connection loss."""
         while True:
             try:
@@ -151,7 +151,7 @@ class Contender:
                     raise
             yield from self.wait_for_connection()
 
-    def read(self, *operation: Any) -> Script:
+    def read(self, *operation: object) -> Script:
         """Return the value of a read. With `sync_reads`, the server catches up with its leader first."""
         if self.parameters.sync_reads:
             yield from self.ask("sync")
@@ -204,7 +204,7 @@ class Contender:
         else:
             self._events.append(event)
 
-    def _resume(self, value: Any, error: str = "") -> None:
+    def _resume(self, value: object, error: str = "") -> None:
         """Run the script until its next operation, or until it waits and no event is queued."""
         script = self._script
         assert script is not None
@@ -221,7 +221,7 @@ class Contender:
             self._asked += 1
             self.client.call(step, partial(self._on_done, self._asked))
 
-    def _on_done(self, number: int, error: str, value: Any) -> None:
+    def _on_done(self, number: int, error: str, value: object) -> None:
         if number == self._asked and self._script is not None:
             self._resume(value, error)
 

@@ -34,7 +34,9 @@ from protocols.zookeeper.messages import (
     OwnAck,
     Proposal,
     QuorumPing,
+    Revalidated,
     Snap,
+    Synced,
     Trunc,
     Txn,
     UpToDate,
@@ -250,7 +252,7 @@ class Leader:
         for learner in self.learners:
             self.peer.connections.close(learner.connection)
 
-    def send(self, request: Any) -> None:
+    def send(self, request: object) -> None:
         """Handle a request from one of this server's own clients."""
         self.peer.service.on_request(self.peer.me, request, self.peer.service.on_answer)
 
@@ -259,7 +261,7 @@ class Leader:
         self.host.narrate("gained no quorum of followers within initLimit")
         self.peer.look("no quorum of followers in time")
 
-    def on_packet(self, connection: Connection, packet: Any) -> None:
+    def on_packet(self, connection: Connection, packet: object) -> None:
         """Handle a packet from a follower."""
         if not self.listening:  # the connection was accepted during an earlier leadership, but never used
             self.peer.connections.close(connection)
@@ -401,7 +403,7 @@ class Leader:
 
     # Broadcast ----------------------------------------------------------------------------------
 
-    def propose(self, session: int, xid: int, operation: Any) -> int:
+    def propose(self, session: int, xid: int, operation: object) -> int:
         """Send a transaction to all followers and log it; return its zxid."""
         self._counter += 1
         zxid = zxid_of(self.epoch, self._counter)
@@ -429,7 +431,7 @@ class Leader:
         else:
             self._syncs.append((last, then))
 
-    def _broadcast(self, packet: Any) -> None:
+    def _broadcast(self, packet: object) -> None:
         for learner in self.learners:
             if learner.forwarding:
                 learner.connection.send(packet)
@@ -500,7 +502,7 @@ class Follower:
         if self.connection is not None:
             self.peer.connections.close(self.connection)
 
-    def send(self, packet: Any) -> None:
+    def send(self, packet: object) -> None:
         """Send a packet to the leader."""
         assert self.connection is not None
         self.connection.send(packet)
@@ -522,13 +524,13 @@ class Follower:
             self.peer.host.narrate("found its connection to {leader} closed or refused", leader=self.leader)
             self.peer.look("lost the leader")
 
-    def on_packet(self, connection: Connection, packet: Any) -> None:
+    def on_packet(self, connection: Connection, packet: object) -> None:
         """Handle a packet from the leader."""
         if connection is self.connection:
             self.peer.limit.set(self._timeout)
             self._take(packet)
 
-    def _take(self, packet: Any) -> None:
+    def _take(self, packet: object) -> None:
         history = self.history
         match packet:
             case Proposal():
@@ -551,7 +553,7 @@ class Follower:
             case UpToDate():
                 self._commit(packet.index)
                 self.peer.establish(self.epoch)
-            case _:
+            case Synced() | Revalidated():
                 self.peer.service.on_answer(packet)
 
     def _promise(self, epoch: int) -> None:
@@ -601,16 +603,18 @@ class Service:
     def on_apply(self, txn: Txn, outcome: Outcome) -> None:
         """Called after this server has applied a transaction."""
 
-    def on_packet(self, connection: Connection, packet: Any) -> None:
+    def on_packet(self, connection: Connection, packet: object) -> None:
         """Handle a packet from a client."""
 
     def on_closed(self, connection: Connection) -> None:
         """Called when a client's connection closes."""
 
-    def on_request(self, server: int, request: Any, answer: Callable[[Any], None]) -> None:
+    def on_request(
+        self, server: int, request: object, answer: Callable[[Synced | Revalidated], None]
+    ) -> None:
         """Handle, as the leader, a request that a server makes on behalf of a client."""
 
-    def on_answer(self, packet: Any) -> None:
+    def on_answer(self, packet: Synced | Revalidated) -> None:
         """Handle the leader's reply to such a request."""
 
     def take_touched_sessions(self) -> tuple[tuple[int, int], ...]:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import Any, Literal
+from typing import Literal
 
 from protocols.api import NodeId, Reply, Request
 from protocols.common.client_sessions import NEW, STALE
@@ -109,7 +109,7 @@ class ClientService(Service):
         for client in tuple(self.clients.values()):
             self._dismiss(client)
 
-    def on_packet(self, connection: Connection, packet: Any) -> None:
+    def on_packet(self, connection: Connection, packet: object) -> None:
         """Handle a packet from a client."""
         if not self.peer.serving:
             self.peer.connections.close(connection)
@@ -193,7 +193,9 @@ class ClientService(Service):
         assert self.peer.role is not None
         self.peer.role.send(request)
 
-    def on_request(self, server: int, request: Any, answer: Callable[[Any], None]) -> None:
+    def on_request(
+        self, server: int, request: object, answer: Callable[[Synced | Revalidated], None]
+    ) -> None:
         """Handle, as the leader, a request that a server makes on behalf of a client."""
         leader = self.peer.leading
         assert leader is not None
@@ -221,7 +223,7 @@ class ClientService(Service):
             self.tracker.open(zxid, operation[1])
             self.tracker.servers[zxid] = server
 
-    def on_answer(self, packet: Any) -> None:
+    def on_answer(self, packet: Synced | Revalidated) -> None:
         """Handle the leader's reply to a sync or to a session revalidation."""
         client = self.sessions.get(packet.session)
         if client is None:
@@ -253,10 +255,10 @@ class ClientService(Service):
             self.watches.add(watch_left_by(name, value), path, client.connection)
         self._answer(client, xid, error, value)
 
-    def _answer(self, client: Client, xid: int, error: str, value: Any) -> None:
+    def _answer(self, client: Client, xid: int, error: str, value: object) -> None:
         client.connection.send(Answer(xid, self.peer.history.committed_zxid, error, value))
 
-    def _on_done(self, client: Client, xid: int, error: str, value: Any) -> None:
+    def _on_done(self, client: Client, xid: int, error: str, value: object) -> None:
         """Reply to a completed write or sync, and resume the calls queued behind it."""
         if client.waiting == xid:
             client.waiting = 0
@@ -359,7 +361,7 @@ class KeyValueService(Service):
             self._reply(source, request, "unknown")
         self._waiting.clear()
 
-    def _reply(self, to: NodeId, request: Request, outcome: Result, value: Any = None) -> None:
+    def _reply(self, to: NodeId, request: Request, outcome: Result, value: object = None) -> None:
         if value is STALE:  # the client has abandoned the command, and its result was discarded
             outcome, value = "unknown", None
         peer = self.peer

@@ -83,7 +83,7 @@ class DataTree:
             return Outcome("session_expired")
         return self._operations[operation[0]](txn, *operation[1:])
 
-    def read(self, name: str, path: str) -> tuple[str, Any]:
+    def read(self, name: str, path: str) -> tuple[str, object]:
         """Return the error ("": none) and the value of "exists", "get_data" or "get_children"."""
         node = self.nodes.get(path)
         if name == "exists":
@@ -96,7 +96,7 @@ class DataTree:
 
     # Znodes -------------------------------------------------------------------------------------
 
-    def _create(self, txn: Txn, path: str, data: Any, ephemeral: bool, sequential: bool) -> Outcome:
+    def _create(self, txn: Txn, path: str, data: object, ephemeral: bool, sequential: bool) -> Outcome:
         above = parent_of(path)
         parent = self.nodes.get(above)
         if parent is None:
@@ -117,7 +117,7 @@ class DataTree:
         error = self._refusal(path, version) or ("not_empty" if self.children[path] else "")
         return Outcome(error) if error else Outcome(events=self._remove(path, txn.zxid))
 
-    def _set_data(self, txn: Txn, path: str, data: Any, version: int) -> Outcome:
+    def _set_data(self, txn: Txn, path: str, data: object, version: int) -> Outcome:
         error = self._refusal(path, version)
         if error:
             return Outcome(error)

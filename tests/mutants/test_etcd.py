@@ -280,7 +280,7 @@ def revoked_and_renewed(lessor: Lessor, lease: LeaseId, revoked: Any = Lessor.on
     revoked(lessor, lease)
 
 
-@mutant(Lessor, revoked=revoked_and_renewed)
+@mutant(Lessor, on_revoke=revoked_and_renewed)
 def test_e10_a_renewal_must_not_bring_a_revoked_lease_back(mutated: bool) -> None:
     """The renewal waits for a checkpoint to be cleared while the lease is revoked."""
     bench = led_by_n1(nodes=1, ttl=60 * S, ensure_leadership=False)
