@@ -12,11 +12,7 @@ the order of two lines.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from typing import (
-    Any,
-    Literal,
-    Protocol,
-)
+from typing import Any, Literal, Protocol
 
 from protocols.api.messages import Entry, NodeId
 from protocols.common.randomness import Random
@@ -26,8 +22,8 @@ MS = 1_000_000
 SECOND = 1000 * MS
 """One second, in nanoseconds."""
 
-
 Handler = Callable[[NodeId, Any], None]
+"""Called with the sender and the message. Each handler takes only its own class of messages."""
 
 
 class Process(Protocol):

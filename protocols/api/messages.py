@@ -6,13 +6,7 @@ import re
 import sys
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import (
-    Any,
-    ClassVar,
-    Literal,
-    TypeVar,
-    dataclass_transform,
-)
+from typing import Any, ClassVar, Literal, TypeVar, dataclass_transform
 
 NodeId = str
 Outcome = Literal["ok", "not_leader", "unknown"]

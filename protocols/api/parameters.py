@@ -5,11 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import Field, dataclass, field, fields
 from functools import partial
-from typing import (
-    Any,
-    Literal,
-    get_args,
-)
+from typing import Any, Literal, get_args
 
 Unit = Literal["duration", "duration_range", "count", "flag", "ratio", "text", "rate", "bytes", "file"]
 ParameterKind = Literal[

@@ -4,12 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Container, Iterable, Mapping
 from dataclasses import dataclass, field, fields
-from typing import (
-    Any,
-    Literal,
-    Protocol,
-    TypeVar,
-)
+from typing import Any, Literal, Protocol, TypeVar
 
 from protocols.api.host import MS, EmptyStorage, Host, Process, Storage
 from protocols.api.messages import NodeId

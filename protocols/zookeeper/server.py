@@ -530,7 +530,7 @@ class Follower:
             self.peer.limit.set(self._timeout)
             self._take(packet)
 
-    def _take(self, packet: object) -> None:
+    def _take(self, packet: Any) -> None:
         history = self.history
         match packet:
             case Proposal():
@@ -553,7 +553,7 @@ class Follower:
             case UpToDate():
                 self._commit(packet.index)
                 self.peer.establish(self.epoch)
-            case Synced() | Revalidated():
+            case _:
                 self.peer.service.on_answer(packet)
 
     def _promise(self, epoch: int) -> None:
