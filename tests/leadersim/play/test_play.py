@@ -119,7 +119,7 @@ def test_a_magnified_election_has_its_timeout_and_its_terms(ground: Playground, 
 
     assert found["from"] < expired_us <= next(m[5] for m in found["messages"] if m[0] == winner)
     assert new == f"term {int(old.split()[1]) + 1}"
-    assert [voter, "term", asked_us, new] in found["terms"]
+    assert (voter, "term", asked_us, new) in found["terms"]
     restarts = {at: length for node, _, _, at, _, length, _ in found["timers"] if node == voter}
     assert 150_000 <= restarts[asked_us] <= 300_000
 
