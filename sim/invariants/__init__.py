@@ -1,7 +1,12 @@
-"""The invariants that are checked during a run. A new one is listed in `registry`."""
+"""The safety properties that are checked while a run proceeds.
+
+`leadership` has those about leaders and fencing, `log` those about replicated logs, `sessions` those about
+ZooKeeper's transactions and about sessions, and `programs` the one about hosted programs. `base` has their
+base class and their shared state. A new invariant is listed in `registry`.
+"""
 
 from sim.invariants.base import Invariant, Report, View
-from sim.invariants.registry import GENERIC, OPT_IN, PROPERTIES, applicable, attach
+from sim.invariants.registry import GENERIC, OPT_IN, PROPERTIES, attach, find_applicable
 
 __all__ = [
     "GENERIC",
@@ -10,6 +15,6 @@ __all__ = [
     "Invariant",
     "Report",
     "View",
-    "applicable",
     "attach",
+    "find_applicable",
 ]

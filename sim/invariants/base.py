@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Sequence
 from dataclasses import dataclass, field
 from functools import cache
-from typing import Any, ClassVar, Generic, Protocol, TypeVar
+from typing import ClassVar, Generic, Protocol, TypeVar
 
 from protocols.api import NOTES, Entry, ReplicatedLog
 
@@ -43,8 +43,8 @@ KINDS: dict[str, tuple[str, ...]] = {
 
 @cache
 def list_handled_kinds(cls: type) -> tuple[str, ...]:
-    """Return the kinds of event that a checker handles. A handler is a method named after its kind."""
-    return tuple(kind for kind in KINDS if hasattr(cls, kind))
+    """Return the kinds of event that a checker handles. The handler of `led` is the method `on_led`."""
+    return tuple(kind for kind in KINDS if hasattr(cls, f"on_{kind}"))
 
 
 class View(Protocol):
@@ -77,8 +77,8 @@ class View(Protocol):
 class Invariant:
     """A safety property that is checked event by event.
 
-    A subclass defines a method for each kind of event in `KINDS` that it needs. The first line of its
-    docstring is shown to users, and should state the property and its source. `appended` and `committed`
+    A subclass defines a method `on_<kind>` for each kind of event in `KINDS` that it needs. The first line of
+    its docstring is shown to users, and should state the property and its source. `appended` and `committed`
     events are filtered by `History`, which forwards only those that its fast path cannot verify. A subclass
     with state of its own is a dataclass whose fields have defaults.
     """
@@ -96,7 +96,7 @@ class Invariant:
         """
         return self.history.has_led
 
-    def violated(self, key: Hashable, nodes: tuple[str, ...], evidence: str) -> None:
+    def report(self, key: Hashable, nodes: tuple[str, ...], evidence: str) -> None:
         """Report a violation, unless `key` was already reported or `REPORTS_MAX` is reached."""
         if key in self._reported or len(self._reported) >= REPORTS_MAX:
             return
@@ -104,13 +104,14 @@ class Invariant:
         self._report(self.name, nodes, evidence)
 
 
-def show(value: Any) -> str:
+def show(value: object) -> str:
     """Return the `repr` of an entry or a command, shortened to 80 characters for use in evidence."""
     text = repr(value)
     return text if len(text) <= 80 else text[:77] + "..."
 
 
 T = TypeVar("T")
+Key = TypeVar("Key")
 Appended = tuple[Entry, int, str]
 """An entry, the term of its predecessor, and the node that appended it first."""
 Committed = tuple[Entry, int, str]
@@ -158,14 +159,16 @@ class Window(Generic[T]):
 
     def prune(self, slowest: int) -> None:
         """Drop the items up to index `slowest`, but keep between `RETAINED_MIN` and `RETAINED_MAX`."""
-        newest = min(slowest + 1, self.last - RETAINED_MIN + 1)
-        self.first = max(self.first, newest, self.last - (RETAINED_MAX - PRUNE_EVERY) + 1)
+        first_needed = min(slowest + 1, self.last - RETAINED_MIN + 1)
+        # The window grows by `PRUNE_EVERY` until the next call, so that much room is left.
+        first_allowed = self.last - (RETAINED_MAX - PRUNE_EVERY) + 1
+        self.first = max(self.first, first_needed, first_allowed)
         for index in [index for index in self.items if index < self.first]:
             del self.items[index]
         self.prune_at = self.last + PRUNE_EVERY
 
 
-def forget_oldest(table: dict[Any, Any]) -> None:
+def forget_oldest(table: dict[Key, T]) -> None:
     """Limit a table to `RETAINED_MAX` items by dropping the oldest. Call it after each insertion."""
     if len(table) > RETAINED_MAX:
         del table[next(iter(table))]
@@ -213,58 +216,61 @@ class History:
 
     # Lifecycle and leadership -------------------------------------------------------------------
 
-    def led(self, node: str, term: int) -> None:
+    def on_led(self, node: str, term: int) -> None:
         """Record that the node is a leader."""
         self.leading[node] = term
         self.has_led = True
 
-    def followed(self, node: str, reason: str) -> None:
+    def on_followed(self, node: str, reason: str) -> None:
         """Record that the node is no longer a leader."""
         self.leading.pop(node, None)
 
-    service_led, service_followed = led, followed  # a coordination service's servers hold the log
+    # The servers of a coordination service hold the log.
+    on_service_led, on_service_followed = on_led, on_followed
 
-    def membership(
+    def on_membership(
         self, node: str, voters: tuple[str, ...], outgoing: tuple[str, ...], learners: tuple[str, ...]
     ) -> None:
         """Record the configuration that is now in effect on the node."""
         self.voters[node] = (voters, outgoing) if outgoing else (voters,)
 
-    def started(self, node: str, incarnation: int) -> None:
+    def on_started(self, node: str, incarnation: int) -> None:
         """Record the end of the log that the node recovered from disk."""
         log = self.view.log(node)
         if log is not None:
             self.ends[node] = (log.last_index, _UNKNOWN)
 
-    def crashed(self, node: str) -> None:
+    def on_crashed(self, node: str) -> None:
         """Drop the node's volatile state (Raft Figure 2), but keep its progress for pruning."""
         self.leading.pop(node, None)
         self._forget_log(node)
         reached = self.commit_index.pop(node, 0)
         self._reached[node] = max(reached, self._reached.get(node, 0))
 
-    def restored(self, node: str, index: int, term: int) -> None:
+    def on_restored(self, node: str, index: int, term: int) -> None:
         """Treat the entries of a snapshot as committed, since snapshots contain no others (Raft §7)."""
         self._forget_log(node)
         if index > self.commit_index.get(node, 0):
             self.commit_index[node] = index
 
     def _forget_log(self, node: str) -> None:
-        self._ended[node] = self._end(node)
+        self._ended[node] = self._get_end(node)
         self.ends.pop(node, None)
         self._logs.pop(node, None)
 
-    def _end(self, node: str) -> int:
+    def _get_end(self, node: str) -> int:
         end = self.ends.get(node)
         return self._ended.get(node, 0) if end is None else end[0]
 
     # Appending ----------------------------------------------------------------------------------
 
-    def appended(self, node: str, prev_index: int, prev_term: int, entries: Sequence[Entry]) -> None:
+    def on_appended(self, node: str, prev_index: int, prev_term: int, entries: Sequence[Entry]) -> None:
         """Record an append. Forward it unless it extends the log's end and agrees with earlier appends."""
         window = self.appends
         items = window.items
         index, term = prev_index, prev_term
+        # The fast path: each entry is new, or is the very object that another node appended after the same
+        # term. A `break` leaves everything else to the invariants.
         for entry in entries:
             index += 1
             known = items.get(index)
@@ -284,12 +290,12 @@ class History:
             handler(node, prev_index, prev_term, entries)
         self._remember_appended(node, prev_index, prev_term, entries)
 
-    def truncated(self, node: str, from_index: int) -> None:
+    def on_truncated(self, node: str, from_index: int) -> None:
         """Move the end of the log back. The term at the new end is looked up only when needed."""
         self.ends[node] = (from_index - 1, _UNKNOWN)
         self._logs.pop(node, None)
 
-    def appended_at(self, index: int, term: int) -> Appended | None:
+    def find_append(self, index: int, term: int) -> Appended | None:
         """Return the first append of an entry with this index and term, if it is still retained."""
         newest = self.appends.items.get(index)
         if newest is not None and newest[0].term == term:
@@ -300,7 +306,7 @@ class History:
         prune = False
         for entry in entries:
             index += 1
-            if self.appended_at(index, entry.term) is None:
+            if self.find_append(index, entry.term) is None:
                 prune |= self._put(index, (entry, term, node))
             term = entry.term
         self.ends[node] = (index, term)
@@ -308,7 +314,7 @@ class History:
             self._prune_appends()
 
     def _prune_appends(self) -> None:
-        self.appends.prune(min(map(self._end, self.view.servers)))
+        self.appends.prune(min(map(self._get_end, self.view.servers)))
         for key in [key for key in self.older if key[0] < self.appends.first]:
             del self.older[key]
 
@@ -316,18 +322,19 @@ class History:
         other = self.appends.items.get(index)
         if other is not None:
             # Servers converge on the newest term, so that entry goes where the fast path looks.
-            other, record = (other, record) if other[0].term < record[0].term else (record, other)
+            if other[0].term >= record[0].term:
+                other, record = record, other
             self.older[index, other[0].term] = other
             forget_oldest(self.older)
         return self.appends.put(index, record)
 
     # Committing ---------------------------------------------------------------------------------
 
-    def committed(self, node: str, index: int, term: int) -> None:
+    def on_committed(self, node: str, index: int, term: int) -> None:
         """Record a commit. Forward it unless it advances within the log and agrees with earlier commits."""
         log, position = self._logs.get(node), self.commit_index.get(node, 0) + 1
         if log is None or not log.first_index <= position <= index <= log.last_index:
-            self._committed_slow_path(node, index, term)
+            self._commit_on_slow_path(node, index, term)
             return
         items, decides = self.commits.items, node in self.leading
         while position <= index:
@@ -336,7 +343,7 @@ class History:
             if known is None:
                 decides |= self._commit_first(node, position, term, entry)
             elif known[0] is not entry:
-                self._committed_slow_path(node, index, term)
+                self._commit_on_slow_path(node, index, term)
                 return
             position += 1
         self.commit_index[node] = index
@@ -352,7 +359,7 @@ class History:
             self._prune_commits()
         return True
 
-    def _committed_slow_path(self, node: str, index: int, term: int) -> None:
+    def _commit_on_slow_path(self, node: str, index: int, term: int) -> None:
         self.previous_commit_index = previous = self.commit_index.get(node, 0)
         self.newly_committed = range(0)
         decides = node in self.leading or index > self.commits.last
@@ -378,7 +385,7 @@ class History:
             self._prune_commits()
 
     def _prune_commits(self) -> None:
-        self.commits.prune(min(map(self._progress, self.view.servers)))
+        self.commits.prune(min(map(self._get_progress, self.view.servers)))
 
-    def _progress(self, node: str) -> int:
+    def _get_progress(self, node: str) -> int:
         return max(self.commit_index.get(node, 0), self._reached.get(node, 0))

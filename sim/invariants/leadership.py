@@ -26,11 +26,11 @@ class ElectionSafety(Invariant):
     leaders: dict[int, str] = field(default_factory=dict)
     service_leaders: dict[int, str] = field(default_factory=dict)
 
-    def led(self, node: str, term: int) -> None:
+    def on_led(self, node: str, term: int) -> None:
         """Check that no other node has led this term."""
         self._compare(self.leaders, node, term)
 
-    def service_led(self, node: str, term: int) -> None:
+    def on_service_led(self, node: str, term: int) -> None:
         """Check that no other server of a coordination service has led this term of that service."""
         self._compare(self.service_leaders, node, term)
 
@@ -38,7 +38,7 @@ class ElectionSafety(Invariant):
         leader = leaders.setdefault(term, node)
         if leader != node:
             evidence = f"term {term}: led by {leader} and by {node}"
-            self.violated((term, leader, node), (leader, node), evidence)
+            self.report((term, leader, node), (leader, node), evidence)
         forget_oldest(leaders)
 
 
@@ -63,13 +63,13 @@ class MajorityVote(Invariant):
         """Return whether the votes of any leader could be counted."""
         return self._has_counted
 
-    def membership(
+    def on_membership(
         self, node: str, voters: tuple[str, ...], outgoing: tuple[str, ...], learners: tuple[str, ...]
     ) -> None:
         """Record the voters. A removed voter may still have to lead (Ongaro's dissertation, §4.2.2)."""
         self._ever_voters.update(voters, outgoing)
 
-    def vote_granted(self, node: str, candidate: str, term: int) -> None:
+    def on_vote_granted(self, node: str, candidate: str, term: int) -> None:
         """Check that the server's disk holds no vote for another candidate in this term."""
         vote = self.view.durable_vote(node)
         if vote is None:
@@ -77,31 +77,32 @@ class MajorityVote(Invariant):
             forget_oldest(self._reported_votes)
         elif vote[0] == term and vote[1] not in (None, candidate):
             evidence = f"{node} votes for {candidate} in term {term}, in which it voted for {vote[1]}"
-            self.violated((node, term), (node,), evidence)
+            self.report((node, term), (node,), evidence)
 
-    def led(self, node: str, term: int) -> None:
+    def on_led(self, node: str, term: int) -> None:
         """Check that a majority of each voter set voted for the new leader."""
         on_disk = self.view.durable_vote(node) is not None
         if not on_disk and (term, node) not in self._reported_votes:
             return
         self._has_counted = True
         if self._ever_voters and node not in self._ever_voters:
-            self.violated((node, term), (node,), f"{node} leads in term {term}, but was never a voter")
+            self.report((node, term), (node,), f"{node} leads in term {term}, but was never a voter")
         for voters in self.history.voters.get(node, (self.view.servers,)):
             granted = [voter for voter in voters if self._has_voted(voter, term, node)]
             if 2 * len(granted) <= len(voters):
                 evidence = f"{node} leads in term {term} with {len(granted)} of {len(voters)} votes"
                 nodes = (node, *(voter for voter in granted if voter != node))
-                self.violated((node, term), nodes, f"{evidence} on disk" if on_disk else evidence)
+                self.report((node, term), nodes, f"{evidence} on disk" if on_disk else evidence)
 
-    service_led = led
+    on_service_led = on_led
 
     def _has_voted(self, voter: str, term: int, candidate: str) -> bool:
         """Return whether `voter` may have voted for `candidate`; a later term on disk hides the vote."""
         vote = self.view.durable_vote(voter)
         if vote is None:
             return voter == candidate or voter in self._reported_votes.get((term, candidate), ())
-        return vote[0] > term or vote == (term, candidate)
+        saved_term, _ = vote
+        return saved_term > term or vote == (term, candidate)
 
 
 @dataclass
@@ -121,11 +122,11 @@ class TermOrigin(Invariant):
         """Return whether any server has reported its term."""
         return bool(self._terms)
 
-    def campaigned(self, node: str, term: int) -> None:
+    def on_campaigned(self, node: str, term: int) -> None:
         """Record that other servers may now enter this term."""
         self._highest = max(self._highest, term)
 
-    def term_seen(self, node: str, term: int) -> None:
+    def on_term_seen(self, node: str, term: int) -> None:
         """Check that no two servers are in a term in which no server has campaigned."""
         if node not in self._terms:
             self._highest = max(self._highest, term)
@@ -133,7 +134,7 @@ class TermOrigin(Invariant):
         if term > self._highest:
             nodes = tuple(server for server, seen in self._terms.items() if seen == term)
             if len(nodes) > 1:
-                self.violated(
+                self.report(
                     term,
                     nodes,
                     f"{nodes[0]} and {nodes[1]} are in term {term}, in which no server campaigned",
@@ -155,17 +156,17 @@ class MonotoneTerm(Invariant):
     _seen: dict[str, int] = field(default_factory=dict)
     _led: dict[str, int] = field(default_factory=dict)
 
-    def term_seen(self, node: str, term: int) -> None:
+    def on_term_seen(self, node: str, term: int) -> None:
         """Check the term against the previous one of this incarnation."""
         self._advance(self._seen, node, term, "was in")
 
-    def led(self, node: str, term: int) -> None:
+    def on_led(self, node: str, term: int) -> None:
         """Check the term against the last one that this node led, in any incarnation."""
         self._advance(self._led, node, term, "led")
 
-    service_led = led
+    on_service_led = on_led
 
-    def crashed(self, node: str) -> None:
+    def on_crashed(self, node: str) -> None:
         """Forget the current term. The next incarnation starts from the term on disk."""
         self._seen.pop(node, None)
 
@@ -173,7 +174,7 @@ class MonotoneTerm(Invariant):
         before = terms.get(node, term)
         if term < before:
             evidence = f"{node} {verb} term {before}, and then term {term}"
-            self.violated((node, verb, before, term), (node,), evidence)
+            self.report((node, verb, before, term), (node,), evidence)
         terms[node] = term
 
 
@@ -190,19 +191,19 @@ class ExclusiveLeadership(Invariant):
 
     _leading: dict[str, int] = field(default_factory=dict)
 
-    def led(self, node: str, term: int) -> None:
+    def on_led(self, node: str, term: int) -> None:
         """Check that no other node considers itself leader."""
         for other, led in self._leading.items():
             if other != node:
                 evidence = f"{other} (term {led}) and {node} (term {term}) both consider themselves leader"
-                self.violated((other, led, node, term), (other, node), evidence)
+                self.report((other, led, node, term), (other, node), evidence)
         self._leading[node] = term
 
-    def followed(self, node: str, reason: str) -> None:
+    def on_followed(self, node: str, reason: str) -> None:
         """Record that the node stepped down."""
         self._leading.pop(node, None)
 
-    def crashed(self, node: str) -> None:
+    def on_crashed(self, node: str) -> None:
         """Record that the node is no longer a leader."""
         self._leading.pop(node, None)
 
@@ -219,12 +220,12 @@ class TokenOrder(Invariant):
 
     _newest: tuple[int, str] = (-1, "")
 
-    def led(self, node: str, term: int) -> None:
+    def on_led(self, node: str, term: int) -> None:
         """Check the token against the highest one so far."""
         highest, holder = self._newest
         if term < highest:
             evidence = f"{node} leads with token {term} after {holder} led with token {highest}"
-            self.violated((node, term, highest), (node, holder), evidence)
+            self.report((node, term, highest), (node, holder), evidence)
         else:
             self._newest = term, node
 
@@ -243,12 +244,12 @@ class AnswerOrder(Invariant):
         """Return whether any client has had a reply."""
         return self._has_answered
 
-    def answered_client(self, node: str, term: int, newest: int) -> None:
+    def on_answered_client(self, node: str, term: int, newest: int) -> None:
         """Check the term against the highest one that had replied when the request was made."""
         self._has_answered = True
         if term < newest:
             evidence = f"{node} replied in term {term} to a request made after a reply from term {newest}"
-            self.violated((node, term), (node,), evidence)
+            self.report((node, term), (node,), evidence)
 
 
 @dataclass
@@ -267,16 +268,16 @@ class AnswerOrigin(Invariant):
         """Return whether any client has had a reply."""
         return self._has_answered
 
-    def led(self, node: str, term: int) -> None:
+    def on_led(self, node: str, term: int) -> None:
         """Record the leadership. It is retained because a reply may arrive long after it ends."""
         self._led[node, term] = None
         forget_oldest(self._led)
 
-    def answered_client(self, node: str, term: int, newest: int) -> None:
+    def on_answered_client(self, node: str, term: int, newest: int) -> None:
         """Check that the node has led this term."""
         self._has_answered = True
         if (node, term) not in self._led:
-            self.violated((node, term), (node,), f"{node} replied in term {term}, which it never led")
+            self.report((node, term), (node,), f"{node} replied in term {term}, which it never led")
 
 
 class ReadLease(Invariant):
@@ -290,25 +291,25 @@ class ReadLease(Invariant):
 
     name = "read_lease"
 
-    def vote_granted(self, node: str, candidate: str, term: int) -> None:
+    def on_vote_granted(self, node: str, candidate: str, term: int) -> None:
         """Check the old leaders if this vote, with the votes on disk, gives the candidate a majority."""
         vote, view = (term, candidate), self.view
         for voters in self.history.voters.get(candidate, (view.servers,)):
             granted = [voter for voter in voters if voter == node or view.durable_vote(voter) == vote]
             if 2 * len(granted) <= len(voters):
                 return
-        self.led(candidate, term)
+        self.on_led(candidate, term)
 
-    def led(self, node: str, term: int) -> None:
+    def on_led(self, node: str, term: int) -> None:
         """Check the leaders of earlier terms only, since delayed votes can elect a leader of an old term."""
         if node not in self.view.servers:
             return
         for other, led in self.history.leading.items():
             if led < term and self.view.reads_alone(other):
                 evidence = f"{node} can lead in term {term} during the read lease of {other} (term {led})"
-                self.violated((other, led, node, term), (other, node), evidence)
+                self.report((other, led, node, term), (other, node), evidence)
 
-    service_led = led
+    on_service_led = on_led
 
 
 @dataclass
@@ -328,7 +329,7 @@ class StaleWrite(Invariant):
         """Return whether any resource has served a leader."""
         return bool(self._highest)
 
-    def store_write(self, resource: str, node: str, term: int, accepted: bool, fenced: bool) -> None:
+    def on_store_write(self, resource: str, node: str, term: int, accepted: bool, fenced: bool) -> None:
         """Check an accepted write against the highest term that the resource has served."""
         if not accepted:
             return
@@ -338,11 +339,11 @@ class StaleWrite(Invariant):
                 f"{resource} accepted a write from {node} (term {term}) "
                 f"after serving {holder} (term {highest})"
             )
-            self.violated((resource, node, term), (resource, node, holder), evidence)
+            self.report((resource, node, term), (resource, node, holder), evidence)
         else:
             self._highest[resource] = (term, node)
 
-    def answered_leader(self, resource: str, node: str, term: int) -> None:
+    def on_answered_leader(self, resource: str, node: str, term: int) -> None:
         """Record a read. The leader acts on what it read, so later writes of older leaders are stale too."""
         self._highest[resource] = max((term, node), self._highest.get(resource, (term, node)))
 
@@ -364,13 +365,13 @@ class Fencing(Invariant):
         """Return whether a fenced resource has accepted any write."""
         return bool(self._highest)
 
-    def store_write(self, resource: str, node: str, term: int, accepted: bool, fenced: bool) -> None:
+    def on_store_write(self, resource: str, node: str, term: int, accepted: bool, fenced: bool) -> None:
         """Check an accepted write against the highest token that the resource has ever accepted."""
         if not (accepted and fenced):
             return
         highest = self._highest.get(resource, term)
         if term < highest:
             evidence = f"{resource} is fenced at token {highest} but accepted token {term} from {node}"
-            self.violated((resource, node, term), (resource, node), evidence)
+            self.report((resource, node, term), (resource, node), evidence)
         else:
             self._highest[resource] = term

@@ -31,13 +31,13 @@ class LeaderAppendOnly(LogInvariant):
 
     name = "leader_append_only"
 
-    def appended(self, node: str, prev_index: int, prev_term: int, entries: Sequence[Entry]) -> None:
+    def on_appended(self, node: str, prev_index: int, prev_term: int, entries: Sequence[Entry]) -> None:
         """Check that a leader appends only at the end of its log."""
         end = self.history.ends.get(node)
         if end is not None and prev_index < end[0]:
             self._report_if_leader(node, prev_index + 1, f"overwrote its log, which ended at index {end[0]},")
 
-    def truncated(self, node: str, from_index: int) -> None:
+    def on_truncated(self, node: str, from_index: int) -> None:
         """Check that the node is not a leader."""
         self._report_if_leader(node, from_index, "truncated its log")
 
@@ -45,7 +45,7 @@ class LeaderAppendOnly(LogInvariant):
         term = self.history.leading.get(node)
         if term is not None:
             evidence = f"{node}, leader of term {term}, {action} from index {index} on"
-            self.violated((node, index), (node,), evidence)
+            self.report((node, index), (node,), evidence)
 
 
 class LogMatching(LogInvariant):
@@ -59,7 +59,7 @@ class LogMatching(LogInvariant):
 
     name = "log_matching"
 
-    def appended(self, node: str, prev_index: int, prev_term: int, entries: Sequence[Entry]) -> None:
+    def on_appended(self, node: str, prev_index: int, prev_term: int, entries: Sequence[Entry]) -> None:
         """Check each entry and its previous term against the first append with that index and term."""
         if self.history.ends.get(node) != (prev_index, prev_term):
             self._check_predecessor(node, prev_index, prev_term)
@@ -75,16 +75,19 @@ class LogMatching(LogInvariant):
         own_term = log.entry(index).term
         if own_term != term:
             evidence = f"{node} appended after index {index} of term {term}, but has term {own_term} there"
-            self.violated((node, index, term), (node,), evidence)
+            self.report((node, index, term), (node,), evidence)
 
     def _compare(self, node: str, index: int, prev_term: int, entry: Entry) -> None:
-        known = self.history.appended_at(index, entry.term)
-        if known is not None and (known[1] != prev_term or not is_same_entry(known[0], entry)):
+        known = self.history.find_append(index, entry.term)
+        if known is None:
+            return
+        first_entry, first_prev_term, first_node = known
+        if first_prev_term != prev_term or not is_same_entry(first_entry, entry):
             evidence = (
-                f"index {index}, term {entry.term}: {show(known[0].command)} after term {known[1]} "
-                f"on {known[2]}, {show(entry.command)} after term {prev_term} on {node}"
+                f"index {index}, term {entry.term}: {show(first_entry.command)} after term {first_prev_term} "
+                f"on {first_node}, {show(entry.command)} after term {prev_term} on {node}"
             )
-            self.violated((index, entry.term), (known[2], node), evidence)
+            self.report((index, entry.term), (first_node, node), evidence)
 
 
 class LeaderCompleteness(LogInvariant):
@@ -100,7 +103,7 @@ class LeaderCompleteness(LogInvariant):
 
     name = "leader_completeness"
 
-    def led(self, node: str, term: int) -> None:
+    def on_led(self, node: str, term: int) -> None:
         """Report the first committed entry that the new leader lacks."""
         log = self.view.log(node)
         if log is None:
@@ -113,10 +116,10 @@ class LeaderCompleteness(LogInvariant):
                     f"{node} leads in term {term} without index {index} ({show(entry)}, committed in term "
                     f"{committed_in} by {committed_by}): {_describe_log_at(log, index)}"
                 )
-                self.violated((node, term), (node, committed_by), evidence)
+                self.report((node, term), (node, committed_by), evidence)
                 return
 
-    service_led = led  # a coordination service's servers hold the log
+    on_service_led = on_led  # a coordination service's servers hold the log
 
 
 def _describe_log_at(log: ReplicatedLog, index: int) -> str:
@@ -143,32 +146,32 @@ class StateMachineSafety(LogInvariant):
         """Return whether any node has applied an entry."""
         return self.window.last > 0
 
-    def applied(self, node: str, first_index: int, entries: Sequence[Entry]) -> None:
+    def on_applied(self, node: str, first_index: int, entries: Sequence[Entry]) -> None:
         """Check the entries against those first applied at the same indices."""
         if first_index != (expected := self._next.get(node, 1)):
             evidence = f"{node} applied index {first_index} when {expected} was next"
-            self.violated((node, first_index, expected), (node,), evidence)
+            self.report((node, first_index, expected), (node,), evidence)
         index = first_index
         for entry in entries:
             known = self.window.items.get(index)
             if known is None:
                 if self.window.put(index, (entry, node)):
-                    self.window.prune(min(map(self._progress, self.view.servers)))
+                    self.window.prune(min(map(self._get_progress, self.view.servers)))
             elif known[0] is not entry and not is_same_entry(known[0], entry):
                 evidence = f"index {index}: {known[1]} applied {show(known[0])}, {node} applied {show(entry)}"
-                self.violated((index, node), (known[1], node), evidence)
+                self.report((index, node), (known[1], node), evidence)
             index += 1
         self._next[node] = index
 
-    def restored(self, node: str, index: int, term: int) -> None:
+    def on_restored(self, node: str, index: int, term: int) -> None:
         """Note that the node installed a snapshot up to `index`, so it must apply `index + 1` next."""
         self._next[node] = index + 1
 
-    def crashed(self, node: str) -> None:
+    def on_crashed(self, node: str) -> None:
         """Expect index 1 next, because the state machine is volatile (Raft Figure 2)."""
         self._reached[node] = max(self._next.pop(node, 1) - 1, self._reached.get(node, 0))
 
-    def _progress(self, node: str) -> int:
+    def _get_progress(self, node: str) -> int:
         return max(self._next.get(node, 1) - 1, self._reached.get(node, 0))
 
 
@@ -181,7 +184,7 @@ class CommittedImmutable(LogInvariant):
 
     name = "committed_immutable"
 
-    def committed(self, node: str, index: int, term: int) -> None:
+    def on_committed(self, node: str, index: int, term: int) -> None:
         """Check the newly committed entries against those first committed at the same indices."""
         log = self.history.log
         if log is None:
@@ -191,14 +194,14 @@ class CommittedImmutable(LogInvariant):
             entry = log.entry(i)
             if known is not None and not is_same_entry(known[0], entry):
                 evidence = f"index {i}: {known[2]} committed {show(known[0])}, {node} committed {show(entry)}"
-                self.violated((i, node), (known[2], node), evidence)
+                self.report((i, node), (known[2], node), evidence)
 
-    def truncated(self, node: str, from_index: int) -> None:
+    def on_truncated(self, node: str, from_index: int) -> None:
         """Check that only uncommitted entries are removed."""
         commit_index = self.history.commit_index.get(node, 0)
         if from_index <= commit_index:
             evidence = f"{node} truncated from index {from_index} on, but had committed up to {commit_index}"
-            self.violated((node, from_index), (node,), evidence)
+            self.report((node, from_index), (node,), evidence)
 
 
 @dataclass
@@ -214,11 +217,11 @@ class NeedlessTruncation(LogInvariant):
 
     _terms: dict[str, int] = field(default_factory=dict)
 
-    def term_seen(self, node: str, term: int) -> None:
+    def on_term_seen(self, node: str, term: int) -> None:
         """Record the node's current term."""
         self._terms[node] = term
 
-    def truncated(self, node: str, from_index: int) -> None:
+    def on_truncated(self, node: str, from_index: int) -> None:
         """Compare the log with the disk, which does not reflect the truncation yet."""
         log, saved = self.view.log(node), self.view.durable_log(node)
         if log is None or saved is None or saved.last_index < max(log.last_index + 1, saved.first_index):
@@ -226,7 +229,7 @@ class NeedlessTruncation(LogInvariant):
         index = saved.last_index
         if (term := saved.entry(index).term) == self._terms.get(node):
             evidence = f"{node} removed index {index}, which its current leader created in term {term}"
-            self.violated((node, index), (node,), evidence)
+            self.report((node, index), (node,), evidence)
 
 
 class CommitOnQuorum(LogInvariant):
@@ -243,16 +246,17 @@ class CommitOnQuorum(LogInvariant):
 
     name = "commit_on_quorum"
 
-    def decided(self, node: str, index: int, entry: Entry) -> None:
+    def on_decided(self, node: str, index: int, entry: Entry) -> None:
         """Check the entry's term, and that a majority of each voter set has the entry on disk."""
         term = self.history.leading.get(node, entry.term)
         if entry.term != term and self.view.durable_vote(node) is not None:
             evidence = f"{node}, leader of term {term}, committed index {index} of term {entry.term}"
-            self.violated((node, index), (node,), evidence)
+            self.report((node, index), (node,), evidence)
         for voters in self.history.voters.get(node, (self.view.servers,)):
             self._count(node, index, entry, voters)
 
     def _count(self, node: str, index: int, entry: Entry, servers: tuple[str, ...]) -> None:
+        # This runs at every commit, so it inlines `_holds` and stops as soon as it has a majority.
         missing = len(servers) // 2 + 1
         for server in servers:
             log = self.view.durable_log(server)
@@ -265,14 +269,14 @@ class CommitOnQuorum(LogInvariant):
         self._report_no_quorum(node, index, entry, servers)
 
     def _report_no_quorum(self, node: str, index: int, entry: Entry, servers: tuple[str, ...]) -> None:
-        holders = tuple(s for s in servers if _holds(self.view.durable_log(s), index, entry))
+        holders = tuple(server for server in servers if _holds(self.view.durable_log(server), index, entry))
         term = self.history.leading.get(node)
         committer = f"{node}, which is not a leader," if term is None else f"{node}, leader of term {term},"
         evidence = (
             f"{committer} committed index {index} ({show(entry)}), "
             f"durable on {len(holders)} of {len(servers)}: {', '.join(holders) or 'none'}"
         )
-        self.violated((node, index), (node, *(s for s in holders if s != node)), evidence)
+        self.report((node, index), (node, *(holder for holder in holders if holder != node)), evidence)
 
 
 def _holds(log: ReplicatedLog | None, index: int, entry: Entry) -> bool:
@@ -291,7 +295,7 @@ class DurableAcknowledgement(LogInvariant):
 
     name = "durable_acknowledgement"
 
-    def acknowledged(self, node: str, server: str, index: int) -> None:
+    def on_acknowledged(self, node: str, server: str, index: int) -> None:
         """Check that the server's disk has the leader's term, and its entry at `index`."""
         own, saved, vote = self.view.log(node), self.view.durable_log(server), self.view.durable_vote(server)
         term = self.history.leading.get(node, 0)
@@ -308,7 +312,7 @@ class DurableAcknowledgement(LogInvariant):
         evidence = (
             f"{node}, leader of term {term}, counts index {index} as saved by {server}, which {problem}"
         )
-        self.violated((node, server), (node, server), evidence)
+        self.report((node, server), (node, server), evidence)
 
 
 class DurableTerm(LogInvariant):
@@ -325,7 +329,7 @@ class DurableTerm(LogInvariant):
         """Return whether a server with a term and a log on its disk has crashed."""
         return self._has_crashed
 
-    def crashed(self, node: str) -> None:
+    def on_crashed(self, node: str) -> None:
         """Check the state that the server will recover from its disk."""
         vote, log = self.view.durable_vote(node), self.view.durable_log(node)
         if vote is None or log is None or log.last_index < log.first_index:
@@ -334,7 +338,7 @@ class DurableTerm(LogInvariant):
         last = log.entry(log.last_index).term
         if last > vote[0]:
             evidence = f"the disk of {node} has an entry of term {last}, but its saved term is {vote[0]}"
-            self.violated((node, last), (node,), evidence)
+            self.report((node, last), (node,), evidence)
 
 
 class SameMembers(LogInvariant):
@@ -347,20 +351,22 @@ class SameMembers(LogInvariant):
 
     name = "same_members"
 
-    def campaigned(self, node: str, term: int) -> None:
+    def on_campaigned(self, node: str, term: int) -> None:
         """Compare the voters of all servers whose last entries are known."""
         voters = self.history.voters
         first: dict[tuple[int, int], str] = {}
         for server, end in self.history.ends.items():
             other = first.setdefault(end, server)
-            if end[1] > 0 and voters.get(server) != voters.get(other):
+            last_index, last_term = end
+            if last_term > 0 and voters.get(server) != voters.get(other):
                 voter_sets = " versus ".join(
                     " + ".join(map(", ".join, voters.get(n, ()))) for n in (other, server)
                 )
                 evidence = (
-                    f"{other} and {server} have the same log up to index {end[0]}, but voters {voter_sets}"
+                    f"{other} and {server} have the same log up to index {last_index}, "
+                    f"but voters {voter_sets}"
                 )
-                self.violated((other, server), (other, server), evidence)
+                self.report((other, server), (other, server), evidence)
 
 
 class MonotoneCommit(LogInvariant):
@@ -371,12 +377,12 @@ class MonotoneCommit(LogInvariant):
 
     name = "monotone_commit"
 
-    def committed(self, node: str, index: int, term: int) -> None:
+    def on_committed(self, node: str, index: int, term: int) -> None:
         """Check the commit index against its previous value and the end of the node's log."""
         before, log = self.history.previous_commit_index, self.history.log
         if index < before:
             evidence = f"{node} had committed up to index {before}, and then up to {index}"
-            self.violated((node, index), (node,), evidence)
+            self.report((node, index), (node,), evidence)
         elif log is not None and index > log.last_index:
             evidence = f"{node} committed up to index {index}, but its log ends at {log.last_index}"
-            self.violated((node, index), (node,), evidence)
+            self.report((node, index), (node,), evidence)

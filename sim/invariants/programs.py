@@ -18,7 +18,7 @@ class UncaughtException(Invariant):
         """Return True: a program can raise an exception from its first line on."""
         return True
 
-    def process_raised(self, node: str, exception: str, place: str, fatal: bool) -> None:
+    def on_process_raised(self, node: str, exception: str, place: str, fatal: bool) -> None:
         """Report the first fatal exception of each class and place."""
         if fatal:
-            self.violated((exception, place), (node,), f"{node} raised {exception} at {place}")
+            self.report((exception, place), (node,), f"{node} raised {exception} at {place}")

@@ -7,7 +7,6 @@ log events. Those in `OPT_IN` apply only to protocols that list them among their
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any
 
 from protocols.api import ProtocolSpec
 from sim.errors import UserError
@@ -85,7 +84,7 @@ PROPERTIES = {
 """A one-line description of every checked property, by the name that its violations carry."""
 
 
-def applicable(spec: ProtocolSpec, parameters: Any) -> tuple[type[Invariant], ...]:
+def find_applicable(spec: ProtocolSpec, parameters: object) -> tuple[type[Invariant], ...]:
     """Return the invariants that apply to a protocol with these parameters.
 
     Raises:
@@ -113,10 +112,10 @@ def attach(
     invariants = tuple(cls(history, view, report) for cls in classes)
     # The history subscribes first, because invariants query it about the event that they are handling.
     for kind in list_handled_kinds(History):
-        listen(kind, getattr(history, kind))
+        listen(kind, getattr(history, f"on_{kind}"))
     for invariant in invariants:
         cls: type = type(invariant)
         for kind in list_handled_kinds(cls):
             subscribe = history.subscribe if kind in FILTERED_KINDS else listen
-            subscribe(kind, getattr(invariant, kind))
+            subscribe(kind, getattr(invariant, f"on_{kind}"))
     return invariants

@@ -26,30 +26,32 @@ class PrimaryOrder(LogInvariant):
     # The last applied zxid by node; None after a snapshot.
     _last: dict[str, int | None] = field(default_factory=dict)
 
-    def applied(self, node: str, first_index: int, entries: Sequence[Entry]) -> None:
+    def on_applied(self, node: str, first_index: int, entries: Sequence[Entry]) -> None:
         """Check each zxid against its entry's epoch and the previous zxid."""
         last = self._last.get(node, 0)
         for entry in entries:
             zxid: int = entry.command.zxid
             if zxid >> COUNTER_BITS != entry.term:
-                self.violated((node, zxid), (node,), f"{show(entry)} has a zxid of another epoch")
+                self.report((node, zxid), (node,), f"{show(entry)} has a zxid of another epoch")
             if last is not None:
                 self._compare(node, last, zxid)
             last = zxid
         self._last[node] = last
 
     def _compare(self, node: str, last: int, zxid: int) -> None:
-        same_epoch = zxid >> COUNTER_BITS == last >> COUNTER_BITS
-        first_of_epoch = zxid & ((1 << COUNTER_BITS) - 1) == 1
-        if zxid == last + 1 if same_epoch else zxid > last and first_of_epoch:
-            return
-        self.violated((node, last, zxid), (node,), f"{node} applied zxid {zxid:#x} after {last:#x}")
+        if zxid >> COUNTER_BITS == last >> COUNTER_BITS:  # the same epoch
+            is_next = zxid == last + 1
+        else:
+            counter = zxid & ((1 << COUNTER_BITS) - 1)
+            is_next = zxid > last and counter == 1
+        if not is_next:
+            self.report((node, last, zxid), (node,), f"{node} applied zxid {zxid:#x} after {last:#x}")
 
-    def restored(self, node: str, index: int, epoch: int) -> None:
+    def on_restored(self, node: str, index: int, epoch: int) -> None:
         """Skip the next comparison, because a snapshot reports its last epoch but not its last zxid."""
         self._last[node] = None
 
-    def crashed(self, node: str) -> None:
+    def on_crashed(self, node: str) -> None:
         """Start over, because the applied state is volatile."""
         self._last.pop(node, None)
 
@@ -74,39 +76,39 @@ class EphemeralLifetime(Invariant):
         """Return whether any ephemeral znode has been created."""
         return self._has_znodes
 
-    def session_opened(self, node: str, session: int) -> None:
+    def on_session_opened(self, node: str, session: int) -> None:
         """Record the session."""
         self._open.setdefault(node, set()).add(session)
 
-    def znode_created(self, node: str, path: str, session: int) -> None:
+    def on_znode_created(self, node: str, path: str, session: int) -> None:
         """Check that the znode's session is open."""
         self._has_znodes = True
         self._owners.setdefault(node, {})[path] = session
         if session not in self._open.get(node, ()) and node not in self._from_snapshot:
             evidence = f"{node} created {path} for session {session}, which is closed"
-            self.violated((node, path), (node,), evidence)
+            self.report((node, path), (node,), evidence)
 
-    def znode_removed(self, node: str, path: str, by: int, deleted: bool) -> None:
+    def on_znode_removed(self, node: str, path: str, by: int, deleted: bool) -> None:
         """Check that the znode was deleted explicitly or removed with its own session."""
         owner = self._owners.get(node, {}).pop(path, None)
         if owner is not None and not deleted and by != owner:
             evidence = f"{node} removed {path} of session {owner} at the end of session {by}"
-            self.violated((node, path), (node,), evidence)
+            self.report((node, path), (node,), evidence)
 
-    def session_closed(self, node: str, session: int) -> None:
+    def on_session_closed(self, node: str, session: int) -> None:
         """Check that none of the session's znodes remain."""
         self._open.get(node, set()).discard(session)
         for path, owner in self._owners.get(node, {}).items():
             if owner == session:
                 evidence = f"{node} still has {path} of session {session}, which is closed"
-                self.violated((node, path), (node,), evidence)
+                self.report((node, path), (node,), evidence)
 
-    def restored(self, node: str, index: int, epoch: int) -> None:
+    def on_restored(self, node: str, index: int, epoch: int) -> None:
         """Forget the server's state, because the contents of the snapshot are unknown."""
-        self.crashed(node)
+        self.on_crashed(node)
         self._from_snapshot.add(node)
 
-    def crashed(self, node: str) -> None:
+    def on_crashed(self, node: str) -> None:
         """Forget the server's state. The next incarnation replays its history."""
         self._open.pop(node, None)
         self._owners.pop(node, None)
@@ -133,7 +135,7 @@ class SessionLifetime(Invariant):
         """Return whether any leader has kept the deadline of a session."""
         return any(self._deadlines.values())
 
-    def service_led(self, node: str, term: int) -> None:
+    def on_service_led(self, node: str, term: int) -> None:
         """Move the deadlines of the previous leader to the new leader's clock."""
         inherited: dict[int, int | None] = {}
         if self._newest is not None and self._newest[0] < term:
@@ -143,29 +145,29 @@ class SessionLifetime(Invariant):
         self._deadlines[node] = inherited
         self._newest = max(self._newest or (term, node), (term, node))
 
-    def session_inherited(self, node: str, session: int, duration: int) -> None:
+    def on_session_inherited(self, node: str, session: int, duration: int) -> None:
         """Check that the new leader's deadline is not earlier than the one that the client was given."""
         deadline, planned = self._deadlines[node].get(session), self.view.clock(node) + duration
         if deadline is not None and planned < deadline:
             evidence = (
                 f"the new leader {node} shortened session {session} by {(deadline - planned) / 1e9:.3g} s"
             )
-            self.violated((node, session), (node,), evidence)
+            self.report((node, session), (node,), evidence)
 
-    def session_renewed(self, node: str, session: int, duration: int) -> None:
+    def on_session_renewed(self, node: str, session: int, duration: int) -> None:
         """Check that the session has not expired, and record its new deadline."""
         deadlines = self._deadlines[node]
         if deadlines.get(session, 0) is None:
-            self.violated((node, session), (node,), f"{node} renewed session {session}, which had expired")
+            self.report((node, session), (node,), f"{node} renewed session {session}, which had expired")
         deadlines[session] = self.view.clock(node) + duration
         forget_oldest(deadlines)
 
-    def session_expired(self, node: str, session: int) -> None:
+    def on_session_expired(self, node: str, session: int) -> None:
         """Check that the session's deadline has passed."""
         deadlines = self._deadlines[node]
         deadline, now = deadlines.get(session), self.view.clock(node)
         if deadline is not None and now < deadline:
             evidence = f"{node} expired session {session} {(deadline - now) / 1e9:.3g} s early"
-            self.violated((node, session), (node,), evidence)
+            self.report((node, session), (node,), evidence)
         deadlines[session] = None
         forget_oldest(deadlines)

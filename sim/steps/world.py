@@ -6,13 +6,15 @@ from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Any
+from typing import Any, TypeVar
 
 from protocols.api import Group, Handler, Host, NodeId, Process, ProtocolSpec, ReplicatedLog
 from sim import invariants
 from sim.engine.handlers import check_handlers, on_class
 from sim.engine.kernel import Livelock
 from sim.engine.terms import Terms
+
+T = TypeVar("T")
 
 CALLS_MAX = 10_000
 """The number of calls within one step after which a protocol is taken to be in a busy loop."""
@@ -30,7 +32,7 @@ class EndlessStep(Livelock):
 class PendingSave:
     """A record that is not durable yet, and the calls that send the messages behind it."""
 
-    record: Any
+    record: object
     waiting: list[Callable[[], None]] = field(default_factory=list)
 
 
@@ -55,9 +57,9 @@ class StepWorld:
     def __init__(
         self,
         spec: ProtocolSpec,
-        parameters: Any,
+        parameters: object,
         group: Group,
-        post: Callable[[NodeId, NodeId, Any], None],
+        post: Callable[[NodeId, NodeId, object], None],
         report: Callable[[str, str], None],
     ) -> None:
         self.parameters = parameters
@@ -80,11 +82,13 @@ class StepWorld:
         self._conditions = spec.conditions(parameters)
         self.lapsed = {name for name, condition in self._conditions.items() if condition is None}
         self.listen("condition_broken", self._lapse)
-        for kind in (
+        # Without stable storage, a restarted node has recovered only once it knows a leader.
+        recoveries = (
             ("started",) if spec.assumptions_for(parameters).stable_storage else ("led", "leader_known")
-        ):
+        )
+        for kind in recoveries:
             self.listen(kind, lambda node, *values: self.down.discard(node))
-        invariants.attach(invariants.applicable(spec, parameters), self, self.listen, self.report)
+        invariants.attach(invariants.find_applicable(spec, parameters), self, self.listen, self.report)
 
     # Events -------------------------------------------------------------------------------------
 
@@ -92,7 +96,7 @@ class StepWorld:
         """Call `listener(node, *values)` for each event of a kind."""
         self._listeners[kind].append(listener)
 
-    def note(self, node: NodeId, kind: str, *values: Any) -> None:
+    def note(self, node: NodeId, kind: str, *values: object) -> None:
         """Pass an event to its listeners."""
         for listener in self._listeners[kind]:
             listener(node, *values)
@@ -142,12 +146,12 @@ class StepWorld:
         self.note(node, "exited", reason)
         self.soon.appendleft(partial(self.crash, node))
 
-    def receive(self, source: NodeId, node: NodeId, message: Any) -> None:
+    def receive(self, source: NodeId, node: NodeId, message: object) -> None:
         """Call the handler of a message, if the node has one."""
         handler = self.handlers[node].get(type(message))
         if handler is not None:
             handler(source, message)
-        elif type(message) is type:
+        elif type(message) is type:  # the protocol has sent a class instead of an instance
             on_class(source, message)
 
     def finish_step(self) -> None:
@@ -177,7 +181,7 @@ class StepWorld:
 
     # A save is a barrier ------------------------------------------------------------------------
 
-    def save(self, node: NodeId, record: Any) -> None:
+    def save(self, node: NodeId, record: object) -> None:
         """Write a record to a node's disk."""
         if node in self.stalled:
             self.stalled[node].append(PendingSave(record))
@@ -186,20 +190,20 @@ class StepWorld:
             self.storages[node].apply(record)
             self.note(node, "saved", record)
 
-    def send(self, node: NodeId, to: NodeId, message: Any) -> None:
+    def send(self, node: NodeId, to: NodeId, message: object) -> None:
         """Send a message once all that the node has saved is durable."""
         if node in self.stalled and not getattr(message, "overtakes_saves", False):
             self.after_saves(node, partial(self._leave, node, to), message)
         else:
             self._leave(node, to, message)
 
-    def _leave(self, node: NodeId, to: NodeId, message: Any) -> None:
+    def _leave(self, node: NodeId, to: NodeId, message: object) -> None:
         if to == node:
             self.soon.append(partial(self.receive, node, node, message))
         else:
             self._post(node, to, message)
 
-    def after_saves(self, node: NodeId, call: Callable[[Any], None], argument: Any) -> None:
+    def after_saves(self, node: NodeId, call: Callable[[T], None], argument: T) -> None:
         """Make a call once all that the node has saved is durable."""
         if pending := self.stalled.get(node):
             pending[-1].waiting.append(partial(call, argument))
@@ -245,5 +249,5 @@ class StepWorld:
 
     def reads_alone(self, node: str) -> bool:
         """Return whether a live process would answer a read locally; see `LeaseReader`."""
-        process: Any = self.processes.get(node)
+        process: object = self.processes.get(node)
         return hasattr(process, "reads_alone") and bool(process.reads_alone())

@@ -10,7 +10,7 @@ import pytest
 
 from protocols.api import Entry, ProtocolSpec
 from sim.errors import UserError
-from sim.invariants import GENERIC, OPT_IN, Invariant, applicable, attach
+from sim.invariants import GENERIC, OPT_IN, Invariant, attach, find_applicable
 from sim.invariants.base import KINDS, REPORTS_MAX, Handler, list_handled_kinds, show
 from sim.invariants.leadership import ElectionSafety, ExclusiveLeadership, TokenOrder
 from tests.support.invariant_replay import Replay, Violation, replay
@@ -26,13 +26,13 @@ SPEC = ProtocolSpec("toy", "A toy.", NoParameters, (), lambda parameters: ())
 
 def test_opt_in_invariants_apply_only_to_protocols_that_guarantee_them() -> None:
     """Overlapping leaders are legal in Raft but a bug in a lease, and not all protocols have sessions."""
-    assert applicable(SPEC, NoParameters()) == GENERIC
+    assert find_applicable(SPEC, NoParameters()) == GENERIC
     leases = replace(SPEC, exclusive_leadership=True)
-    assert applicable(leases, NoParameters()) == (*GENERIC, ExclusiveLeadership, TokenOrder)
+    assert find_applicable(leases, NoParameters()) == (*GENERIC, ExclusiveLeadership, TokenOrder)
     random = replace(leases, ordered_terms=False)
-    assert applicable(random, NoParameters()) == (*GENERIC, ExclusiveLeadership)
+    assert find_applicable(random, NoParameters()) == (*GENERIC, ExclusiveLeadership)
     for cls in OPT_IN:
-        assert applicable(replace(SPEC, guarantees=(cls.name,)), NoParameters()) == (*GENERIC, cls)
+        assert find_applicable(replace(SPEC, guarantees=(cls.name,)), NoParameters()) == (*GENERIC, cls)
 
 
 def test_an_unknown_guarantee_is_refused() -> None:
@@ -40,7 +40,7 @@ def test_an_unknown_guarantee_is_refused() -> None:
     misspelt = replace(SPEC, conditions=lambda _: {"exclusive_leader": None})
 
     with pytest.raises(UserError, match="toy guarantees unknown properties: exclusive_leader;"):
-        applicable(misspelt, NoParameters())
+        find_applicable(misspelt, NoParameters())
 
 
 def test_attach_subscribes_every_property_that_applies() -> None:
@@ -49,7 +49,7 @@ def test_attach_subscribes_every_property_that_applies() -> None:
     reports: list[Violation] = []
 
     attached = attach(
-        applicable(SPEC, None),
+        find_applicable(SPEC, None),
         Replay(()),
         lambda kind, handler: table[kind].append(handler),
         lambda *r: reports.append(r),
@@ -58,7 +58,7 @@ def test_attach_subscribes_every_property_that_applies() -> None:
         for handler in table["led"]:
             handler(node, 1)
 
-    assert tuple(map(type, attached)) == applicable(SPEC, None)
+    assert tuple(map(type, attached)) == find_applicable(SPEC, None)
     assert reports == [("election_safety", ("n1", "n2"), "term 1: led by n1 and by n2")]
 
 
@@ -70,7 +70,8 @@ def test_every_property_says_what_it_is_and_handles_only_kinds_that_exist(cls: t
     assert cls.name == "".join(f"_{c.lower()}" if c.isupper() else c for c in cls.__name__)[1:]
     sources = "Raft §", "SOSP", "Kleppmann", "DSN", "USENIX", "docs/guides/service.md"
     assert any(source in (cls.__doc__ or "") for source in sources)
-    assert public == set(list_handled_kinds(cast(type, cls))) <= set(KINDS)
+    assert public <= {f"on_{kind}" for kind in KINDS}
+    assert public == {f"on_{kind}" for kind in list_handled_kinds(cast(type, cls))}
 
 
 def test_names_are_unique() -> None:
