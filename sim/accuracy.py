@@ -40,7 +40,7 @@ Trait = Literal[
 class Condition:
     """When a deviation matters. All parts must hold; the head of `accuracy.yaml` describes them."""
 
-    settings: Mapping[str, list[Any]] = field(default_factory=dict)
+    settings: Mapping[str, list[object]] = field(default_factory=dict)
     narrower_than: Mapping[str, str] = field(default_factory=dict)
     run: list[Trait] = field(default_factory=list)
     fault: list[Kind] = field(default_factory=list)

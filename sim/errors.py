@@ -135,7 +135,10 @@ def place_of(error: BaseException) -> str:
     """
     from traceback import walk_tb
 
-    return (list_user_places(error) or [format_place(*each) for each in walk_tb(error.__traceback__)])[-1]
+    if places := list_user_places(error):
+        return places[-1]
+    *_, (frame, line) = walk_tb(error.__traceback__)
+    return format_place(frame, line)
 
 
 def list_user_places(error: BaseException) -> list[str]:

@@ -35,9 +35,9 @@ class Origins:
             self.current, data = self._unread[0]
             taken = min(left, len(data) - self._offset)
             if not self._offset:
-                WriteChecker.current.received(self.current)
+                WriteChecker.current.on_received(self.current)
                 if not self.reports_changes and self._begins_write(data):
-                    WriteChecker.current.executed(program().id, self.current, is_certain=False)
+                    WriteChecker.current.on_executed(program().id, self.current, is_certain=False)
             left, self._offset = left - taken, self._offset + taken
             if self._offset == len(data):
                 self._unread.popleft()
@@ -55,7 +55,7 @@ class Origins:
     def changed(self) -> None:
         """Report that the request that was read last has changed the server's data."""
         if self.current is not None:
-            WriteChecker.current.executed(program().id, self.current)
+            WriteChecker.current.on_executed(program().id, self.current)
 
 
 def origins_of(fd: int) -> Origins:
@@ -82,7 +82,7 @@ class Proposals:
             if pending is operation:  # two leaders may send equal ones
                 del self._pending[index]
                 if has_changed:
-                    WriteChecker.current.executed(member, origin)
+                    WriteChecker.current.on_executed(member, origin)
                 return
 
 

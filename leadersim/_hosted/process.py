@@ -311,7 +311,7 @@ class HostedProcess:
             self._has_other_peers = True
             return None
         origin = self._origin(self._stores[peer])
-        WriteChecker.current.sent(origin)
+        WriteChecker.current.on_sent(origin)
         return origin
 
     def _refuse_election_at_store(self) -> None:

@@ -130,7 +130,7 @@ class _ListedCall:
         rival = self._service.rival()
         if rival and not self._has_overlapped:
             self._has_overlapped = True
-            WriteChecker.current.overlapped(program().id, self._path, rival)
+            WriteChecker.current.report_overlap(program().id, self._path, rival)
         origin = self._service.begin_work()
         if not self._has_begun:
             self._has_begun = True

@@ -74,9 +74,8 @@ def transform(distribution: Distribution) -> Transform:
 
 def quantiles(distribution: Distribution, probabilities: Sequence[float]) -> list[int]:
     """Return the distribution's quantile at each probability in [0, 1)."""
-    values: list[int] = transform(distribution)(
-        (np.array(probabilities) * 2.0**64).astype(np.uint64)
-    ).tolist()
+    block = (np.array(probabilities) * 2.0**64).astype(np.uint64)
+    values: list[int] = transform(distribution)(block).tolist()
     return values
 
 
@@ -93,7 +92,7 @@ def _make_interpolation(nodes: Words, quantiles: list[int]) -> Transform:
     """Return linear interpolation between the values at `nodes` (32-bit words, ascending)."""
     values = np.array(quantiles, dtype=np.float64)
     widths = np.diff(nodes.astype(np.float64))
-    widths[widths == 0] = 1.0
+    widths[widths == 0] = 1.0  # an empty bucket must not cause a division by zero
     slopes = np.diff(values) / widths
     last = len(nodes) - 2
 

@@ -26,7 +26,7 @@ _GOLDEN = 0x9E3779B97F4A7C15
 _MIX_1, _MIX_2 = 0xBF58476D1CE4E5B9, 0x94D049BB133111EB
 _U30, _U27, _U31 = np.uint64(30), np.uint64(27), np.uint64(31)
 _M1, _M2 = np.uint64(_MIX_1), np.uint64(_MIX_2)
-_UNIT = 2.0**-53
+_UNIT = 2.0**-53  # a float has 53 bits of precision, so the lowest 11 bits of a word are dropped
 
 BLOCK = 512
 FIRST_BLOCK = 32
@@ -132,7 +132,7 @@ class Stream(Random):
     def _refill(self) -> int:
         """Return the next word. Blocks grow with use, because most streams yield only a few words."""
         index = self._index
-        if index < 4:
+        if index < 4:  # for so few words, plain Python is faster than numpy
             self._index = index + 1
             return mix((self._key + (index + 1) * _GOLDEN) & _MASK)
         size = block_after(index)

@@ -21,11 +21,11 @@ class _ConnectedHost(RecordingHost):
         super().__init__(id)
         self._world = world
 
-    def send(self, to: NodeId, message: Any) -> None:
+    def send(self, to: NodeId, message: object) -> None:
         super().send(to, message)
         self._world.send(self.id, to, message)
 
-    def save(self, record: Any) -> None:
+    def save(self, record: object) -> None:
         super().save(record)
         self._world.save(self.id, record)
 
@@ -41,7 +41,7 @@ class _ConnectedHost(RecordingHost):
         super().follow(reason)
         self._world.follow(self.id, reason)
 
-    def note(self, kind: str, *values: Any) -> None:
+    def note(self, kind: str, *values: object) -> None:
         super().note(kind, *values)
         self._world.note(self.id, kind, *values)
 
@@ -101,12 +101,12 @@ class Bench:
         ['n1']
     """
 
-    def __init__(self, spec: ProtocolSpec, parameters: Any, ignore: Collection[str] = ()) -> None:
+    def __init__(self, spec: ProtocolSpec, parameters: object, ignore: Collection[str] = ()) -> None:
         for name in ignore:
             if name not in PROPERTIES:
                 raise ValueError(f"there is no property {name!r}{nearest(name, PROPERTIES)}")
         self.group = group_of(spec, parameters)
-        self.parameters = parameters
+        self.parameters: Any = parameters
         self.now_ns = 0  # the initial clocks of a process that is started
         self.network: list[Envelope] = []
         self.mail: list[Envelope] = []
@@ -171,7 +171,7 @@ class Bench:
         self.hosts[node].timers[timer].fire()
         self._perform(node)
 
-    def tell(self, source: NodeId, target: NodeId, message: Any) -> None:
+    def tell(self, source: NodeId, target: NodeId, message: object) -> None:
         """Deliver a new message immediately, bypassing `network`. A crashed receiver ignores it.
 
         Args:
@@ -247,7 +247,11 @@ class Bench:
             RuntimeError: Messages are still in flight after 10,000 deliveries.
         """
         for _ in range(10_000):
-            ready = (e for e in self.network if among is None or (e.source in among and e.target in among))
+            ready = (
+                sent
+                for sent in self.network
+                if among is None or (sent.source in among and sent.target in among)
+            )
             envelope = next(ready, None)
             if envelope is None:
                 return
@@ -265,7 +269,7 @@ class Bench:
     def _collect(self, node: NodeId) -> None:
         self.effects += [(node, effect) for effect in self.hosts[node].take()]
 
-    def _post(self, source: NodeId, target: NodeId, message: Any) -> None:
+    def _post(self, source: NodeId, target: NodeId, message: object) -> None:
         queue = self.network if target in self.storages else self.mail
         queue.append(Envelope(source, target, message))
 

@@ -99,7 +99,7 @@ class Setup:
     """Everything but the steps that determines an execution. `drift_ppb` has the inexact clocks."""
 
     spec: ProtocolSpec
-    parameters: Any
+    parameters: object
     seed: int = 0
     drift_ppb: Mapping[NodeId, int] = field(default_factory=dict)
     ignore: tuple[str, ...] = ()
@@ -159,9 +159,9 @@ class _Timer:
     def set(self, after_ns: float) -> None:
         machine = self._machine
         machine.due.pop(self._name, None)  # timers that are due together fire in the order of their setting
-        machine.due[self._name] = machine.execution.now_ns - (
-            -max(0, ceil(after_ns)) * BILLION // machine.rate
-        )
+        local_ns = max(0, ceil(after_ns))
+        true_ns = -(-local_ns * BILLION // machine.rate)  # rounded up, so that it never fires early
+        machine.due[self._name] = machine.execution.now_ns + true_ns
 
     def cancel(self) -> None:
         self._machine.due.pop(self._name, None)
@@ -218,7 +218,7 @@ class StepHost:
         """Return the timer with this name. An existing timer keeps its callback."""
         return self.timers.setdefault(name, _Timer(self, name, callback))
 
-    def note(self, kind: str, *values: Any) -> None:
+    def note(self, kind: str, *values: object) -> None:
         """Report an event of the protocol."""
         if kind not in NOTES:
             raise unknown_note(kind)
@@ -228,14 +228,14 @@ class StepHost:
         """Return a function that reports events of one kind."""
         return partial(self.note, kind)
 
-    def narrate(self, sentence: str, /, **values: Any) -> None:
+    def narrate(self, sentence: str, /, **values: object) -> None:
         """Ignore a step for `explain`. The diagram of a step file shows every message instead."""
 
     def wake(self, work: Callable[[], None]) -> None:
         """Let the process handle an event of TCP."""
         self.execution.world.soon.append(work)
 
-    def on_packet(self, source: NodeId, packet: Any) -> None:
+    def on_packet(self, source: NodeId, packet: object) -> None:
         """Pass a packet to TCP. Its sender would repeat it until the machine has power."""
         if self.has_power:
             self.tcp.handlers[type(packet)](source, packet)
@@ -283,7 +283,7 @@ class Execution:
         """Take a step. Raise `Impossible`, `Preempted`, `TooManyTimers`, or what the protocol raises."""
         self._count_event()
         if step.action == "receive" and not step.number:
-            step = self._message_of(step).step
+            step = self._find_message(step).step
         elif step.action == "request" and not step.number:
             step = step._replace(number=max(self._requests, default=0) + 1)
         self.steps.append(step)
@@ -299,14 +299,14 @@ class Execution:
             self.now_ns += STEP_NS
 
     def _count_event(self) -> None:
-        if self.events % 64 == 0:
+        if self.events % 64 == 0:  # reading the real clock at every event would be slow
             check_time()
         self.events += 1
 
     def _act(self, step: Step) -> None:
         match step.action:
             case "receive":
-                self._receive(self._message_of(step))
+                self._receive(self._find_message(step))
             case "wait":
                 self._wait(step.value)
             case "restart":
@@ -322,7 +322,7 @@ class Execution:
             case "disconnect":
                 self._disconnect(step.node, step.value)
             case _:
-                self._command(step)
+                self._run_command(step)
 
     def _report(self, property: str, evidence: str) -> None:
         if self.violation is None and property not in self.setup.ignore:
@@ -331,7 +331,9 @@ class Execution:
 
     # Messages -----------------------------------------------------------------------------------
 
-    def _post(self, source: NodeId, target: NodeId, message: Any, channel: deque[Sent] | None = None) -> None:
+    def _post(
+        self, source: NodeId, target: NodeId, message: object, channel: deque[Sent] | None = None
+    ) -> None:
         if target in self.world.group.clients:
             self._on_reply(source, message)
             return
@@ -346,7 +348,7 @@ class Execution:
             channel.append(sent)
         self.world.note(source, "sent", sent)
 
-    def transmit(self, source: NodeId, target: NodeId, packet: Any) -> None:
+    def transmit(self, source: NodeId, target: NodeId, packet: object) -> None:
         """Carry a packet of TCP. Only data and the end of a connection wait for a step."""
         match packet:
             case tcp.Segment(payload=tcp.Close()) | tcp.Reset() if not self.is_open(target, source, packet):
@@ -364,7 +366,7 @@ class Execution:
         )
         return connection is not None and connection.is_open
 
-    def _message_of(self, step: Step) -> Sent:
+    def _find_message(self, step: Step) -> Sent:
         """Return the message that a step would deliver, or raise `Impossible`."""
         alike = self.sent[step.source, step.node, step.value]
         if 0 < step.number <= len(alike):
@@ -384,7 +386,7 @@ class Execution:
         if self.assumed.delay_ns is not None and self.now_ns - oldest.sent_ns > self.assumed.delay_ns:
             raise Impossible("the message is older than the longest delay that the protocol assumes")
         if sent.channel is not None:
-            while not sent.has_arrived:
+            while not sent.has_arrived:  # TCP first delivers all that was sent before it
                 self.machines[node].on_packet(source, self._arrive(sent.channel.popleft()))
                 world.finish_step()
         elif node not in world.processes:
@@ -397,14 +399,14 @@ class Execution:
         else:
             raise Impossible(f"{node} has no handler for {sent.step.value}")
 
-    def _arrive(self, sent: Sent) -> Any:
+    def _arrive(self, sent: Sent) -> object:
         self.world.note(sent.step.node, "received", sent)
         sent.has_arrived = True
         return sent.message
 
     def _disconnect(self, node: NodeId, peer: NodeId) -> None:
         connections = self.machines[node].tcp.connections.values()
-        broken = [each for each in connections if each.peer == peer and each.is_open and each.opened]
+        broken = [end for end in connections if end.peer == peer and end.is_open and end.opened]
         if not broken:
             raise Impossible(f"{node} has no connection to {peer}")
         for connection in broken:
@@ -465,7 +467,7 @@ class Execution:
 
     def _end(self, machine: StepHost, action: Action) -> None:
         node, world = machine.id, self.world
-        stopping = [each.id for each in self.machines.values() if each.is_stopping]
+        stopping = [host.id for host in self.machines.values() if host.is_stopping]
         if self._down_at_once is not None and len(world.down | {node, *stopping}) > self._down_at_once:
             raise Impossible("more nodes would be down at once than the protocol assumes")
         if action != "stop" or Stop not in world.handlers[node]:
@@ -523,13 +525,13 @@ class Execution:
                 return hasattr(world.processes.get(node), action)
         return True
 
-    def _command(self, step: Step) -> None:
+    def _run_command(self, step: Step) -> None:
         node, world = step.node, self.world
         if not self.supports(node, step.action):
             raise Unsupported(f"{node} does not support `{step.action}` with this protocol and its settings")
         match step.action:
             case "request":
-                request = self._request(step.value, step.number)
+                request = self._get_request(step.value, step.number)
                 world.note(node, "requested", request)
                 world.receive(CLIENT, node, request)
             case "transfer":
@@ -541,7 +543,7 @@ class Execution:
             case _:
                 getattr(world.processes[node], step.action)()
 
-    def _request(self, operation: str, serial: int) -> Request:
+    def _get_request(self, operation: Literal["put", "get"], serial: int) -> Request:
         """Return the request with this serial. A put writes its serial, so that all values are distinct."""
         if serial not in self._requests:
             if serial < max(self._requests, default=0):
@@ -550,14 +552,14 @@ class Execution:
             self.operations[serial] = Operation(
                 self.now_ns, -1, CLIENT, serial, command, "info", None, 1, "", 0
             )
-            oldest = next(each.serial for each in self.operations.values() if each.outcome != "ok")
+            oldest = next(invoked.serial for invoked in self.operations.values() if invoked.outcome != "ok")
             self._requests[serial] = Request(CLIENT, serial, oldest, command), self._newest_answer
         request = self._requests[serial][0]
         if request.command[0] != operation:
             raise Unsupported(f"request {serial} is not a {operation}")
         return request
 
-    def _on_reply(self, node: NodeId, reply: Any) -> None:
+    def _on_reply(self, node: NodeId, reply: object) -> None:
         """Let the client have a reply at once, which constrains the order of operations most."""
         if not isinstance(reply, Reply):
             return

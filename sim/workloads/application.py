@@ -9,9 +9,9 @@ the work or while the request is in the network, where TCP may keep it for the l
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from protocols.api import Handler, Host, NodeId, Reply, Request
+from protocols.api import Handler, Host, NodeId, Outcome, Reply, Request
 from sim.errors import CannotBeFenced
 from sim.rng.distributions import Constant, Distribution
 from sim.rng.sampling import Sampler
@@ -20,6 +20,7 @@ from sim.workloads.fencing import Claim, OwnerQuery, OwnerReply
 from sim.workloads.registry import RESOURCE
 from sim.workloads.resource import (
     Action,
+    ResourceImage,
     StoreRead,
     StoreReply,
     StoreWrite,
@@ -57,12 +58,12 @@ class Calls:
     def write(self, term: int, action: Action, then: OnReply = lambda reply: None) -> None:
         """Send a write in `term`, and call `then(reply)` when the resource answers."""
         self._number += 1
-        self._send(StoreWrite(term, self._number, action, self._expected_owner(term)), then)
+        self._send(StoreWrite(term, self._number, action, self._get_predecessor(term)), then)
 
     def read(self, term: int, query: Action, then: OnReply) -> None:
         """Send a read in `term`, and call `then(reply)` when the resource answers."""
         self._number += 1
-        self._send(StoreRead(term, self._number, query, self._expected_owner(term)), then)
+        self._send(StoreRead(term, self._number, query, self._get_predecessor(term)), then)
 
     def write_once(self, term: int, action: Action, to: NodeId = RESOURCE, claim: int | None = None) -> None:
         """Send a write in `term` without retrying it or waiting for the reply.
@@ -70,7 +71,7 @@ class Calls:
         `claim` replaces the expected owner, for resources that use a generation as their fencing token.
         """
         self._number += 1
-        expected = self._expected_owner(term) if claim is None else claim
+        expected = self._get_predecessor(term) if claim is None else claim
         self._node.trace.emit("store_requested_once", self._node.name, self._number)
         self.pool.send(to, StoreWrite(term, self._number, action, expected))
 
@@ -78,8 +79,8 @@ class Calls:
         """Declare that the leader counts as stalled if its next request is not sent within this true time."""
         self._node.trace.emit("store_requested", self._node.name, self._number + 1, within_ns)
 
-    def _expected_owner(self, term: int) -> int | None:
-        return None if self.claim is None else self.claim.expected(term)
+    def _get_predecessor(self, term: int) -> int | None:
+        return None if self.claim is None else self.claim.get_predecessor(term)
 
     def _send(self, request: StoreWrite | StoreRead, then: OnReply) -> None:
         self._node.trace.emit("store_requested", self._node.name, request.number)
@@ -96,7 +97,7 @@ class Calls:
         if reply.accepted:
             self._node.trace.emit("store_confirmed", self._node.name, reply.number)
         if self.claim is not None and reply.standing is not None:
-            self.claim.answered(reply.standing.term, reply.accepted, reply.standing.admitted)
+            self.claim.on_reply(reply.standing.term, reply.accepted, reply.standing.admitted)
         pending = self._pending.pop(reply.number, None)
         if pending is not None:
             _, then = pending
@@ -161,7 +162,7 @@ class Application:
         else:
             then()
 
-    def answer(self, request: Request, outcome: Any, value: Any = None, term: int = -1) -> None:
+    def answer(self, request: Request, outcome: Outcome, value: object = None, term: int = -1) -> None:
         """Reply to a client. Omit `term` if the node did not serve the request."""
         number = self.node.terms.of(term)
         self.host.send(request.client, Reply(request.client, request.serial, outcome, value, None, number))
@@ -175,14 +176,14 @@ class Applications:
         self._create = create
         self._running: dict[str, Application] = {}
         listen = world.trace.listen
-        listen("started", self._started)
-        listen("acquiring", self._acquiring)
-        listen("led", self._led)
-        listen("followed", self._followed)
-        listen("crashed", self._crashed)
+        listen("started", self._on_started)
+        listen("acquiring", self._on_acquiring)
+        listen("led", self._on_led)
+        listen("followed", self._on_followed)
+        listen("crashed", self._on_crashed)
         world.finalizers.append(self._report_pending_writes)
 
-    def _started(self, name: str, incarnation: int) -> None:
+    def _on_started(self, name: str, incarnation: int) -> None:
         if name in self._world.contenders:
             node = self._world.nodes[name]
             self._running[name] = application = self._create(node)
@@ -190,31 +191,31 @@ class Applications:
             if self._world.group.resources:
                 application.calls.pool.connect()
 
-    def _acquiring(self, name: str, token: int) -> None:
+    def _on_acquiring(self, name: str, token: int) -> None:
         claim = self._running[name].claim
         if claim is not None:
             claim.begin(token)
 
-    def _led(self, name: str, term: int) -> None:
+    def _on_led(self, name: str, term: int) -> None:
         application, node = self._running[name], self._world.nodes[name]
         assert node.token is not None
         if application.fenced and not node.has_own_token:
-            raise self._cannot_be_fenced("leads without a term", "pass a term to `host.lead`")
+            raise self._make_fencing_error("leads without a term", "pass a term to `host.lead`")
         if application.claim is not None and not application.claim.has_begun(node.token):
-            raise self._cannot_be_fenced("has unordered terms", "note `acquiring` before each attempt")
+            raise self._make_fencing_error("has unordered terms", "note `acquiring` before each attempt")
         application.start(node.token)
 
-    def _cannot_be_fenced(self, problem: str, fix: str) -> CannotBeFenced:
+    def _make_fencing_error(self, problem: str, fix: str) -> CannotBeFenced:
         return CannotBeFenced(
             f"{self._world.protocol.name} {problem}, so its writes cannot be fenced; "
             f"use --set workload.fenced=false, or {fix}"
         )
 
-    def _followed(self, name: str, reason: str) -> None:
+    def _on_followed(self, name: str, reason: str) -> None:
         if reason != "crashed":  # a crashed process runs no more code
             self._running[name].stop()
 
-    def _crashed(self, name: str) -> None:
+    def _on_crashed(self, name: str) -> None:
         self._running.pop(name, None)
 
     def _report_pending_writes(self) -> None:
@@ -227,6 +228,7 @@ class Applications:
                 if isinstance(payload, StoreWrite)
             }
             for (resource, _), write in writes.items():
-                image: Any = world.nodes[resource].disk.image
+                image = world.nodes[resource].disk.image
+                assert isinstance(image, ResourceImage)
                 if image.is_changed_by(name, write):
                     report_pending_write(world, resource, name, node.terms.of(write.term))

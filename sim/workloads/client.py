@@ -9,14 +9,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, TypeVar
 
 from protocols.api import MS, Handler, Host, NodeId, Refused, Reply, Request, parameter
 from sim.engine.kernel import Event, Steps
 from sim.errors import UserError
 from sim.rng.distributions import Constant, Exponential
 from sim.rng.sampling import Sampler
-from sim.trace.records import Operation
+from sim.trace.records import Operation, OperationOutcome
 from sim.workloads.client_failures import ClientFailures
 from sim.workloads.registry import ExtraNode, WorkloadSpec, keeps_log
 from sim.workloads.timer_queue import TimerQueue
@@ -76,7 +76,7 @@ def name_clients(parameters: ClientParameters) -> tuple[str, ...]:
     return tuple(f"c{number}" for number in range(1, parameters.clients + 1))
 
 
-Draw = Callable[["Stream", int], tuple[Any, ...]]
+Draw = Callable[["Stream", int], tuple[object, ...]]
 """Returns the next command of a client, given its stream of choices and the value to use if it writes.
 
 No two commands of a run get the same value, which `analysis.measures.linearizability` relies on.
@@ -102,7 +102,7 @@ class Command:
     """The state of a command that has not completed yet."""
 
     serial: int
-    command: tuple[Any, ...]
+    command: tuple[object, ...]
     invoked_at: int  # true time
     after: int  # the highest term in any reply to any client at that time
     attempts: int = 0
@@ -146,14 +146,14 @@ class RetryingClient:
         # Every incarnation registers this, because a crash of the client also leaves commands open.
         world.finalizers.append(self._record_open_commands)
 
-    def submit(self, command: tuple[Any, ...]) -> int:
+    def submit(self, command: tuple[object, ...]) -> int:
         """Begin a command, and return its serial number."""
         self._serial += 1
         now: int = self._kernel._now
         world = self._world
         pending = Command(self._serial, command, now, world.leader_events.newest_answer)
         world.tally.on_invoked(now)
-        self.failures.sent(self._serial, now)
+        self.failures.on_sent(self._serial, now)
         self._open[self._serial] = pending
         self._attempt(pending)
         return self._serial
@@ -164,7 +164,8 @@ class RetryingClient:
         command.target = self._target
         self._timeouts.add(self._parameters.attempt_timeout, (command, command.attempts))
         host = self._host
-        host.send(self._target, Request(host.id, command.serial, next(iter(self._open)), command.command))
+        oldest_open = next(iter(self._open))
+        host.send(self._target, Request(host.id, command.serial, oldest_open, command.command))
 
     def on_reply(self, source: NodeId, reply: Reply) -> None:
         """Complete the command if it succeeded, and otherwise retry it."""
@@ -198,9 +199,10 @@ class RetryingClient:
         The refused attempt had no effect, but the client cannot tell which one that was. Other attempts may
         have arrived before the process crashed.
         """
-        for command in [c for c in self._open.values() if c.target == source and not c.waiting]:
-            command.indeterminate = True
-            self._wait(command, source)
+        for command in self._open.values():
+            if command.target == source and not command.waiting:
+                command.indeterminate = True
+                self._wait(command, source)
 
     def _wait(self, command: Command, failed: NodeId) -> None:
         """Try the next server after the retry interval."""
@@ -245,11 +247,13 @@ class RetryingClient:
         certain = not command.indeterminate or command.command[0] == "get"
         self._complete(command, "fail" if certain else "info", None, "", -1)
 
-    def _complete(self, command: Command, outcome: Any, value: Any, node: str, term: int) -> None:
+    def _complete(
+        self, command: Command, outcome: OperationOutcome, value: object, node: str, term: int
+    ) -> None:
         del self._open[command.serial]
         world = self._world
         now: int = self._kernel._now
-        self.failures.ended(command.serial, now, outcome == "ok")
+        self.failures.on_ended(command.serial, now, outcome == "ok")
         world.tally.on_completed(command.invoked_at, now, outcome)
         world.tally.attempts += command.attempts
         if world.trace.details is not None:
@@ -261,7 +265,13 @@ class RetryingClient:
             self._record(command, -1, "info", None, "", -1)
 
     def _record(
-        self, command: Command, completed_at: int, outcome: Any, value: Any, node: str, term: int
+        self,
+        command: Command,
+        completed_at: int,
+        outcome: OperationOutcome,
+        value: object,
+        node: str,
+        term: int,
     ) -> None:
         operation = Operation(
             command.invoked_at, completed_at, self._host.id, command.serial, command.command,
@@ -284,7 +294,7 @@ class OpenLoopClient(RetryingClient):
         super().__init__(host, world, parameters, on_acknowledged)
         self._draw = draw
         self._position = world.group.clients.index(host.id)
-        mean = parameters.rate * parameters.clients
+        mean = parameters.rate * parameters.clients  # a rate is stored as an interval, in nanoseconds
         gaps = Constant(mean) if parameters.arrival == "steady" else Exponential(mean)
         self._gaps = Sampler(gaps, world.seed.key(f"{host.id} arrivals"))
         self._choices = world.seed.stream(f"{host.id} commands")
@@ -296,11 +306,15 @@ class OpenLoopClient(RetryingClient):
 
     def _invoke(self) -> None:
         self._next.set(self._gaps.draw())
+        # The clients interleave their values, so that no two commands write the same one.
         value = self._serial * self._parameters.clients + self._position + 1
         self.submit(self._draw(self._choices, value))
 
 
 # Custom workloads --------------------------------------------------------------------------------
+
+
+Settings = TypeVar("Settings")
 
 
 class Client(RetryingClient):
@@ -312,7 +326,7 @@ class Client(RetryingClient):
         random: The client's own random stream. Draw from it to keep runs reproducible.
     """
 
-    def __init__(self, host: Host, world: World, does: Does, parameters: Any) -> None:
+    def __init__(self, host: Host, world: World, does: Does[Settings], parameters: Settings) -> None:
         super().__init__(host, world, ClientParameters())
         self.random = host.random
         self._process = does(self, parameters)
@@ -346,7 +360,7 @@ class Client(RetryingClient):
     def _wake(self) -> None:
         self._awake.succeed()
 
-    def execute(self, *command: Any) -> Event:
+    def execute(self, *command: object) -> Event:
         """Send a command to the leader, and retry until it is executed or one second has passed.
 
         Args:
@@ -359,15 +373,17 @@ class Client(RetryingClient):
         self._answers[self.submit(command)] = answer = self._kernel.event()
         return answer
 
-    def _complete(self, command: Any, outcome: Any, value: Any, node: str, term: int) -> None:
+    def _complete(
+        self, command: Command, outcome: OperationOutcome, value: object, node: str, term: int
+    ) -> None:
         super()._complete(command, outcome, value, node, term)
         self._answers.pop(command.serial).succeed((outcome, value))
 
 
-Does = Callable[[Client, Any], Steps]
+Does = Callable[[Client, Settings], Steps]
 
 
-def workload(does: Does, parameters: type) -> WorkloadSpec:
+def workload(does: Does[Settings], parameters: type[Settings]) -> WorkloadSpec:
     """Build a workload in which each client runs a generator function as a SimPy process.
 
     A scenario refers to the result as `workload: {name: "module:SPEC"}`. The protocol must keep a replicated
@@ -396,7 +412,7 @@ def workload(does: Does, parameters: type) -> WorkloadSpec:
         'writer'
     """
 
-    def attach(values: Any, world: World) -> dict[str, ExtraNode]:
+    def attach(values: Settings, world: World) -> dict[str, ExtraNode]:
         name = world.protocol.name
         if not keeps_log(world.protocol):
             raise UserError(f"{does.__name__}: the nodes of {name} keep no log for clients to write to")

@@ -36,12 +36,12 @@ class ClientFailures:
         self._listeners["crashed"].append(self._on_crash)
         world.finalizers.append(self.interrupt)
 
-    def sent(self, serial: int, now_ns: int) -> None:
+    def on_sent(self, serial: int, now_ns: int) -> None:
         """Note that a request was sent for the first time."""
         if now_ns >= self._world.tally.from_ns:
             self._open[serial] = now_ns, self._period
 
-    def ended(self, serial: int, now_ns: int, is_ok: bool) -> None:
+    def on_ended(self, serial: int, now_ns: int, is_ok: bool) -> None:
         """Note that a request succeeded, or that the client gave it up."""
         if serial not in self._open:
             return
@@ -72,7 +72,7 @@ class ClientFailures:
         self.interrupt()
         # The next incarnation has listeners of its own. The old lists stay whole, since one is being read.
         for kind, own in (("paused", self.interrupt), ("crashed", self._on_crash)):
-            self._listeners[kind] = [each for each in self._listeners[kind] if each != own]
+            self._listeners[kind] = [listener for listener in self._listeners[kind] if listener != own]
 
     def _fail(self, sent_ns: int, period: _Period) -> None:
         if period.failed_ns is None or sent_ns < period.failed_ns:

@@ -16,7 +16,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from protocols.api import MS, NodeId, parameter, record
 from sim.rng.distributions import Constant
@@ -103,12 +103,12 @@ class Publisher(Application):
             self.work(lambda: self._commit(term, configuration))
 
     def _commit(self, term: int, configuration: Action) -> None:
-        def committed(reply: StoreReply) -> None:
+        def on_committed(reply: StoreReply) -> None:
             self._committing = False
             if reply.accepted:
                 self._push(term, configuration, reply)
 
-        self.calls.write(term, configuration[:1], committed)
+        self.calls.write(term, configuration[:1], on_committed)
 
     def _push(self, term: int, configuration: Action, reply: StoreReply) -> None:
         """Push a configuration. If terms are unordered, the generation in `reply` is the fencing token."""
@@ -192,20 +192,20 @@ class ConfigurationChecker(AnomalyChecker):
         self._newest_at = dict.fromkeys(name_subscribers(parameters), (0, 0))  # (number, arrival time)
         self._interval_ns = parameters.interval
 
-    def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: Any) -> None:
+    def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: int | None) -> None:
         """Check a commit at the registry, or an update of a subscriber whose previous number was `result`."""
         if resource == RESOURCE:
-            self._committed(node, term, action[0])
+            self._check_commit(node, term, action[0])
         elif result is not None:
-            self._applied(resource, node, term, action[0], result)
+            self._check_update(resource, node, term, action[0], result)
 
-    def _committed(self, node: NodeId, term: int, number: int) -> None:
+    def _check_commit(self, node: NodeId, term: int, number: int) -> None:
         publisher = self._publishers.setdefault(number, (node, term))
         if publisher != (node, term):
             detail = f"number {number} was published by {publisher[0]} in term {publisher[1]}"
             self.count("duplicate_numbers", RESOURCE, node, term, detail)
 
-    def _applied(self, subscriber: NodeId, node: NodeId, term: int, number: int, before: int) -> None:
+    def _check_update(self, subscriber: NodeId, node: NodeId, term: int, number: int, before: int) -> None:
         if number < before:
             detail = f"number {number} after number {before}"
             self.count("older_after_newer", subscriber, node, term, detail)

@@ -10,11 +10,13 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from protocols.api import SECOND, NodeId
 from protocols.common.tcp import Connection, Connections
+from sim.workloads.fencing import OwnerQuery, OwnerReply
 from sim.workloads.registry import RESOURCE
+from sim.workloads.resource import StoreRead, StoreReply, StoreWrite
 from sim.workloads.timer_queue import TimerQueue
 
 if TYPE_CHECKING:
@@ -36,12 +38,14 @@ class ConnectionPool:
     network in its timeouts, but not for faults.
     """
 
-    def __init__(self, node: Node, on_reply: Callable[[NodeId, Any], None], patience_ns: int) -> None:
+    def __init__(
+        self, node: Node, on_reply: Callable[[NodeId, StoreReply | OwnerReply], None], patience_ns: int
+    ) -> None:
         assert node.host is not None
         self._node = node
         self._on_reply = on_reply
         self._patience_ns = patience_ns
-        self._connections = Connections(node.host, self._delivered, self._closed, lambda service: False)
+        self._connections = Connections(node.host, self._on_delivered, self._on_closed, lambda service: False)
         self._idle: defaultdict[NodeId, list[Connection]] = defaultdict(list)
         self._busy: dict[Connection, int] = {}  # with the serial number of the attempt
         self._serial = 0
@@ -53,10 +57,10 @@ class ConnectionPool:
         """Open a connection ahead of time, so that a new leader's first request needs no handshake."""
         self._idle[RESOURCE].append(self._connections.open(RESOURCE))
 
-    def send(self, to: NodeId, request: Any) -> None:
+    def send(self, to: NodeId, request: StoreWrite | StoreRead | OwnerQuery) -> None:
         """Send a request on a connection that carries no other."""
         connection = self._take(to)
-        connect_ns, request_ns = self._timeouts(to)
+        connect_ns, request_ns = self._get_timeouts(to)
         self._serial += 1
         self._busy[connection] = self._serial
         if not connection.opened:
@@ -73,7 +77,7 @@ class ConnectionPool:
             self._connections.close(connection)
         return self._connections.open(to)
 
-    def _timeouts(self, to: NodeId) -> tuple[int, int]:
+    def _get_timeouts(self, to: NodeId) -> tuple[int, int]:
         """Return how long to wait for a connection to a resource, and how long for its answer."""
         if to not in self._timeouts_ns:
             round_trip_ns = self._node.network.slow_round_trip_ns(self._node.name, to)
@@ -83,7 +87,7 @@ class ConnectionPool:
             )
         return self._timeouts_ns[to]
 
-    def _delivered(self, connection: Connection, reply: Any) -> None:
+    def _on_delivered(self, connection: Connection, reply: StoreReply | OwnerReply) -> None:
         self._busy.pop(connection, None)
         idle = self._idle[connection.peer]
         idle.append(connection)
@@ -91,7 +95,7 @@ class ConnectionPool:
             self._connections.close(idle.pop(0))
         self._on_reply(connection.peer, reply)
 
-    def _closed(self, connection: Connection) -> None:
+    def _on_closed(self, connection: Connection) -> None:
         self._busy.pop(connection, None)
 
     def _is_unanswered(self, attempt: _Attempt) -> bool:

@@ -13,9 +13,9 @@ from __future__ import annotations
 from collections import defaultdict, deque
 from collections.abc import Iterable
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from protocols.api import NodeId, ProtocolSpec, Request, parameter, record
+from protocols.api import NodeId, Outcome, ProtocolSpec, Request, parameter, record
 from sim.rng.distributions import Constant
 from sim.workloads import replicated_database
 from sim.workloads.application import Application, Applications
@@ -76,7 +76,7 @@ def check(parameters: Parameters) -> Iterable[str]:
         yield "a loyal client never changes its server, so it cannot follow a health_check"
 
 
-def list_notices(parameters: Parameters, protocol: ProtocolSpec, settings: Any) -> Iterable[str]:
+def list_notices(parameters: Parameters, protocol: ProtocolSpec, settings: object) -> Iterable[str]:
     """Yield a line for each setting that has no effect with the store that is used, or overloads it."""
     has_replicas = _has_replicas(parameters, protocol)
     store = "primary" if has_replicas else "log"
@@ -90,6 +90,7 @@ def list_notices(parameters: Parameters, protocol: ProtocolSpec, settings: Any) 
         yield f"workload.reads has no effect: with {protocol.name}, every command is simulated as a write"
     if parameters.health_check and not has_replicas:
         yield "workload.health_check has no effect, because there is no primary with replicas"
+    # The utilisation of one key. A rate is stored as the interval between two commands.
     load = parameters.work * (1 - parameters.reads) / (parameters.rate * parameters.keys)
     if load >= _BUSY and _name_resources(parameters, protocol):
         yield (
@@ -111,7 +112,7 @@ class Primary(Application):
     def __init__(self, node: Node, world: World, parameters: Parameters) -> None:
         work = Constant(parameters.work)
         super().__init__(node, world, parameters.fenced, parameters.attempt_timeout, work)
-        self._waiting: defaultdict[Any, deque[Request]] = defaultdict(deque)
+        self._waiting: defaultdict[int, deque[Request]] = defaultdict(deque)
         self.handlers[Request] = self.on_request
 
     def start(self, term: int) -> None:
@@ -132,7 +133,8 @@ class Primary(Application):
             self.answer(request, "not_leader")
             return
         queue = self._waiting[request.command[1]]
-        if all((queued.client, queued.serial) != (client, request.serial) for queued in queue):
+        is_retry = any((queued.client, queued.serial) == (client, request.serial) for queued in queue)
+        if not is_retry:
             queue.append(request)
             if len(queue) == 1:
                 self._read(request)
@@ -159,16 +161,16 @@ class Primary(Application):
             self.work(lambda: self._write(request, term, version))
 
     def _write(self, request: Request, term: int, version: int) -> None:
-        def written(reply: StoreReply) -> None:
+        def on_written(reply: StoreReply) -> None:
             if reply.accepted:
                 self._finish(request, "ok", None, term)
             else:  # if this was a retry, an earlier attempt may have been accepted
                 self._finish(request, "unknown")
 
         _, key, value = request.command
-        self.calls.write(term, (key, value, version, (request.client, request.serial)), written)
+        self.calls.write(term, (key, value, version, (request.client, request.serial)), on_written)
 
-    def _finish(self, request: Request, outcome: Any, value: Any = None, term: int = -1) -> None:
+    def _finish(self, request: Request, outcome: Outcome, value: object = None, term: int = -1) -> None:
         """Reply to the client, and start the next command for the same key."""
         self.answer(request, outcome, value, term)
         queue = self._waiting[request.command[1]]
@@ -185,8 +187,8 @@ Update = tuple[NodeId, int]
 class Put:
     """The store's durable record of a write: the new value, the client's command and the leader's request."""
 
-    key: Any
-    value: Any
+    key: int
+    value: object
     update: Update
     request: tuple[NodeId, int]
 
@@ -195,11 +197,11 @@ class Put:
 class StoreImage(ResourceImage):
     """The store's disk: the version and value of each key, and the executed commands and requests."""
 
-    rows: dict[Any, tuple[int, Any]] = field(default_factory=dict)
+    rows: dict[int, tuple[int, object]] = field(default_factory=dict)
     done: set[Update] = field(default_factory=set)
     requests: set[tuple[NodeId, int]] = field(default_factory=set)
 
-    def row(self, key: Any) -> tuple[int, Any]:
+    def get_row(self, key: int) -> tuple[int, object]:
         """Return the version and value of a key. A key that was never written has version 0."""
         return self.rows.get(key, (0, None))
 
@@ -209,7 +211,7 @@ class StoreImage(ResourceImage):
 
     def apply_own(self, record: Put) -> None:
         """Apply a write, and increment the version of its key."""
-        self.rows[record.key] = (self.row(record.key)[0] + 1, record.value)
+        self.rows[record.key] = (self.get_row(record.key)[0] + 1, record.value)
         self.done.add(record.update)
         self.requests.add(record.request)
 
@@ -224,14 +226,14 @@ class KeyValueStore(Resource):
         if not self.image.is_changed_by(source, write):
             return None
         key, value, _, update = write.action
-        version = self.image.row(key)[0]
+        version = self.image.get_row(key)[0]
         self.write(Put(key, value, update, (source, write.number)))
         return version
 
-    def handle_read(self, query: Action) -> tuple[int, Any, bool]:
+    def handle_read(self, query: Action) -> tuple[int, object, bool]:
         """Return the version and value of a row, and whether the queried command was already executed."""
         key, update = query
-        return *self.image.row(key), update in self.image.done
+        return *self.image.get_row(key), update in self.image.done
 
 
 class UpdateChecker(AnomalyChecker):
@@ -239,11 +241,11 @@ class UpdateChecker(AnomalyChecker):
 
     def __init__(self, world: World) -> None:
         super().__init__(world, SPEC.anomalies)
-        self._history: defaultdict[Any, list[Update]] = defaultdict(list)
+        self._history: defaultdict[int, list[Update]] = defaultdict(list)
         self._overwritten: dict[Update, tuple[NodeId, int]] = {}  # the (node, term) that overwrote each
         self._acknowledged: set[Update] = set()
 
-    def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: Any) -> None:
+    def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: int | None) -> None:
         """Check a write that replaced version `result`. It overwrites all updates since the version read."""
         if result is None:
             return

@@ -15,7 +15,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from protocols.api import MS, RELEASED, NodeId, ProtocolSpec, longest_poll_ns, parameter, record
 from sim.rng.distributions import Uniform
@@ -79,7 +79,7 @@ def check(parameters: Parameters) -> Iterable[str]:
         yield "notification_timeout must be longer than gap"
 
 
-def list_notices(parameters: Parameters, protocol: ProtocolSpec, settings: Any) -> Iterable[str]:
+def list_notices(parameters: Parameters, protocol: ProtocolSpec, settings: object) -> Iterable[str]:
     """Yield a line if the protocol runs a scheduled job that can end inside the critical section."""
     if protocol.schedule is None:
         return
@@ -122,17 +122,17 @@ class Holder(Application):
         if term is not None:
             self._visit += 1
             visit = self._visit
-            self.calls.write(term, ("enter", visit), lambda reply: self._entered(term, visit, reply))
+            self.calls.write(term, ("enter", visit), lambda reply: self._on_entered(term, visit, reply))
 
-    def _entered(self, term: int, visit: int, reply: StoreReply) -> None:
+    def _on_entered(self, term: int, visit: int, reply: StoreReply) -> None:
         if reply.accepted and reply.result is not None:
             # Leadership is not checked again before the write, although the node may be paused meanwhile.
             leave = "leave", visit, reply.result
-            self.work(lambda: self.calls.write(term, leave, lambda reply: self._left()))
+            self.work(lambda: self.calls.write(term, leave, lambda reply: self._on_left()))
         else:
             self._next.set(self._parameters.gap)
 
-    def _left(self) -> None:
+    def _on_left(self) -> None:
         self._next.set(self._parameters.gap)  # `stop` cancels it if leadership ends first
         if self._releases:
             resign(self.node)
@@ -194,9 +194,9 @@ class SectionChecker(AnomalyChecker):
         self._free_since: int | None = None
         self._poll_ns = longest_poll_ns(world.parameters)
         self._was_released = False
-        world.trace.listen("followed", self._followed)
+        world.trace.listen("followed", self._on_followed)
 
-    def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: Any) -> None:
+    def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: int | None) -> None:
         """Check an entry, or a write that replaced version `result` and ended a visit."""
         kind, visit, *read = action
         if result is None:
@@ -205,6 +205,7 @@ class SectionChecker(AnomalyChecker):
             self._enter(node, term, visit)
             return
         self.leave(node, visit)
+        # The versions that were written between this visit's read and its write are lost.
         if lost := set(range(read[0] + 1, result + 1)) - self._lost:
             self._lost |= lost
             detail = f"wrote over version {result}, having read version {read[0]}"
@@ -212,7 +213,8 @@ class SectionChecker(AnomalyChecker):
 
     def _enter(self, node: NodeId, term: int, visit: int) -> None:
         """Record that a node entered, unless it has abandoned the visit or the request is a retry."""
-        if visit <= self._last_ended.get(node, -1) or visit == self._inside.get(node, (0, -1))[1]:
+        _, current_visit = self._inside.get(node, (0, -1))
+        if visit <= self._last_ended.get(node, -1) or visit == current_visit:
             return
         self._hand_over(node, term)
         if self._parameters.fenced:  # holders with lower terms are fenced off and no longer count
@@ -231,9 +233,10 @@ class SectionChecker(AnomalyChecker):
         if node in self._inside and self._inside[node][1] <= visit:  # a late write ends no later visit
             del self._inside[node]
 
-    def _followed(self, node: NodeId, reason: str) -> None:
+    def _on_followed(self, node: NodeId, reason: str) -> None:
         if reason == "crashed":  # its request to enter may still arrive
-            self.leave(node, (self.world.nodes[node].incarnation + 1) * VISITS_PER_INCARNATION - 1)
+            last_possible_visit = (self.world.nodes[node].incarnation + 1) * VISITS_PER_INCARNATION - 1
+            self.leave(node, last_possible_visit)
         if node == self._holder:
             self._free_since = self.world.now
             self._was_released = reason in RELEASED

@@ -150,11 +150,11 @@ class Claim:
         """Return whether the protocol has announced the attempt to acquire the lock under `token`."""
         return token == self._token
 
-    def expected(self, token: int) -> int | None:
+    def get_predecessor(self, token: int) -> int | None:
         """Return the expected predecessor of the leadership with this token, or None if it is unknown."""
         return self._predecessor if self.has_begun(token) else None
 
-    def answered(self, term: int, accepted: bool, admitted: Admitted) -> None:
+    def on_reply(self, term: int, accepted: bool, admitted: Admitted) -> None:
         """Learn the owner from a reply, and resign if the resource rejected the current leadership."""
         self.learn(admitted)
         if not accepted and self._node.leads() == term:

@@ -6,7 +6,7 @@ listed function does is unknown, so each call stands for one request to the reso
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, ClassVar
+from typing import TYPE_CHECKING, ClassVar
 
 from protocols.api import NodeId, record
 from sim.trace.records import WriteJudged
@@ -55,22 +55,22 @@ class WriteChecker(AnomalyChecker):
         self._led_at_ns: dict[int, int] = {}  # by term
         self._first_write_ns: dict[tuple[NodeId, int, str], int] = {}  # by process and line
         self._reported: set[tuple[str, tuple[NodeId, ...]]] = set()
-        world.trace.listen("led", self._led)
+        world.trace.listen("led", self._on_led)
 
-    def _led(self, node: NodeId, term: int) -> None:
+    def _on_led(self, node: NodeId, term: int) -> None:
         self._led_at_ns.setdefault(term, self.world.now)
 
-    def sent(self, origin: Origin) -> None:
+    def on_sent(self, origin: Origin) -> None:
         """Begin to time a request to a server, unless the calls of functions decide the availability."""
         if not self._has_functions:
             self.world.trace.emit("store_requested_once", origin.node, origin.sent_at_ns)
 
-    def received(self, origin: Origin) -> None:
+    def on_received(self, origin: Origin) -> None:
         """Note that a server has read a request."""
         if not self._has_functions:
             self.world.trace.emit("store_confirmed", origin.node, origin.sent_at_ns)
 
-    def executed(self, server: NodeId, origin: Origin, is_certain: bool = True) -> None:
+    def on_executed(self, server: NodeId, origin: Origin, is_certain: bool = True) -> None:
         """Judge a request that has changed a server's data.
 
         A user's own server does not say whether it has. It is then assumed to reject outdated tokens if the
@@ -81,7 +81,7 @@ class WriteChecker(AnomalyChecker):
         is_outdated = origin.term < self._highest.get(origin.store, NEVER_LED)
         self._judge(server, origin, accepted=is_certain or not (self.fenced and is_outdated))
 
-    def call_arrived(self, origin: Origin, accepted: bool) -> None:
+    def on_call_arrived(self, origin: Origin, accepted: bool) -> None:
         """Judge the request that stands for a call.
 
         The caller did not wait for it, as it would for a real one. A request that was made in good time and
@@ -94,7 +94,7 @@ class WriteChecker(AnomalyChecker):
         else:
             self._judge(RESOURCE, origin, accepted)
 
-    def overlapped(self, node: NodeId, function: str, other: NodeId) -> None:
+    def report_overlap(self, node: NodeId, function: str, other: NodeId) -> None:
         """Report a call that began while one was in progress on the node `other`."""
         evidence = f"{node} called {function} while leader-only work was still running on {other}"
         self.made_at = ""
@@ -161,8 +161,8 @@ class _CallStore(Resource):
 
     checker: WriteChecker
 
-    def _record_write(self, node: NodeId, write: StoreWrite, accepted: bool, result: Any) -> None:
-        self.checker.call_arrived(write.action[0], accepted)
+    def _record_write(self, node: NodeId, write: StoreWrite, accepted: bool, result: object) -> None:
+        self.checker.on_call_arrived(write.action[0], accepted)
 
 
 def own_writes(has_functions: bool, servers: tuple[NodeId, ...]) -> WorkloadSpec:

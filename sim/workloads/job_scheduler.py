@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from protocols.api import MS, NodeId, parameter, record
 from sim.engine.clock import WALL_EPOCH_NS
@@ -82,19 +82,19 @@ class JobScheduler(Application):
 
     def _on_last_job(self, reply: StoreReply) -> None:
         if reply.accepted:
-            overdue = (self._local_ns() - self._parameters.catch_up) // self._parameters.interval
-            self._next_job = max(reply.result + 1, overdue + 1, 1)
+            last_skipped = (self._read_clock_ns() - self._parameters.catch_up) // self._parameters.interval
+            self._next_job = max(reply.result + 1, last_skipped + 1, 1)
             self._schedule_next()
 
-    def _local_ns(self) -> int:
+    def _read_clock_ns(self) -> int:
         return self.host.wall() - WALL_EPOCH_NS
 
     def _schedule_next(self) -> None:
-        self._tick.set(max(0, self._next_job * self._parameters.interval - self._local_ns()))
+        self._tick.set(max(0, self._next_job * self._parameters.interval - self._read_clock_ns()))
 
     def _check(self) -> None:
         """Check leadership, then start the job when the work is done."""
-        if self._next_job * self._parameters.interval > self._local_ns():
+        if self._next_job * self._parameters.interval > self._read_clock_ns():
             self._schedule_next()  # the wall clock was set back while the timer was running
             return
         term, job = self.node.leads(), self._next_job
@@ -160,7 +160,7 @@ class ScheduleChecker(AnomalyChecker):
         """The first job that can be late or missed. Earlier ones were due before there was a leader."""
         return (self.first_read_ns or 0) // self._parameters.interval + 1
 
-    def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: Any) -> None:
+    def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: bool) -> None:
         """Check whether a job that started is a duplicate or late."""
         if not result:
             return

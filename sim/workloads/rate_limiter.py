@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from protocols.api import MS, NodeId, Request, parameter, record
 from sim.engine.clock import WALL_EPOCH_NS
@@ -74,7 +74,7 @@ class Limiter(Application):
 
     def start(self, term: int) -> None:
         """Load the counts of the recent windows from the backend."""
-        self.calls.read(term, (self._window() - 1,), lambda reply: self._on_counts(term, reply))
+        self.calls.read(term, (self._get_window() - 1,), lambda reply: self._on_counts(term, reply))
 
     def stop(self) -> None:
         """Stop admitting requests."""
@@ -91,12 +91,12 @@ class Limiter(Application):
         self._admitted |= Counter(dict(reply.result))
         self._ready_term = self._counted_term = term
 
-    def _window(self) -> int:
+    def _get_window(self) -> int:
         return self.host.wall() // self._parameters.window
 
     def on_request(self, client: NodeId, request: Request) -> None:
         """Check leadership and the counter. Forward an admitted request when the work is done."""
-        term, window = self.node.leads(), self._window()
+        term, window = self.node.leads(), self._get_window()
         if term is None or term != self._ready_term:
             self.answer(request, "not_leader")
         elif self._admitted[window] >= self._parameters.limit:
@@ -107,13 +107,13 @@ class Limiter(Application):
             self.work(lambda: self._serve(term, window, request))
 
     def _serve(self, term: int, window: int, request: Request) -> None:
-        def served(reply: StoreReply) -> None:
+        def on_served(reply: StoreReply) -> None:
             if reply.accepted:
                 self.answer(request, "ok", True, term)
             else:
                 self.answer(request, "not_leader")
 
-        self.calls.write(term, (window,), served)
+        self.calls.write(term, (window,), on_served)
 
 
 @record
@@ -155,7 +155,8 @@ class LimitedBackend(Resource):
 
     def handle_read(self, query: Action) -> tuple[tuple[int, int], ...]:
         """Return (window, number of requests served) for the queried window and all later ones."""
-        return tuple(pair for pair in sorted(self.image.counts.items()) if pair[0] >= query[0])
+        counts = sorted(self.image.counts.items())
+        return tuple((window, served) for window, served in counts if window >= query[0])
 
 
 class WindowChecker(AnomalyChecker):
@@ -167,7 +168,7 @@ class WindowChecker(AnomalyChecker):
         self._served: Counter[int] = Counter()
         self.refused: Counter[int] = Counter()  # per window; the leaders increment it
 
-    def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: Any) -> None:
+    def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: bool) -> None:
         """Count a served request against its window. A false `result` marks a retry."""
         if not result:
             return

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from protocols.api import MS, SECOND, Host, NodeId
 from protocols.common.replication import FindPrimary, Position, PrimaryIs
+from sim.trace.records import OperationOutcome
 from sim.workloads.client import ClientParameters, Command, Draw, OpenLoopClient, name_clients
 from sim.workloads.registry import LOST_WRITE_PERIOD, UPDATES_LOST, ExtraNode
 from sim.workloads.resource import AnomalyChecker
@@ -40,12 +41,12 @@ class LostWrites(AnomalyChecker):
         super().__init__(world, (*UPDATES_LOST, LOST_WRITE_PERIOD))
         self._positions: defaultdict[tuple[NodeId, int], list[Position]] = defaultdict(list)
         self._confirmations: defaultdict[NodeId, list[_Confirmation]] = defaultdict(list)
-        world.trace.listen("written", self._written)
+        world.trace.listen("written", self._on_written)
 
-    def _written(self, node: NodeId, client: NodeId, serial: int, position: Position) -> None:
+    def _on_written(self, node: NodeId, client: NodeId, serial: int, position: Position) -> None:
         self._positions[client, serial].append(position)
 
-    def confirmed(self, client: NodeId, serial: int, node: NodeId, term: int) -> None:
+    def on_confirmed(self, client: NodeId, serial: int, node: NodeId, term: int) -> None:
         """Record that a client has received the confirmation of a write."""
         confirmation = _Confirmation(term, self.world.now, client, self._positions[client, serial])
         self._confirmations[node].append(confirmation)
@@ -53,7 +54,7 @@ class LostWrites(AnomalyChecker):
     def close(self) -> None:
         """Count each unbroken series of lost writes that one primary confirmed."""
         self.measure("lost_write_period", 0)
-        final = self._final_position()
+        final = self._find_final_position()
 
         def term_if_lost(write: _Confirmation) -> int | None:
             return None if any(map(final.includes, write.positions)) else write.term
@@ -68,7 +69,7 @@ class LostWrites(AnomalyChecker):
                     self.measure("lost_write_period", times[-1] - times[0])
                     self.world.tally.lost_later += sum(at_ns > self.world.tally.until_ns for at_ns in times)
 
-    def _final_position(self) -> Position:
+    def _find_final_position(self) -> Position:
         """Return the position of the final primary or, without one, that of the newest confirmed write."""
         if (leader := self.world.leader()) is not None:
             process: Any = self.world.nodes[leader].process
@@ -99,7 +100,7 @@ class DatabaseClient(OpenLoopClient):
             gives_up_ns = max(command.invoked_at for command in looking) + self._parameters.deadline
             world.leader_events.on_store_requested(primary, 0, patience_ns=gives_up_ns - world.now)
 
-    def submit(self, command: tuple[Any, ...]) -> int:
+    def submit(self, command: tuple[object, ...]) -> int:
         """Begin a write. Every primary counts as waiting for it, wherever the client sends it.
 
         The exception is a primary that other clients reach and this one does not. At a low rate of writes,
@@ -108,7 +109,7 @@ class DatabaseClient(OpenLoopClient):
         world = self._world
         for node in world.contenders:
             if self._reaches(self._host.id, node) or not any(
-                self._reaches(c, node) for c in world.group.clients
+                self._reaches(client, node) for client in world.group.clients
             ):
                 world.leader_events.on_store_requested(node, world.now, patience_ns=self._parameters.deadline)
         return super().submit(command)
@@ -117,10 +118,12 @@ class DatabaseClient(OpenLoopClient):
         network = self._world.network
         return not (network.is_cut(client, node) or network.is_cut(node, client))
 
-    def _complete(self, command: Command, outcome: Any, value: Any, node: str, term: int) -> None:
+    def _complete(
+        self, command: Command, outcome: OperationOutcome, value: object, node: str, term: int
+    ) -> None:
         super()._complete(command, outcome, value, node, term)
         if outcome == "ok":
-            self._lost.confirmed(self._host.id, command.serial, node, term)
+            self._lost.on_confirmed(self._host.id, command.serial, node, term)
             self._world.trace.emit("write_confirmed", node, term)
             self._world.leader_events.on_store_confirmed(node, command.invoked_at)
 
@@ -163,6 +166,7 @@ class HealthCheckedClient(DatabaseClient):
         self._choose()
 
     def _choose(self) -> None:
+        # The highest term wins. Within a term the current target stays, so that the client does not flap.
         named = [
             (answer.term, answer.node == self._target, self._servers.index(answer.node))
             for check, answer in self._answers.values()
@@ -198,7 +202,7 @@ def create_clients(
     lost = LostWrites(world)
     world.trace.listen("served", partial(_on_served, world))
 
-    def create(host: Host, image: Any) -> DatabaseClient:
+    def create(host: Host, image: object) -> DatabaseClient:
         if health_check_ns:
             return HealthCheckedClient(host, world, parameters, draw, lost, health_check_ns)
         return DatabaseClient(host, world, parameters, draw, lost)

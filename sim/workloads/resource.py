@@ -69,7 +69,7 @@ class Durable:
     source: NodeId
     request: StoreWrite | StoreRead
     accepted: bool
-    result: Any
+    result: object
     standing: Standing | None = None
     changes_data: bool = True
 
@@ -96,7 +96,7 @@ class ResourceImage:
 
     admitted = NONE_ADMITTED
 
-    def apply(self, record: Any) -> None:
+    def apply(self, record: object) -> None:
         """Apply one record to the state."""
         if type(record) is Admitted:
             self.admitted = record
@@ -190,7 +190,7 @@ class AnomalyChecker:
                 self.world.trace.add_event(AnomalyTotal(self.world.now, name, totals[name]))
 
 
-def list_in_flight(world: World, node: NodeId) -> Iterator[tuple[NodeId, Any]]:
+def list_in_flight(world: World, node: NodeId) -> Iterator[tuple[NodeId, object]]:
     """Yield the target and payload of each message that a machine's TCP may yet deliver, even for orphans."""
     for end in world.nodes[node].tcp.connections.values():
         other_end = world.nodes[end.peer].tcp.connections.get((node, end.id, not end.opener))
@@ -243,13 +243,15 @@ class Resource:
     def start(self) -> None:
         """Do nothing: a resource only reacts to requests."""
 
-    def handle_write(self, source: NodeId, write: StoreWrite) -> Any:
+    def handle_write(self, source: NodeId, write: StoreWrite) -> object:
         """Execute an accepted write and return its result. Use `write` for changes that must be durable."""
+        return None
 
-    def handle_read(self, query: Action) -> Any:
+    def handle_read(self, query: Action) -> object:
         """Return the result of an accepted read."""
+        return None
 
-    def write(self, record: Any) -> None:
+    def write(self, record: object) -> None:
         """Apply a record to the state in memory, and save it to disk."""
         self.image.apply(record)
         self.host.save(record)
@@ -289,7 +291,8 @@ class Resource:
         request = durable.request
         if isinstance(request, StoreWrite):
             term = self.checker.world.nodes[durable.source].terms.of(request.term)
-            if durable.accepted and term < self._highest_term and not durable.changes_data:  # late, not stale
+            is_late = durable.accepted and term < self._highest_term
+            if is_late and not durable.changes_data:  # such as a retry, which is not a stale write
                 self.checker.on_write(self.host.id, durable.source, term, request.action, durable.result)
             else:
                 self._record_write(durable.source, request, durable.accepted, durable.result)
@@ -307,7 +310,7 @@ class Resource:
         self.checker.world.trace.emit("answered_leader", self.host.id, node, term)
         self.checker.on_read(term)
 
-    def _record_write(self, node: NodeId, write: StoreWrite, accepted: bool, result: Any) -> None:
+    def _record_write(self, node: NodeId, write: StoreWrite, accepted: bool, result: object) -> None:
         world, resource, highest = self.checker.world, self.host.id, self._highest_term
         term = world.nodes[node].terms.of(write.term)
         self._highest_term = max(highest, term)

@@ -24,10 +24,11 @@ class SkippedRuns(AnomalyChecker):
         super().__init__(world, (MISSED,))
         self._interval_ns = interval_ns
         self._begun: set[int] = set()
-        world.trace.listen("led", self._led)
+        world.trace.listen("led", self._on_led)
 
-    def _led(self, node: NodeId, term: int) -> None:
-        self._begun.add((self.world.now + self._interval_ns // 2) // self._interval_ns)
+    def _on_led(self, node: NodeId, term: int) -> None:
+        nearest_run = (self.world.now + self._interval_ns // 2) // self._interval_ns
+        self._begun.add(nearest_run)
 
     def close(self) -> None:
         """Count the runs that were due within the duration, except one that may still be taking the lock."""

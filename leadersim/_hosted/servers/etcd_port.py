@@ -358,7 +358,7 @@ class Gateway(EtcdService):
         connection.owner = connection.owner or GatewayClient(connection, self)
         if payload.origin is not None:
             connection.owner.origin = payload.origin
-            WriteChecker.current.received(payload.origin)
+            WriteChecker.current.on_received(payload.origin)
         connection.owner.http.receive(payload.data)
 
     def _on_closed(self, connection: Connection) -> None:

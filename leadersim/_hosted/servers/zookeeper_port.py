@@ -226,7 +226,7 @@ class WirePeer(QuorumPeer):
             self.service.on_closed(client)
         else:
             if packet.origin is not None:
-                WriteChecker.current.received(packet.origin)
+                WriteChecker.current.on_received(packet.origin)
             for request in client.packets(packet.data):
                 if type(request) is Call and request.operation[0] in WRITES:
                     PROPOSALS.add(request.operation, packet.origin)

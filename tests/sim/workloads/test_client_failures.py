@@ -27,9 +27,9 @@ class Bench:
     def request(self, sent_ms: int, ended_ms: int | None = None, is_ok: bool = True) -> None:
         """Let a request be sent, and end unless `ended_ms` is None."""
         call_at, failures = self.cluster.kernel.call_at, self.failures
-        call_at(sent_ms * MS, lambda _: failures.sent(sent_ms, sent_ms * MS))
+        call_at(sent_ms * MS, lambda _: failures.on_sent(sent_ms, sent_ms * MS))
         if ended_ms is not None:
-            call_at(ended_ms * MS, lambda _: failures.ended(sent_ms, ended_ms * MS, is_ok))
+            call_at(ended_ms * MS, lambda _: failures.on_ended(sent_ms, ended_ms * MS, is_ok))
 
     def failing(self) -> list[tuple[int, int]]:
         """End the run at 9 s, and return the recorded periods."""

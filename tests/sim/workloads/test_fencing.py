@@ -64,20 +64,20 @@ def test_the_predecessor_is_the_owner_known_before_the_attempt() -> None:
     desk.claim.begin(70)
     desk.hear(token=6, generation=2)
 
-    assert desk.claim.expected(70) == 5
+    assert desk.claim.get_predecessor(70) == 5
     desk.claim.begin(71)
-    assert (desk.claim.expected(70), desk.claim.expected(71)) == (None, 6)
+    assert (desk.claim.get_predecessor(70), desk.claim.get_predecessor(71)) == (None, 6)
 
 
 def test_the_predecessor_is_unknown_without_a_reply() -> None:
     """An unknown predecessor differs from knowing that no leader has been admitted yet (-1)."""
     desk = Desk()
     desk.claim.begin(70)
-    assert desk.claim.expected(70) is None
+    assert desk.claim.get_predecessor(70) is None
 
     desk.hear(token=-1, generation=0)
     desk.claim.begin(71)
-    assert desk.claim.expected(71) == -1
+    assert desk.claim.get_predecessor(71) == -1
 
 
 def test_an_outdated_reply_is_ignored() -> None:
@@ -86,7 +86,7 @@ def test_an_outdated_reply_is_ignored() -> None:
     desk.hear(token=5, generation=1)
     desk.claim.begin(70)
 
-    assert desk.claim.expected(70) == 6
+    assert desk.claim.get_predecessor(70) == 6
 
 
 @pytest.mark.parametrize(
@@ -98,11 +98,11 @@ def test_a_leader_that_is_refused_resigns(term: int, accepted: bool, resigned: i
     """The leader has named the wrong predecessor. It learns the owner from the reply in any case."""
     desk = Desk()
     desk.leads = 7
-    desk.claim.answered(term, accepted, Admitted(9, 3))
+    desk.claim.on_reply(term, accepted, Admitted(9, 3))
     desk.claim.begin(70)
 
     assert desk.resigned == resigned
-    assert desk.claim.expected(70) == 9
+    assert desk.claim.get_predecessor(70) == 9
 
 
 @pytest.mark.parametrize(
