@@ -305,7 +305,7 @@ def _documents(path: Path, text: str) -> Iterator[yaml_document.Document]:
     # A snippet that was copied from a screen may be indented.
     for part in re.split(r"(?m)^ *--- *\r?$", text, maxsplit=1000):
         document = yaml_document.Document(str(path), {})
-        values = yaml_document.parse_value("\n" * lines_before + part, document)
+        values: Any = yaml_document.parse_value("\n" * lines_before + part, document)
         document.values = {} if values is None else values
         lines_before += part.count("\n")
         yield document

@@ -35,7 +35,7 @@ from sim.faults.process import Pause
 from sim.rng.distributions import Distribution
 from sim.rng.sampling import quantiles
 from sim.scenario import Scenario
-from sim.scenario.components import Component
+from sim.scenario.components import ProtocolBlock
 from sim.trace.records import MembersChanged
 
 
@@ -148,7 +148,7 @@ def _with_cost_of_timeouts(mitigation: Mitigation, scenario: Scenario, changed: 
     return mitigation
 
 
-def _repairs(protocol: Component) -> Iterator[Mitigation]:
+def _repairs(protocol: ProtocolBlock) -> Iterator[Mitigation]:
     """Yield the default (or preset) value of each parameter that only `unsafe: true` let through."""
     defaults = {preset.name: preset.values() for preset in protocol.spec.presets}.get(protocol.preset, {})
     broken = broken_rules(protocol.spec, protocol.parameters)

@@ -22,7 +22,7 @@ from protocols import registry
 from sim.errors import ScenarioError, UserError
 from sim.rng.streams import Stream
 from sim.scenario import Scenario
-from sim.scenario.components import Component
+from sim.scenario.components import ProtocolBlock
 from sim.scenario.loading import find, library, read_document
 from sim.steps.file import has_steps
 from sim.syntax.trust import Trust
@@ -159,7 +159,8 @@ class Corpus:
                 self.skip(path, "only its workload, whose anomalies need not be the fault of the protocol")
         is_steady = scenario.liveness is not None and scenario.liveness.steady_ns is not None
         if is_steady and not (name == self.protocol and _is_quiescent(scenario)):
-            values["liveness"] = {key: value for key, value in values["liveness"].items() if key != "steady"}
+            liveness = scenario.written["liveness"]
+            values["liveness"] = {key: value for key, value in liveness.items() if key != "steady"}
             scenario = from_dict(values, trusted=[self.protocol])
             if is_users:
                 self.skip(path, "only `liveness.steady`, as a correct protocol may change its leader here")
@@ -167,7 +168,7 @@ class Corpus:
         case = {"schema": 2, "name": scenario.name, "seed": scenario.seed, **scenario.as_dict()}
         return case | {"faults": case.get("faults", [])}
 
-    def _check_settings(self, protocol: Component) -> None:
+    def _check_settings(self, protocol: ProtocolBlock) -> None:
         if broken := protocol.broken_rules:
             raise UserError(f"its settings break a rule: {broken[0]}")
         parameters, defaults = protocol.parameters, protocol.spec.parameters()

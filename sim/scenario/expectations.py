@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Mapping
-from typing import Annotated, Any
+from typing import Annotated
 
 from protocols.api import SECOND
 from protocols.registry import BUILT_IN
@@ -22,6 +22,7 @@ from sim.trace.expectation import (
     VIOLATION_PREFIX,
     Condition,
     MetricInfo,
+    MetricUnit,
     split_percentile,
 )
 
@@ -30,7 +31,82 @@ _LINE = re.compile(r"\s*([A-Za-z0-9_.-]+)\s*((?:==|!=|<=|>=|<|>).*)")
 _VIOLATION = re.escape(VIOLATION_PREFIX) + f"({'|'.join(PROPERTIES)})"
 
 
-def _read_count(value: Any) -> float:
+SAFETY = "safety"
+"""`expect: safety` requires only the protocol's own guarantees."""
+
+_NOT_GUARANTEED = (
+    "stale_writes", "lost_writes", "detail.violations.stale_write", "split_brain_incidents", "same_term",
+    "not_recovered", "recovery_timeouts", "detail.missed_faults", "detail.violations.assumptions_broken",
+)  # fmt: skip
+SAFETY_CONDITIONS = dict.fromkeys(_NOT_GUARANTEED, ">= 0")
+"""Allows all that fails a run without violating a guarantee, such as stale writes to an unfenced store."""
+
+
+def read_expect(written: object, context: Context) -> tuple[Condition, ...]:
+    """Parse the `expect:` block of a scenario."""
+    if written == SAFETY:
+        written = SAFETY_CONDITIONS
+    if not isinstance(written, Mapping):
+        raise ValueError(
+            f"found {describe(written)}, expected a mapping such as {{leader_changes: 1}}, or {SAFETY}"
+        )
+    parsed: list[Condition] = []
+    with collect_errors() as at:
+        for metric, comparison in written.items():
+            with at(metric):
+                line = context.document.line(("expect", metric))
+                for condition in _read_conditions(metric, comparison, line, context.metrics):
+                    _check_watched(condition, context)
+                    parsed.append(condition)
+    return tuple(parsed)
+
+
+def _read_preconditions(written: object, context: Context) -> tuple[Condition, ...]:
+    if not isinstance(written, tuple):
+        raise ValueError(f"found {describe(written)}, expected a list such as [leader_changes >= 1]")
+    parsed: list[Condition] = []
+    with collect_errors() as at:
+        for index, text in enumerate(written):
+            with at(index):
+                parsed += parse_conditions(
+                    text, context.metrics, context.document.line(("preconditions", index))
+                )
+                if parsed[-1].percentile:
+                    raise ValueError("a precondition applies to each run; state a percentile under `expect:`")
+                _check_watched(parsed[-1], context)
+    return tuple(parsed)
+
+
+def _read_conditions(
+    name: str, written: object, line: int, metrics: Mapping[str, MetricInfo]
+) -> Iterator[Condition]:
+    """Yield the conditions on one figure. `detail.violations.` may be followed by any invariant's name."""
+    unit: MetricUnit
+    if name.startswith(VIOLATION_PREFIX) and name not in metrics:
+        invariant = name.removeprefix(VIOLATION_PREFIX)
+        if invariant not in PROPERTIES:  # nothing could violate it, so the condition would always hold
+            raise ValueError(f"unknown property '{invariant}'{nearest(invariant, PROPERTIES)}")
+        metric, percentile, unit = name, "", "count"
+    else:
+        metric, percentile = read_figure(name, metrics)
+        unit = metrics[metric].unit
+    for operator, value, text in _read_comparisons(written, unit):
+        yield Condition(metric, operator, value, text, line, percentile)
+
+
+def parse_conditions(text: object, metrics: Mapping[str, MetricInfo], line: int = 0) -> tuple[Condition, ...]:
+    """Parse a line of `preconditions:`, such as `availability >= 99%`.
+
+    Raises:
+        ValueError: The line is not a condition, or its metric or value is invalid.
+    """
+    match = _LINE.fullmatch(text) if isinstance(text, str) else None
+    if match is None:
+        raise ValueError(f"found {describe(text)}, expected `metric operator value`")
+    return tuple(_read_conditions(match[1], match[2].strip(), line, metrics))
+
+
+def _read_count(value: object) -> float:
     if isinstance(value, str) and re.fullmatch("0|[1-9][0-9]{0,17}", value):
         value = int(value)
     if type(value) is not int or abs(value) > 10**18:
@@ -38,7 +114,7 @@ def _read_count(value: Any) -> float:
     return float(value)
 
 
-_UNITS: dict[str, tuple[Callable[[Any], float], str]] = {
+_UNITS: dict[MetricUnit, tuple[Callable[[object], float], str]] = {
     "seconds": (lambda value: quantities.duration(value) / SECOND, "a duration such as < 1s"),
     "fraction": (quantities.fraction, "a percentage such as >= 95%"),
     "count": (_read_count, "an integer such as 0 or >= 1"),
@@ -51,7 +127,7 @@ _UNITS: dict[str, tuple[Callable[[Any], float], str]] = {
 """For each unit of a metric: the parser of its values, and an example for error messages."""
 
 
-def _read_value(written: Any, unit: str) -> float:
+def _read_value(written: object, unit: MetricUnit) -> float:
     read, example = _UNITS[unit]
     try:
         return read(written)
@@ -59,7 +135,7 @@ def _read_value(written: Any, unit: str) -> float:
         raise ValueError(f"{str(error).partition(', expected')[0]}, expected {example}") from None
 
 
-def _read_comparisons(written: Any, unit: str) -> list[tuple[str, float, str]]:
+def _read_comparisons(written: object, unit: MetricUnit) -> list[tuple[str, float, str]]:
     """Return the operator, value and text of each comparison given for a metric. A range gives two."""
     if isinstance(written, str):
         match = _OPERATOR.fullmatch(written)
@@ -97,41 +173,13 @@ def read_figure(name: str, metrics: Mapping[str, MetricInfo]) -> tuple[str, str]
     if name in PROPERTIES:
         raise ValueError(f"'{name}' is a property; did you mean '{VIOLATION_PREFIX}{name}'?")
     prefixed = name if name.startswith(DETAIL) else DETAIL + name
-    candidates = sorted(each for each in metrics if each == prefixed or each.startswith(f"{prefixed}."))
+    candidates = sorted(known for known in metrics if known == prefixed or known.startswith(f"{prefixed}."))
     if 0 < len(candidates) <= 12:
         raise ValueError(f"unknown metric '{name}'; choose from {', '.join(candidates)}")
     with_percentile = [
-        f"{each}.{percentile}" for each in metrics if percentile and not each.startswith(DETAIL)
+        f"{known}.{percentile}" for known in metrics if percentile and not known.startswith(DETAIL)
     ]
     raise ValueError(f"unknown metric '{name}'{nearest(name, [*metrics, *with_percentile])}")
-
-
-def _read_conditions(
-    name: str, written: Any, line: int, metrics: Mapping[str, MetricInfo]
-) -> Iterator[Condition]:
-    """Yield the conditions on one figure. `detail.violations.` may be followed by any invariant's name."""
-    if name.startswith(VIOLATION_PREFIX) and name not in metrics:
-        invariant = name.removeprefix(VIOLATION_PREFIX)
-        if invariant not in PROPERTIES:  # nothing could violate it, so the condition would always hold
-            raise ValueError(f"unknown property '{invariant}'{nearest(invariant, PROPERTIES)}")
-        metric, percentile, unit = name, "", "count"
-    else:
-        metric, percentile = read_figure(name, metrics)
-        unit = metrics[metric].unit
-    for operator, value, text in _read_comparisons(written, unit):
-        yield Condition(metric, operator, value, text, line, percentile)
-
-
-def parse_conditions(text: Any, metrics: Mapping[str, MetricInfo], line: int = 0) -> tuple[Condition, ...]:
-    """Parse a line of `preconditions:`, such as `availability >= 99%`.
-
-    Raises:
-        ValueError: The line is not a condition, or its metric or value is invalid.
-    """
-    match = _LINE.fullmatch(text) if isinstance(text, str) else None
-    if match is None:
-        raise ValueError(f"found {describe(text)}, expected `metric operator value`")
-    return tuple(_read_conditions(match[1], match[2].strip(), line, metrics))
 
 
 def _check_watched(condition: Condition, context: Context) -> None:
@@ -163,53 +211,7 @@ def _explain_unchecked(name: str, context: Context) -> str:
     return ""
 
 
-def _read_preconditions(written: Any, context: Context) -> tuple[Condition, ...]:
-    if not isinstance(written, tuple):
-        raise ValueError(f"found {describe(written)}, expected a list such as [leader_changes >= 1]")
-    parsed: list[Condition] = []
-    with collect_errors() as at:
-        for index, text in enumerate(written):
-            with at(index):
-                parsed += parse_conditions(
-                    text, context.metrics, context.document.line(("preconditions", index))
-                )
-                if parsed[-1].percentile:
-                    raise ValueError("a precondition applies to each run; state a percentile under `expect:`")
-                _check_watched(parsed[-1], context)
-    return tuple(parsed)
-
-
-SAFETY = "safety"
-"""`expect: safety` requires only the protocol's own guarantees."""
-
-_NOT_GUARANTEED = (
-    "stale_writes", "lost_writes", "detail.violations.stale_write", "split_brain_incidents", "same_term",
-    "not_recovered", "recovery_timeouts", "detail.missed_faults", "detail.violations.assumptions_broken",
-)  # fmt: skip
-SAFETY_CONDITIONS = dict.fromkeys(_NOT_GUARANTEED, ">= 0")
-"""Allows all that fails a run without violating a guarantee, such as stale writes to an unfenced store."""
-
-
-def read_expect(written: Any, context: Context) -> tuple[Condition, ...]:
-    """Parse the `expect:` block of a scenario."""
-    if written == SAFETY:
-        written = SAFETY_CONDITIONS
-    if not isinstance(written, Mapping):
-        raise ValueError(
-            f"found {describe(written)}, expected a mapping such as {{leader_changes: 1}}, or {SAFETY}"
-        )
-    parsed: list[Condition] = []
-    with collect_errors() as at:
-        for metric, condition in written.items():
-            with at(metric):
-                line = context.document.line(("expect", metric))
-                for each in _read_conditions(metric, condition, line, context.metrics):
-                    _check_watched(each, context)
-                    parsed.append(each)
-    return tuple(parsed)
-
-
-def build_expect_schema(metrics: Mapping[str, MetricInfo]) -> dict[str, Any]:
+def build_expect_schema(metrics: Mapping[str, MetricInfo]) -> dict[str, object]:
     """Return the JSON Schema of `expect:`."""
     scalar = {"type": ["string", "integer"]}
     condition = {"anyOf": [scalar, {"type": "array", "items": scalar, "minItems": 1}]}

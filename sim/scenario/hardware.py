@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Annotated, Any, Literal, Self
+from typing import Annotated, Final, Literal, Self
 
 from pydantic import Field, model_validator
 
@@ -28,10 +28,10 @@ from sim.syntax.quantities import Syntax
 from sim.syntax.selectors import read_per_node
 
 
-def _read_drift(written: Any, context: Context) -> dict[str, Distribution]:
+def _read_drift(written: object, context: Context) -> dict[str, Distribution]:
     """Return the distribution of each node's clock drift. A single distribution applies to all nodes."""
 
-    def read(value: Any) -> Distribution:
+    def read(value: object) -> Distribution:
         return distributions.read(value, quantities.rate_error, context)
 
     if isinstance(written, Mapping) and written and not any(key in distributions.NAMES for key in written):
@@ -39,7 +39,7 @@ def _read_drift(written: Any, context: Context) -> dict[str, Distribution]:
     return dict.fromkeys(context.names.nodes if context.names else (), read(written))
 
 
-def _build_drift_schema() -> dict[str, Any]:
+def _build_drift_schema() -> dict[str, object]:
     single = {SHARED: ["rateErrors", distributions.build_schema(quantities.rate_error)]}
     names = {"not": {"enum": list(distributions.NAMES)}}
     by_node = {"type": "object", "propertyNames": names, "additionalProperties": single, "minProperties": 1}
@@ -70,7 +70,7 @@ class DriftModel(Model):
     )
 
     @model_validator(mode="after")
-    def _exactly_one(self) -> Self:
+    def _check_keys(self) -> Self:
         if (self.random_walk is None) == (not self.piecewise):
             raise ValueError("expected either random_walk or piecewise")
         times = [piece.at_ns for piece in self.piecewise]
@@ -138,10 +138,10 @@ class Disk(Model):
     stalls: Stalls | None = Field(None, description="periods in which the disk completes no operation")
 
 
-_SUPERVISORS = ("kubelet", "systemd", "never")
+_SUPERVISORS: Final = ("kubelet", "systemd", "never")
 
 
-def _read_restart(written: Any, _: Context) -> Any:
+def _read_restart(written: object, _: Context) -> RestartPolicy:
     if written in _SUPERVISORS:
         return written
     if isinstance(written, str) and written[:1].isdigit():
@@ -150,7 +150,7 @@ def _read_restart(written: Any, _: Context) -> Any:
     raise ValueError(f"found {found}, expected {', '.join(_SUPERVISORS)} or a delay such as 5s")
 
 
-def _build_restart_schema() -> dict[str, Any]:
+def _build_restart_schema() -> dict[str, object]:
     delay = {"type": "string", "pattern": quantities.positive_duration.pattern}
     return {"anyOf": [{"enum": list(_SUPERVISORS)}, delay]}
 

@@ -17,7 +17,7 @@ from protocols import registry as protocols
 from protocols.api import Remark
 from protocols.registry import BUILT_IN
 from sim.errors import Problem, ScenarioError, UserError
-from sim.scenario.components import list_keys, specification
+from sim.scenario.components import find_protocol, list_keys
 from sim.scenario.expectations import parse_conditions
 from sim.scenario.hardware import Clocks, Disk
 from sim.scenario.model import DEFAULT_NAME, NAME_MAX, Scenario
@@ -83,7 +83,7 @@ def build(
     trust.files.clear()  # the scenario's own file is not a data file
     scenario = validate(cls, context, overrides)
     # An override may have set a dropped key again.
-    scenario._dropped = tuple(key for key in dropped if key not in document.values["protocol"])
+    scenario._dropped = tuple(key for key in dropped if key not in scenario._as_written()["protocol"])
     for key in withdrawn:
         if not any(condition.name == key for condition in scenario.expect):
             context.notices.append(Remark(f"the scenario's `expect:` allows {key} only for its own protocol"))
@@ -121,7 +121,7 @@ def check_block(key: str, document: Document, metrics: Mapping[str, MetricInfo])
 
 
 @cache
-def _build_validator(key: str) -> TypeAdapter[Any]:
+def _build_validator(key: str) -> TypeAdapter[object]:
     return TypeAdapter(keys_of(Scenario)[key].rebuild_annotation())
 
 
@@ -155,18 +155,18 @@ def _list_problems(error: ValidationError, document: Document) -> list[Problem]:
             is_misplaced = is_node_count or (len(path) == 1 and text.startswith("unknown key"))
             if is_misplaced and (nested := _find_nested_key(str(path[0]), document.values)):
                 text = f"{text.partition(';')[0]}; did you mean '{nested}'?"
-            line, column = place[:2] if at_key else place[2:4]
+            line, column = (place.line, place.column) if at_key else (place.value_line, place.value_column)
             dotted = ".".join(map(str, path))
             problems[Problem(place.source or document.name, line, column, dotted, text)] = None
     return list(problems)
 
 
-def _find_nested_key(key: str, values: Mapping[str, Any]) -> str:
+def _find_nested_key(key: str, values: Mapping[str, object]) -> str:
     """Return the path that a misplaced top-level key probably means, such as `network.loss`; "" if none."""
     blocks: dict[str, Collection[str]] = {}
-    registries: dict[str, Any] = {"protocol": protocols, "workload": workloads}
-    for block, registry in registries.items():
-        name = values[block].get("name") if isinstance(values.get(block), Mapping) else None
+    for block, registry in (("protocol", protocols), ("workload", workloads)):
+        written = values.get(block)
+        name = written.get("name") if isinstance(written, Mapping) else None
         if name in registry.names():
             blocks[block] = [field.name for field in fields(registry.get(name).parameters)]
     for block, model in (("network", Network), ("clocks", Clocks), ("disk", Disk)):
@@ -177,7 +177,7 @@ def _find_nested_key(key: str, values: Mapping[str, Any]) -> str:
     return next(paths, "")
 
 
-def _locate(location: Sequence[str | int], value: Any) -> tuple[Path, Path]:
+def _locate(location: Sequence[str | int], value: object) -> tuple[Path, Path]:
     """Return the path of a validation error, and the longest prefix of it that exists in the document.
 
     pydantic adds the tags of union members to `location`. They are in angle brackets, and are skipped.
@@ -216,11 +216,11 @@ def _withdraw_allowances(document: Document, protocol: str, metrics: Mapping[str
 
 def _switch_protocol(document: Document, name: str, trust: Trust) -> tuple[str, ...]:
     """Replace the protocol by `name`. Drop the parameters that it does not have, and return their names."""
-    argument = f"--protocol {name}"
+    argument, column = f"--protocol {name}", len("--protocol ") + 1
     try:
-        spec = specification("protocol", name, trust)
+        spec = find_protocol(name, trust)
     except ValueError as error:
-        raise ScenarioError([*document.problems, Problem(argument, 1, 12, "", str(error))]) from None
+        raise ScenarioError([*document.problems, Problem(argument, 1, column, "", str(error))]) from None
     block = document.values.get("protocol")
     written = block if isinstance(block, Mapping) else {}
     known = list(list_keys(spec))
@@ -231,13 +231,13 @@ def _switch_protocol(document: Document, name: str, trust: Trust) -> tuple[str, 
         known = [key for key in known if key not in unfit]
     kept = {key: value for key, value in written.items() if key in known}
     document.values["protocol"] = {**kept, "name": name}
-    document.places[("protocol", "name")] = Place(1, 1, 1, 12, argument)
+    document.places[("protocol", "name")] = Place(1, 1, 1, column, argument)
     document.places.setdefault(("protocol",), Place(1, 1, 1, 1, argument))
     document.refused -= {("protocol",), ("protocol", "name")}
     return tuple(key for key in written if key not in known)
 
 
-def _fits(field: Field[Any], value: Any) -> bool:
+def _fits(field: Field[object], value: object) -> bool:
     """Return whether the value of another protocol's setting can be used for this one of the same name."""
     if field.metadata["internal"]:  # etcd has no switch for CheckQuorum, although its model has
         return False
@@ -256,7 +256,8 @@ def _override(document: Document, argument: str) -> None:
         ScenarioError: The argument has no `=`, the value is not YAML, or the path cannot exist.
     """
     dotted, equals, written = argument.partition("=")
-    shown, column = f"--set {argument}", len("--set ") + len(dotted) + 2
+    shown, key_column = f"--set {argument}", len("--set ") + 1
+    column = key_column + len(f"{dotted}=")
     path = _parse_path(dotted.strip())
     if not equals or "" in path:
         raise ScenarioError([Problem(shown, 1, 1, "", "expected path=value, such as seed=7")])
@@ -271,14 +272,15 @@ def _override(document: Document, argument: str) -> None:
     except ValidationError as error:
         (detail,) = error.errors()
         raise ScenarioError(
-            [Problem(shown, 1, 7, ".".join(map(str, detail["loc"])), detail["msg"])]
+            [Problem(shown, 1, key_column, ".".join(map(str, detail["loc"])), detail["msg"])]
         ) from None
+    # Errors in the new value must point at the argument, and no longer at the file.
     document.refused = {at for at in document.refused if at[: len(path)] != path}
     document.places = {at: place for at, place in document.places.items() if at[: len(path)] != path}
     for length in range(1, len(path)):
-        document.places.setdefault(path[:length], Place(1, 7, 1, column, shown))
+        document.places.setdefault(path[:length], Place(1, key_column, 1, column, shown))
     for at, place in value.places.items():
-        document.places[at] = Place(1, 7, 1, column + place.value_column - 1, shown)
+        document.places[at] = Place(1, key_column, 1, column + place.value_column - 1, shown)
 
 
 def _parse_path(dotted: str) -> Path:
@@ -288,7 +290,7 @@ def _parse_path(dotted: str) -> Path:
     return tuple(int(step) if re.fullmatch("[0-9]{1,9}", step) else step for step in dotted.split("."))
 
 
-def _replace_at(container: Any, path: Path, value: Any) -> Any:
+def _replace_at(container: Any, path: Path, value: object) -> Any:
     """Return a copy of `container` that has `value` at `path`."""
     if not path:
         return value
@@ -377,7 +379,8 @@ def _find(written: str) -> list[FilePath]:
     matches = [name for name in shipped if f"/{name}".endswith(f"/{wanted}")]
     if len(matches) > 1:
         raise ValueError(f"is ambiguous; choose from {', '.join(matches)}")
-    files = [shipped[name] for name in matches or shipped if matches or name.startswith(f"{wanted}/")]
+    in_folder = [name for name in shipped if name.startswith(f"{wanted}/")]
+    files = [shipped[name] for name in matches or in_folder]
     if not files:
         siblings = [file.as_posix() for file in entries(path.parent, "*.y*ml")]
         near = nearest(wanted, [*siblings, *shipped, *(name.rpartition("/")[2] for name in shipped)])

@@ -13,7 +13,7 @@ from pydantic_core import core_schema
 from sim.faults import Fault, FaultField, check_occurrences, conflicts
 from sim.faults.triggers import Trigger
 from sim.scenario import validation
-from sim.scenario.components import Component, Protocol, Workload
+from sim.scenario.components import Protocol, Workload, WorkloadBlock
 from sim.scenario.expectations import Expect, Preconditions, build_expect_schema
 from sim.scenario.hardware import Clocks, Disk, Nodes
 from sim.scenario.names import GivenNames, Machines
@@ -66,7 +66,7 @@ class Liveness(Model):
     )
 
     @model_validator(mode="after")
-    def _has_one_aim(self) -> Self:
+    def _check_one_aim(self) -> Self:
         if self.each_must_lead and self.steady_ns is not None:
             raise validation_error(
                 [(("steady",), "no leader stays with each_must_lead; leave one of them out")]
@@ -233,7 +233,7 @@ class Scenario(Model):
 
     @field_validator("schema_version")
     @classmethod
-    def _known_version(cls, value: int) -> int:
+    def _check_version(cls, value: int) -> int:
         if value > VERSION:
             raise ValueError(
                 f"found version {value}, newer than {VERSION}: this file needs a newer leadersim"
@@ -244,7 +244,7 @@ class Scenario(Model):
 
     @field_validator("title")
     @classmethod
-    def _one_line(cls, value: str) -> str:
+    def _check_title(cls, value: str) -> str:
         if len(value.strip().splitlines()) > 1:
             raise ValueError("found several lines, expected one; put the others in `description`")
         return value.strip()
@@ -257,14 +257,16 @@ class Scenario(Model):
 
     @field_validator("workload")
     @classmethod
-    def _suits_the_protocol(cls, value: Component | None, info: ValidationInfo[Context]) -> Component | None:
+    def _check_workload(
+        cls, value: WorkloadBlock | None, info: ValidationInfo[Context]
+    ) -> WorkloadBlock | None:
         if value is not None and (protocol := info.data.get("protocol")) is not None:
             validation.check_workload(value, protocol)
         return value
 
     @field_validator("liveness")
     @classmethod
-    def _inside_the_run(cls, value: Liveness | None, info: ValidationInfo[Context]) -> Liveness | None:
+    def _check_liveness(cls, value: Liveness | None, info: ValidationInfo[Context]) -> Liveness | None:
         duration = info.context.duration_ns
         if value is None or duration is None or not info.context.is_start_known:
             return value
@@ -283,7 +285,7 @@ class Scenario(Model):
 
     @field_validator("initial")
     @classmethod
-    def _one_log_per_server(cls, value: Initial | None, info: ValidationInfo[Context]) -> Initial | None:
+    def _check_initial_logs(cls, value: Initial | None, info: ValidationInfo[Context]) -> Initial | None:
         if value is not None and (total := sum(value.log_lengths)) > INITIAL_ENTRIES_MAX:
             raise ValueError(
                 f"found {total:,} entries in all, more than the limit of {INITIAL_ENTRIES_MAX:,}"
@@ -302,7 +304,7 @@ class Scenario(Model):
 
     @field_validator("faults")
     @classmethod
-    def _no_contradictions(cls, value: tuple[Fault, ...], info: ValidationInfo[Context]) -> tuple[Fault, ...]:
+    def _check_faults(cls, value: tuple[Fault, ...], info: ValidationInfo[Context]) -> tuple[Fault, ...]:
         check_occurrences(value, info.context)
         conflicts.check(value, info.context)
         if (protocol := info.data.get("protocol")) is not None:
@@ -310,19 +312,19 @@ class Scenario(Model):
             validation.check_connection_resets(value, protocol)
             validation.check_requests(value, protocol)
             validation.check_daemons(value, protocol, info.context)
-            class_names = {
+            class_names: dict[tuple[str | int, ...], str] = {
                 (index, *keys): name
                 for index, fault in enumerate(value)
                 for keys, name in fault.classes.items()
             }
-            validation.check_class_names(class_names, protocol.spec)
+            validation.check_class_names(class_names.items(), protocol.spec)
         return value
 
     @field_validator("stop_when")
     @classmethod
-    def _known_class(cls, value: Trigger | None, info: ValidationInfo[Context]) -> Trigger | None:
+    def _check_stop_trigger(cls, value: Trigger | None, info: ValidationInfo[Context]) -> Trigger | None:
         if value is not None and (protocol := info.data.get("protocol")) is not None:
-            validation.check_class_names(value.classes, protocol.spec)
+            validation.check_class_names(value.classes.items(), protocol.spec)
         return value
 
     @property
@@ -382,7 +384,7 @@ class Scenario(Model):
         return self._needs_trust
 
 
-def _make_paths_absolute(value: Any, folder: Path, key: str = "") -> Any:
+def _make_paths_absolute(value: object, folder: Path, key: str = "") -> Any:
     """Return scenario values with the paths of data files made absolute."""
     if isinstance(value, Mapping):
         return {
@@ -391,8 +393,9 @@ def _make_paths_absolute(value: Any, folder: Path, key: str = "") -> Any:
         }
     if isinstance(value, tuple):
         return tuple(_make_paths_absolute(part, folder) for part in value)
-    is_file = key in ("empirical", "histogram", "matrix") and isinstance(value, str)
-    return str((folder / value).resolve()) if is_file else value
+    if key in ("empirical", "histogram", "matrix") and isinstance(value, str):
+        return str((folder / value).resolve())
+    return value
 
 
 # JSON Schema ------------------------------------------------------------------------------------
@@ -404,7 +407,7 @@ def json_schema(metrics: Mapping[str, MetricInfo]) -> dict[str, Any]:
     It is less strict than the loader, because it cannot express checks that depend on the rest of the file,
     such as node names and overlapping faults. It includes the parameters of all installed protocols.
     """
-    shared: dict[str, Any] = {}
+    shared: dict[str, object] = {}
     schema = _simplify(Scenario.model_json_schema(schema_generator=_WithoutNull), shared)
     schema["properties"]["expect"] |= build_expect_schema(metrics)
     schema["$defs"] |= dict(sorted(shared.items()))
@@ -414,11 +417,11 @@ def json_schema(metrics: Mapping[str, MetricInfo]) -> dict[str, Any]:
 class _WithoutNull(GenerateJsonSchema):
     """A schema generator for which an optional key may be omitted but may not be null."""
 
-    def nullable_schema(self, schema: core_schema.NullableSchema) -> dict[str, Any]:
+    def nullable_schema(self, schema: core_schema.NullableSchema) -> dict[str, object]:
         return self.generate_inner(schema["schema"])
 
 
-def _simplify(schema: Any, shared: dict[str, Any]) -> Any:
+def _simplify(schema: object, shared: dict[str, object]) -> Any:
     """Return the schema without pydantic's generated titles and without null defaults.
 
     Parts that are marked `SHARED` are moved to `shared` and replaced by a reference.

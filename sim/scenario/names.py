@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Annotated, Any
+from typing import Annotated
 
 from sim.syntax import distributions
 from sim.syntax.base import Context, Names, collect_errors
@@ -17,7 +17,7 @@ LENGTH_MAX = 32
 _RESERVED = (*WORDS, *ROLES, "region", *distributions.NAMES)
 
 
-def _read_names(written: Any, context: Context) -> dict[str, str]:
+def _read_names(written: object, context: Context) -> dict[str, str]:
     names, context.names = context.names, None  # selectors cannot be checked if the block is invalid
     if not isinstance(written, Mapping):
         raise ValueError(f"found {describe(written)}, expected a mapping such as {{n1: billing-a}}")
@@ -45,14 +45,14 @@ def _is_left_out(node: str, names: Names | None, context: Context) -> bool:
     return node not in names.nodes and DEFAULT_NAME.fullmatch(node) is not None
 
 
-def _check_node(node: str, name: Any, names: Names | None) -> None:
+def _check_node(node: str, name: object, names: Names | None) -> None:
     if names is None or node in names.nodes:
         return
     hint = f"; write `{name}: {node}`" if name in names.nodes else ""
     raise ValueError(f"unknown key '{node}', expected one of the nodes {describe_nodes(names)}{hint}")
 
 
-def _check_name(name: Any, node: str, given: Mapping[str, str], names: Names | None) -> None:
+def _check_name(name: object, node: str, given: Mapping[str, str], names: Names | None) -> None:
     if name in _RESERVED:
         raise ValueError(f"found '{name}', which already has a meaning in scenarios; choose another name")
     if not isinstance(name, str) or not NAME.fullmatch(name):
@@ -69,7 +69,7 @@ def _check_name(name: Any, node: str, given: Mapping[str, str], names: Names | N
             raise ValueError(f"found '{name}', which is already the name of {other}")
 
 
-def _build_names_schema() -> dict[str, Any]:
+def _build_names_schema() -> dict[str, object]:
     return {
         "type": "object",
         "propertyNames": {"pattern": f"^{DEFAULT_NAME.pattern}$"},
@@ -80,9 +80,9 @@ def _build_names_schema() -> dict[str, Any]:
 GivenNames = Annotated[dict[str, str], Syntax(_read_names, _build_names_schema)]
 
 
-def _read_machines(written: Any, context: Context) -> dict[str, Nodes]:
+def _read_machines(written: object, context: Context) -> dict[str, Nodes]:
     """Return, for each node that is listed, all nodes of its machine."""
-    if not isinstance(written, tuple) or not all(isinstance(each, tuple) for each in written):
+    if not isinstance(written, tuple) or not all(isinstance(machine, tuple) for machine in written):
         raise ValueError("expected a list of nodes for each machine, such as [[n1, s1], [n2, s2]]")
     machines: dict[str, Nodes] = {}
     with collect_errors() as at:
@@ -95,7 +95,7 @@ def _read_machines(written: Any, context: Context) -> dict[str, Nodes]:
     return machines
 
 
-def _read_machine(listed: tuple[Any, ...], placed: Mapping[str, Nodes], context: Context) -> Nodes:
+def _read_machine(listed: tuple[object, ...], placed: Mapping[str, Nodes], context: Context) -> Nodes:
     nodes: list[str] = []
     for name in listed:
         if not isinstance(name, str) or name in _RESERVED:
@@ -109,7 +109,7 @@ def _read_machine(listed: tuple[Any, ...], placed: Mapping[str, Nodes], context:
     return tuple(nodes)
 
 
-def _build_machines_schema() -> dict[str, Any]:
+def _build_machines_schema() -> dict[str, object]:
     node = {"type": "string", "pattern": f"^{NAME.pattern}$"}
     return {"type": "array", "items": {"type": "array", "items": node}}
 

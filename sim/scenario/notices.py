@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from protocols.api import Remark
 from sim.faults.base import Fault
 from sim.faults.network import Degrade
-from sim.scenario.components import Component
+from sim.scenario.components import ProtocolBlock, WorkloadBlock
 from sim.syntax.links import Network
 from sim.workloads.fencing import choose_fence
 from sim.workloads.registry import RESOURCE
@@ -17,10 +17,10 @@ def has_packet_loss(network: Network, faults: tuple[Fault, ...]) -> bool:
     """Return whether any link loses packets at random at some time. Partitions do not count."""
     degraded = (fault.degrade for fault in faults if isinstance(fault, Degrade))
     links = (network, *network.links, *degraded)
-    return any(each.loss and each.loss.fraction for each in links)
+    return any(link.loss and link.loss.fraction for link in links)
 
 
-def list_workload_notices(protocol: Component, workload: Component | None) -> Iterator[str]:
+def list_workload_notices(protocol: ProtocolBlock, workload: WorkloadBlock | None) -> Iterator[str]:
     """Yield the notices on the settings of the workload, which depend on the protocol."""
     if workload is None:
         return

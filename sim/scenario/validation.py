@@ -8,9 +8,8 @@ scenario may be run with several of them.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import is_dataclass
-from typing import Any
 
 from protocols import registry as protocols
 from protocols.api import ProtocolSpec
@@ -19,9 +18,10 @@ from sim.faults.base import Fault
 from sim.faults.daemons import ProcessFault
 from sim.faults.network import ResetConnections
 from sim.faults.triggers import REQUEST_SENT
-from sim.scenario.components import Component
+from sim.scenario.components import ProtocolBlock, WorkloadBlock
 from sim.syntax.base import Context, collect_errors, nearest, validation_error
 from sim.syntax.selectors import ROLE_OF_WORD, Selector, resolve_static
+from sim.syntax.yaml_document import Path
 from sim.trace.records import kind_of
 from sim.workloads import registry as workloads
 
@@ -29,7 +29,7 @@ _known: dict[str, bool] = {}
 """The classes found by the last scan, and whether each is a dataclass. Only dataclasses are suggested."""
 
 
-def check_workload(workload: Component, protocol: Component) -> None:
+def check_workload(workload: WorkloadBlock, protocol: ProtocolBlock) -> None:
     """Reject a workload that needs a leader at all times, if the protocol has one only during a job.
 
     Its requests would fail between two runs, although that time counts as available.
@@ -49,15 +49,15 @@ def check_workload(workload: Component, protocol: Component) -> None:
         )
 
 
-def check_class_names(named: dict[Any, str], protocol: ProtocolSpec) -> None:
-    """Reject unknown class names. `named` maps the path of each name in the scenario to the name.
+def check_class_names(named: Iterable[tuple[Path, str]], protocol: ProtocolSpec) -> None:
+    """Reject unknown class names. `named` has the path of each name in the scenario, and the name.
 
     Raises:
         ValidationError: With the path of each unknown name.
     """
     if protocol.is_hosted:  # its classes are loaded in another process
         return
-    errors = [(place, name) for place, name in named.items() if not _exists(name)]
+    errors = [(place, name) for place, name in named if not _exists(name)]
     if errors:
         likely = sorted(name for name, is_data in _known.items() if is_data)
         raise validation_error(
@@ -81,14 +81,14 @@ def _scan_classes() -> None:
         _known[kind_of(cls)] = _known.get(kind_of(cls)) or is_dataclass(cls)
 
 
-def _walk_subclasses(cls: Any) -> Iterator[type]:
+def _walk_subclasses(cls: type) -> Iterator[type]:
     child: type
     for child in type.__subclasses__(cls):
         yield child
         yield from _walk_subclasses(child)
 
 
-def check_admin_commands(faults: tuple[Fault, ...], protocol: Component, context: Context) -> None:
+def check_admin_commands(faults: tuple[Fault, ...], protocol: ProtocolBlock, context: Context) -> None:
     """Reject admin commands that their target processes do not support with the given parameters.
 
     Raises:
@@ -116,7 +116,7 @@ def check_admin_commands(faults: tuple[Fault, ...], protocol: Component, context
         raise validation_error(errors)
 
 
-def check_connection_resets(faults: tuple[Fault, ...], protocol: Component) -> None:
+def check_connection_resets(faults: tuple[Fault, ...], protocol: ProtocolBlock) -> None:
     """Reject connection resets whose targets have no connections in this protocol's model.
 
     Raises:
@@ -135,7 +135,7 @@ def check_connection_resets(faults: tuple[Fault, ...], protocol: Component) -> N
         raise validation_error(errors)
 
 
-def check_requests(faults: tuple[Fault, ...], protocol: Component) -> None:
+def check_requests(faults: tuple[Fault, ...], protocol: ProtocolBlock) -> None:
     """Reject the trigger `request_sent` for a protocol that is a model.
 
     Raises:
@@ -149,7 +149,7 @@ def check_requests(faults: tuple[Fault, ...], protocol: Component) -> None:
             raise validation_error([((index, "when", "event"), text)])
 
 
-def check_daemons(faults: tuple[Fault, ...], protocol: Component, context: Context) -> None:
+def check_daemons(faults: tuple[Fault, ...], protocol: ProtocolBlock, context: Context) -> None:
     """Reject a `process:` that the targets of its fault do not run.
 
     Raises:

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import asdict
-from typing import Annotated, Any, Literal, Self
+from typing import Annotated, Literal, Self
 
 from pydantic import Field, field_validator, model_validator
 
 from protocols.api import ChangeMembers, ProtocolSpec
 from sim.cluster.fault_model import PPB_PER_PPM, strictest_assumptions
 from sim.invariants import PROPERTIES
-from sim.scenario.components import Component, Protocol
+from sim.scenario.components import Protocol, ProtocolBlock
 from sim.steps.execution import Action, Command, Execution, Setup, Step
 from sim.syntax.base import Context, Model, PositiveDuration, RateError, Read, nearest, validation_error
 from sim.syntax.quantities import write_duration
@@ -24,7 +24,7 @@ def takes_steps(spec: ProtocolSpec) -> bool:
     return not spec.is_hosted and spec.workload is None
 
 
-def has_steps(values: Mapping[str, Any]) -> bool:
+def has_steps(values: Mapping[str, object]) -> bool:
     """Return whether the values of a valid file are those of a step file, and not of a scenario."""
     return "steps" in values
 
@@ -107,7 +107,7 @@ class StepFile(Model):
 
     @field_validator("protocol")
     @classmethod
-    def _check_protocol(cls, protocol: Component) -> Component:
+    def _check_protocol(cls, protocol: ProtocolBlock) -> ProtocolBlock:
         if not takes_steps(protocol.spec):
             raise ValueError(f"{protocol.name} cannot be run step by step; use a scenario")
         return protocol
@@ -128,7 +128,7 @@ class StepFile(Model):
         return Setup(self.protocol.spec, self.protocol.parameters, self.seed, self.drift, self.ignore)
 
 
-def write_step_file(execution: Execution, protocol: Mapping[str, Any]) -> dict[str, Any]:
+def write_step_file(execution: Execution, protocol: Mapping[str, object]) -> dict[str, object]:
     """Return the values of a file that repeats an execution. `protocol` is its block of that name."""
     setup = execution.setup
     drifting = [node for node in execution.machines if node in setup.drift_ppb]
@@ -141,7 +141,7 @@ def write_step_file(execution: Execution, protocol: Mapping[str, Any]) -> dict[s
     return {key: value for key, value in values.items() if value} | {"steps": list(_write_steps(execution))}
 
 
-def _write_steps(execution: Execution) -> Iterator[dict[str, Any]]:
+def _write_steps(execution: Execution) -> Iterator[dict[str, object]]:
     """Yield the steps, without the numbers that are the defaults."""
     newest_serial = 0
     for index, step in enumerate(execution.steps):
@@ -150,7 +150,9 @@ def _write_steps(execution: Execution) -> Iterator[dict[str, Any]]:
             case "receive":
                 values["from"] = step.source
                 newer = execution.sent[step.source, step.node, step.value][step.number :]
-                if step in execution.steps[:index] or any(sent.sent_in <= index for sent in newer):
+                is_duplicate = step in execution.steps[:index]
+                # Without `nth`, a step delivers the newest message that has been sent by then.
+                if is_duplicate or any(sent.sent_in <= index for sent in newer):
                     values["nth"] = step.number
             case "request":
                 if step.number != newest_serial + 1:

@@ -12,9 +12,9 @@ import keyword
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
-from dataclasses import MISSING, dataclass, field, fields
+from dataclasses import MISSING, Field, dataclass, field, fields
 from functools import cache, partial
-from typing import Annotated, Any, NamedTuple, Self, TypeVar
+from typing import Annotated, Any, Generic, NamedTuple, Self, TypeVar
 
 from pydantic import (
     BaseModel,
@@ -27,9 +27,9 @@ from pydantic import (
 )
 from pydantic.fields import FieldInfo
 from pydantic.functional_validators import ModelWrapValidatorHandler
-from pydantic_core import CoreSchema, InitErrorDetails, PydanticCustomError, core_schema
+from pydantic_core import CoreSchema, ErrorDetails, InitErrorDetails, PydanticCustomError, core_schema
 
-from protocols.api import Group
+from protocols.api import Group, ProtocolSpec
 from sim.errors import Problem, ScenarioError
 from sim.syntax import quantities
 from sim.syntax.quantities import SHARED as SHARED
@@ -37,6 +37,8 @@ from sim.syntax.quantities import describe
 from sim.syntax.trust import Trust
 from sim.syntax.yaml_document import Document, Path, of_mapping
 from sim.trace.expectation import MetricInfo
+
+T = TypeVar("T")
 
 Duration = Annotated[int, quantities.duration]
 PositiveDuration = Annotated[int, quantities.positive_duration]
@@ -74,8 +76,8 @@ class Context:
     trust: Trust
     metrics: Mapping[str, MetricInfo]
     names: Names | None = None
-    protocol: Any = None  # the protocol's ProtocolSpec
-    parameters: Any = None  # those of the protocol
+    protocol: ProtocolSpec | None = None
+    parameters: object = None  # those of the protocol
     duration_ns: int | None = None
     heal_at_ns: int | None = None
     start_ns: int | None = None  # since midnight; also None if the scenario has no `start`
@@ -83,9 +85,156 @@ class Context:
     is_cluster_changed: bool = False  # whether an override has changed the protocol or the workload
     left_out: list[str] = field(default_factory=list)  # the user's names of the nodes that it has removed
     place: dict[str, str] = field(default_factory=dict)  # node -> region
-    columns: dict[tuple[Any, ...], tuple[int, ...]] = field(default_factory=dict)  # read from CSV files
-    histograms: dict[tuple[Any, ...], dict[float, float]] = field(default_factory=dict)  # read from files
+    columns: dict[tuple[object, ...], tuple[int, ...]] = field(default_factory=dict)  # read from CSV files
+    histograms: dict[tuple[object, ...], dict[float, float]] = field(default_factory=dict)  # read from files
     notices: list[str] = field(default_factory=list)  # for `Scenario.notices`
+
+
+# Blocks -----------------------------------------------------------------------------------------
+
+
+def constructor(init: T) -> T:
+    """Mark an `__init__` that only users call. Otherwise pydantic would call it while it validates a file."""
+    init.__pydantic_base_init__ = True  # type: ignore[attr-defined]
+    return init
+
+
+class Model(BaseModel):
+    """The base class of every mapping in a scenario file: strictly typed, frozen, and without extra keys.
+
+    The constructor takes the keys and values of the file. An instance remembers them, so that it can be part
+    of a new scenario.
+    """
+
+    model_config = ConfigDict(
+        strict=True, frozen=True, extra="forbid", defer_build=True, arbitrary_types_allowed=True
+    )
+
+    @constructor
+    def __init__(self, /, *args: object, **keys: object) -> None:
+        document = read_arguments(type(self), args, keys)
+        with block_context(document, {}) as context:
+            self.__setstate__(self.model_validate(document.values, context=context).__getstate__())
+
+    def _as_written(self) -> dict[str, Any]:
+        """Return the mapping that this block was made from."""
+        written: dict[str, object] = vars(self).get("_written", {})
+        return written
+
+    @model_validator(mode="wrap")
+    @classmethod
+    def _reword_errors(cls, data: object, handler: ModelWrapValidatorHandler[Self]) -> Self:
+        # A key without a value is always an error, but pydantic would accept it for an optional field.
+        empty = [key for key, value in data.items() if value is None] if isinstance(data, Mapping) else []
+        message = "found nothing after this key; give it a value or leave it out"
+        errors: list[ErrorAt] = [((key,), message) for key in empty]
+        try:
+            valid = handler(data)
+        except ValidationError as error:
+            errors += [
+                (path, text) for path, text in _reword_details(cls, error) if not path or path[0] not in empty
+            ]
+        if errors:
+            raise validation_error(errors)
+        if isinstance(data, Mapping):
+            vars(valid)["_written"] = data  # a private attribute would take part in comparisons
+        return valid
+
+
+def keys_of(model: type[Model]) -> dict[str, FieldInfo]:
+    """Return the fields of a model by the keys that they have in a scenario file."""
+    return {info.alias or name: info for name, info in model.model_fields.items()}
+
+
+def _reword_details(model: type[Model], error: ValidationError) -> list[ErrorAt]:
+    details = error.errors(include_url=False)
+    # pydantic does not count invalid items, so it would also report their list as too short.
+    parents = {detail["loc"][:length] for detail in details for length in range(len(detail["loc"]))}
+    return [
+        (detail["loc"], _word_error(model, detail))
+        for detail in details
+        if detail["type"] != "too_short" or detail["loc"] not in parents
+    ]
+
+
+def _word_error(model: type[Model], detail: ErrorDetails) -> str:
+    kind, location = detail["type"], detail["loc"]
+    fields_by_key = keys_of(model)
+    if kind == _WORDED:
+        return str(detail["msg"])
+    if kind == "value_error":
+        return str(detail["ctx"]["error"])
+    if kind == "missing":
+        return "this key is missing"
+    if kind == "extra_forbidden":
+        key = str(location[-1])
+        return f"unknown key '{key}'{nearest(key, fields_by_key)}"
+    if kind == "too_short":
+        expected = f"at least {detail['ctx']['min_length']}"
+    elif kind == "string_pattern_mismatch":
+        expected = fields_by_key[str(location[0])].description or "another form"
+    elif kind in _EXPECTED:
+        expected = _EXPECTED[kind]
+    else:
+        expected = detail["msg"].removeprefix("Input should be ").replace("True", "true")
+    return f"found {describe(detail['input'])}, expected {expected}"
+
+
+# The expected value in words, by pydantic's error type.
+_EXPECTED = {
+    "int_type": "an integer",
+    "float_type": "a number",
+    "string_type": "text",
+    "bool_type": "true or false",
+    "tuple_type": "a list",
+    "dict_type": "a mapping",
+    "model_type": "a mapping",
+}
+
+
+def read_arguments(
+    cls: type, args: Sequence[object], keys: Mapping[str, object], fixed: Mapping[str, object] | None = None
+) -> Document:
+    """Return the arguments of a constructor as a file has them: `for_` is `for`, and None is left out.
+
+    `fixed` has the keys that the class itself sets.
+
+    Raises:
+        ScenarioError: An argument is positional, or its key is given twice.
+    """
+    name, values = f"{cls.__name__}()", dict(fixed or {})
+    if args:
+        text = f"found {describe(args[0])} without a name, expected arguments of the form key=value"
+        raise ScenarioError([Problem(name, 1, 1, "", text)])
+    for argument, value in keys.items():
+        key = argument[:-1] if argument.endswith("_") and keyword.iskeyword(argument[:-1]) else argument
+        if value is not None and key in values:
+            raise ScenarioError([Problem(name, 1, 1, argument, f"this is already {describe(values[key])}")])
+        if value is not None:
+            values[key] = value
+    return of_mapping(values, name)
+
+
+@contextmanager
+def block_context(document: Document, metrics: Mapping[str, MetricInfo]) -> Iterator[Context]:
+    """Yield the context for validating a constructor's arguments, and raise their errors as ScenarioError.
+
+    The checks that depend on other blocks, such as those of node names, are left to the scenario.
+    """
+    errors: list[ErrorAt] = []
+    with _collect_into(errors):
+        yield Context(document, Trust(None, True), metrics, is_start_known=False)
+    problems = list(document.problems)
+    for path, text in errors:
+        # The tags of `either` are in angle brackets, and are not keys of the file.
+        steps = [str(step) for step in path if not str(step).startswith("<")]
+        if len(steps) == 1:  # name the argument, not the key
+            if keyword.iskeyword(steps[0]):
+                steps[0] += "_"
+            text = re.sub(r"mean '(for|from)'", r"mean '\1_'", text)
+        problems.append(Problem(document.name, 1, 1, ".".join(steps), text))
+    if problems:
+        raise ScenarioError(problems)
 
 
 # Errors -----------------------------------------------------------------------------------------
@@ -191,173 +340,24 @@ def nearest(name: str, known: Iterable[str]) -> str:
     return f"; choose from {', '.join(names)}" if 0 < len(names) <= 24 else ""
 
 
-# Blocks -----------------------------------------------------------------------------------------
-
-
-_F = TypeVar("_F")
-
-
-def constructor(init: _F) -> _F:
-    """Mark an `__init__` that only users call. Otherwise pydantic would call it while it validates a file."""
-    init.__pydantic_base_init__ = True  # type: ignore[attr-defined]
-    return init
-
-
-def read_arguments(
-    cls: type, args: Sequence[Any], keys: Mapping[str, Any], fixed: Mapping[str, Any] | None = None
-) -> Document:
-    """Return the arguments of a constructor as a file has them: `for_` is `for`, and None is left out.
-
-    `fixed` has the keys that the class itself sets.
-
-    Raises:
-        ScenarioError: An argument is positional, or its key is given twice.
-    """
-    name, values = f"{cls.__name__}()", dict(fixed or {})
-    if args:
-        text = f"found {describe(args[0])} without a name, expected arguments of the form key=value"
-        raise ScenarioError([Problem(name, 1, 1, "", text)])
-    for argument, value in keys.items():
-        key = argument[:-1] if argument.endswith("_") and keyword.iskeyword(argument[:-1]) else argument
-        if value is not None and key in values:
-            raise ScenarioError([Problem(name, 1, 1, argument, f"this is already {describe(values[key])}")])
-        if value is not None:
-            values[key] = value
-    return of_mapping(values, name)
-
-
-@contextmanager
-def block_context(document: Document, metrics: Mapping[str, MetricInfo]) -> Iterator[Context]:
-    """Yield the context for validating a constructor's arguments, and raise their errors as ScenarioError.
-
-    The checks that depend on other blocks, such as those of node names, are left to the scenario.
-    """
-    errors: list[ErrorAt] = []
-    with _collect_into(errors):
-        yield Context(document, Trust(None, True), metrics, is_start_known=False)
-    problems = list(document.problems)
-    for path, text in errors:
-        steps = [str(step) for step in path if not str(step).startswith("<")]
-        if len(steps) == 1:  # name the argument, not the key
-            if keyword.iskeyword(steps[0]):
-                steps[0] += "_"
-            text = re.sub(r"mean '(for|from)'", r"mean '\1_'", text)
-        problems.append(Problem(document.name, 1, 1, ".".join(steps), text))
-    if problems:
-        raise ScenarioError(problems)
-
-
-class Model(BaseModel):
-    """The base class of every mapping in a scenario file: strictly typed, frozen, and without extra keys.
-
-    The constructor takes the keys and values of the file. An instance remembers them, so that it can be part
-    of a new scenario.
-    """
-
-    model_config = ConfigDict(
-        strict=True, frozen=True, extra="forbid", defer_build=True, arbitrary_types_allowed=True
-    )
-
-    @constructor
-    def __init__(self, /, *args: Any, **keys: Any) -> None:
-        document = read_arguments(type(self), args, keys)
-        with block_context(document, {}) as context:
-            self.__setstate__(self.model_validate(document.values, context=context).__getstate__())
-
-    def _as_written(self) -> dict[str, Any]:
-        """Return the mapping that this block was made from."""
-        written: dict[str, Any] = vars(self).get("_written", {})
-        return written
-
-    @model_validator(mode="wrap")
-    @classmethod
-    def _reword_errors(cls, data: Any, handler: ModelWrapValidatorHandler[Self]) -> Self:
-        # A key without a value is always an error, but pydantic would accept it for an optional field.
-        empty = [key for key, value in data.items() if value is None] if isinstance(data, Mapping) else []
-        message = "found nothing after this key; give it a value or leave it out"
-        errors: list[ErrorAt] = [((key,), message) for key in empty]
-        try:
-            valid = handler(data)
-        except ValidationError as error:
-            errors += [
-                entry for entry in _reword_details(cls, error) if not entry[0] or entry[0][0] not in empty
-            ]
-        if errors:
-            raise validation_error(errors)
-        if isinstance(data, Mapping):
-            vars(valid)["_written"] = data  # a private attribute would take part in comparisons
-        return valid
-
-
-def keys_of(model: type[Model]) -> dict[str, FieldInfo]:
-    """Return the fields of a model by the keys that they have in a scenario file."""
-    return {info.alias or name: info for name, info in model.model_fields.items()}
-
-
-def _reword_details(model: type[Model], error: ValidationError) -> list[ErrorAt]:
-    details = error.errors(include_url=False)
-    # pydantic does not count invalid items, so it would also report their list as too short.
-    parents = {detail["loc"][:length] for detail in details for length in range(len(detail["loc"]))}
-    return [
-        (detail["loc"], _word_error(model, detail))
-        for detail in details
-        if detail["type"] != "too_short" or detail["loc"] not in parents
-    ]
-
-
-def _word_error(model: type[Model], detail: Mapping[str, Any]) -> str:
-    kind, location = detail["type"], detail["loc"]
-    fields_by_key = keys_of(model)
-    if kind == _WORDED:
-        return str(detail["msg"])
-    if kind == "value_error":
-        return str(detail["ctx"]["error"])
-    if kind == "missing":
-        return "this key is missing"
-    if kind == "extra_forbidden":
-        key = str(location[-1])
-        return f"unknown key '{key}'{nearest(key, fields_by_key)}"
-    if kind == "too_short":
-        expected = f"at least {detail['ctx']['min_length']}"
-    elif kind == "string_pattern_mismatch":
-        expected = fields_by_key[location[0]].description or "another form"
-    else:
-        expected = _EXPECTED.get(kind) or detail["msg"].removeprefix("Input should be ").replace(
-            "True", "true"
-        )
-    return f"found {describe(detail['input'])}, expected {expected}"
-
-
-# The expected value in words, by pydantic's error type.
-_EXPECTED = {
-    "int_type": "an integer",
-    "float_type": "a number",
-    "string_type": "text",
-    "bool_type": "true or false",
-    "tuple_type": "a list",
-    "dict_type": "a mapping",
-    "model_type": "a mapping",
-}
-
-
 # Annotations ------------------------------------------------------------------------------------
 
 
 @dataclass(frozen=True)
-class Read:
+class Read(Generic[T]):
     """Annotation metadata: validate a value as `annotation`, then replace it by `convert(value, context)`."""
 
-    annotation: Any
-    convert: Callable[[Any, Context], Any]
+    annotation: object
+    convert: Callable[[T, Context], object]
 
-    def __get_pydantic_core_schema__(self, source: Any, handler: GetCoreSchemaHandler) -> CoreSchema:
+    def __get_pydantic_core_schema__(self, source: object, handler: GetCoreSchemaHandler) -> CoreSchema:
         """Return the schema of `annotation`, followed by the conversion."""
         return core_schema.with_info_after_validator_function(
             lambda value, info: self.convert(value, info.context), handler.generate_schema(self.annotation)
         )
 
 
-def either(plain: Any, mapping: Any) -> Any:
+def either(plain: object, mapping: object) -> object:
     """Return a union type that validates a mapping as `mapping` and any other value as `plain`."""
     return Annotated[
         Annotated[plain, Tag("<plain>")] | Annotated[mapping, Tag("<mapping>")],
@@ -367,9 +367,9 @@ def either(plain: Any, mapping: Any) -> Any:
 
 def read_fields(
     cls: type,
-    written: Mapping[str, Any],
-    read: Callable[[Any, Any], Any],
-    given: Mapping[str, Any],
+    written: Mapping[str, object],
+    read: Callable[[Field[object], object], object],
+    given: Mapping[str, object],
     others: Iterable[str] = (),
 ) -> Any:
     """Build a dataclass instance from a mapping whose keys are its fields.
@@ -382,7 +382,7 @@ def read_fields(
         others: More keys to consider when suggesting a correction for an unknown one.
     """
     declared = {declaration.name: declaration for declaration in fields(cls)}
-    suggested = [name for name, each in declared.items() if not each.metadata.get("internal")]
+    suggested = [name for name in declared if not declared[name].metadata.get("internal")]
     values = dict(given)
     with collect_errors() as at:
         for key, value in written.items():

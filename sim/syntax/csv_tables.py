@@ -22,65 +22,6 @@ _MISSING = ("", "-", "na", "n/a", "nan", "null", "none", "*", "inf")
 Rows = list[tuple[int, list[str]]]  # line number from 1, cells
 
 
-def read_data_file(path: Path) -> str:
-    """Return the text of a data file, unless it is too large."""
-    try:
-        data = read_file(path, FILE_MAX)
-    except OSError as error:
-        raise ValueError(f"cannot read {path}: {error.strerror}") from None
-    if len(data) > FILE_MAX:
-        raise ValueError(f"{path} is larger than the limit of {FILE_MAX} bytes")
-    if data.count(b"\n") > LINES_MAX:
-        raise ValueError(f"{path} has more lines than the limit of {LINES_MAX}")
-    try:
-        return data.decode("utf-8-sig")
-    except UnicodeDecodeError:
-        raise ValueError(f"{path} is not UTF-8 text") from None
-
-
-def read_rows(path: Path) -> Rows:
-    """Return the rows of a file whose cells are separated by commas, semicolons, tabs or spaces.
-
-    Empty lines and lines that start with `#` are skipped.
-    """
-    text = read_data_file(path)
-    lines = [
-        (n, line) for n, line in enumerate(text.splitlines(), 1) if line.strip() and line.lstrip()[0] != "#"
-    ]
-    if not lines:
-        raise ValueError(f"{path} is empty")
-    separator = next((mark for mark in ",;\t" if mark in lines[0][1]), None)
-    if separator is None:
-        return [(n, line.split()) for n, line in lines]
-    return [(n, _split_cells(path, n, line, separator)) for n, line in lines]
-
-
-def _split_cells(path: Path, number: int, line: str, separator: str) -> list[str]:
-    try:
-        (cells,) = csv.reader([line], delimiter=separator, strict=True)
-    except csv.Error as error:
-        raise ValueError(f"{path}, line {number}: not CSV: {error}") from None
-    return [cell.strip() for cell in cells]
-
-
-def _is_number(text: str) -> bool:
-    try:
-        return Decimal(text).is_finite()
-    except InvalidOperation:
-        return False
-
-
-def _read_cell(path: Path, line: int, text: str, scale: int) -> int:
-    """Return a cell in the smallest unit. It is rounded, since measurements are not exact."""
-    try:
-        value = Decimal(text)
-    except InvalidOperation:
-        raise ValueError(f"{path}, line {line}: found text, expected a number") from None
-    if not value.is_finite() or abs(value) * scale > DURATION_MAX_NS:
-        raise ValueError(f"{path}, line {line}: found {text[:40]}, more than the limit of 10 years")
-    return int((value * scale).to_integral_value())
-
-
 # Measured values --------------------------------------------------------------------------------
 
 
@@ -91,7 +32,10 @@ def read_column(path: Path, units: Mapping[str, int], name: str | None, unit: st
     otherwise the only one whose header ends in a unit (`latency_ms`). A file without a header needs `unit`.
     """
     table = read_rows(path)
-    header = [] if _is_number(table[0][1][0]) else [cell.lower() for cell in table.pop(0)[1]]
+    _, first_row = table[0]
+    header = []
+    if not _is_number(first_row[0]):
+        header, table = [cell.lower() for cell in first_row], table[1:]
     sizes = {symbol.lower(): size for symbol, size in units.items()}
     index = _find_column(path, table, header, sizes, name, unit)
     suffix = unit or (header[index].rpartition("_")[2] if header else "")
@@ -196,6 +140,7 @@ def _read_square(path: Path, table: Rows) -> tuple[tuple[str, ...], _Cell]:
     top = table[0][1]
     by_name = {row[0]: (line, row[1:]) for line, row in table[1:]}
     names = tuple(by_name)
+    # The top row repeats the names of the rows, with or without a cell for the corner.
     if not names or tuple(top[-len(names) :]) != names or len(top) > len(names) + 1:
         raise ValueError(f"{path}: expected from,to,rtt_ms, or a square with the same names on top and left")
     position = {name: index for index, name in enumerate(names)}
@@ -205,3 +150,67 @@ def _read_square(path: Path, table: Rows) -> tuple[tuple[str, ...], _Cell]:
         return line, row[position[pair[1]]] if position[pair[1]] < len(row) else ""
 
     return names, cell
+
+
+# Files, rows and cells --------------------------------------------------------------------------
+
+
+def read_data_file(path: Path) -> str:
+    """Return the text of a data file, unless it is too large."""
+    try:
+        data = read_file(path, FILE_MAX)
+    except OSError as error:
+        raise ValueError(f"cannot read {path}: {error.strerror}") from None
+    if len(data) > FILE_MAX:
+        raise ValueError(f"{path} is larger than the limit of {FILE_MAX} bytes")
+    if data.count(b"\n") > LINES_MAX:
+        raise ValueError(f"{path} has more lines than the limit of {LINES_MAX}")
+    try:
+        return data.decode("utf-8-sig")
+    except UnicodeDecodeError:
+        raise ValueError(f"{path} is not UTF-8 text") from None
+
+
+def read_rows(path: Path) -> Rows:
+    """Return the rows of a file whose cells are separated by commas, semicolons, tabs or spaces.
+
+    Empty lines and lines that start with `#` are skipped.
+    """
+    text = read_data_file(path)
+    lines = [
+        (number, line)
+        for number, line in enumerate(text.splitlines(), 1)
+        if line.strip() and line.lstrip()[0] != "#"
+    ]
+    if not lines:
+        raise ValueError(f"{path} is empty")
+    separator = next((mark for mark in ",;\t" if mark in lines[0][1]), None)
+    if separator is None:
+        return [(number, line.split()) for number, line in lines]
+    return [(number, _split_cells(path, number, line, separator)) for number, line in lines]
+
+
+def _split_cells(path: Path, number: int, line: str, separator: str) -> list[str]:
+    try:
+        (cells,) = csv.reader([line], delimiter=separator, strict=True)
+    except csv.Error as error:
+        raise ValueError(f"{path}, line {number}: not CSV: {error}") from None
+    return [cell.strip() for cell in cells]
+
+
+def _is_number(text: str) -> bool:
+    try:
+        return Decimal(text).is_finite()
+    except InvalidOperation:
+        return False
+
+
+def _read_cell(path: Path, line: int, text: str, scale: int) -> int:
+    """Return a cell in the smallest unit. It is rounded, since measurements are not exact."""
+    try:
+        value = Decimal(text)
+    except InvalidOperation:
+        raise ValueError(f"{path}, line {line}: found text, expected a number") from None
+    if not value.is_finite() or abs(value) * scale > DURATION_MAX_NS:
+        raise ValueError(f"{path}, line {line}: found {text[:40]}, more than the limit of 10 years")
+    return int((value * scale).to_integral_value())

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping
-from dataclasses import fields
-from typing import Annotated, Any
+from dataclasses import Field, fields
+from typing import Annotated
 
 from sim.rng.distributions import (
     Constant,
@@ -32,7 +32,7 @@ VALUES_MAX = 4_000_000
 """A scenario that has read more than this many values from CSV files may not read another column."""
 
 
-def read(value: Any, unit: Quantity[int], context: Context, default_metric: str = "") -> Distribution:
+def read(value: object, unit: Quantity[int], context: Context, default_metric: str = "") -> Distribution:
     """Parse a constant or a distribution whose values are quantities of the kind `unit`.
 
     `default_metric` is the histogram to take from a file that has several, unless the scenario names one.
@@ -59,7 +59,7 @@ def read(value: Any, unit: Quantity[int], context: Context, default_metric: str 
         return _read_by_fields(BY_FIELDS[name], content, unit)
 
 
-def _read_uniform(content: Any, unit: Quantity[int]) -> Distribution:
+def _read_uniform(content: object, unit: Quantity[int]) -> Distribution:
     if not isinstance(content, tuple) or len(content) != 2:
         raise ValueError(f"found {describe(content)}, expected [low, high]")
     ends = []
@@ -73,12 +73,12 @@ def _read_uniform(content: Any, unit: Quantity[int]) -> Distribution:
     return Uniform(low, high) if low < high else Constant(low)
 
 
-def _read_by_fields(kind: type[Distribution], content: Any, unit: Quantity[int]) -> Distribution:
+def _read_by_fields(kind: type[Distribution], content: object, unit: Quantity[int]) -> Distribution:
     if not isinstance(content, Mapping):
         keys = ", ".join(field.name for field in fields(kind))
         raise ValueError(f"found {describe(content)}, expected a mapping with {keys}")
 
-    def read_field(field: Any, value: Any) -> int | float:
+    def read_field(field: Field[object], value: object) -> int | float:
         if field.type == "int":
             return unit(value)
         if isinstance(value, bool) or not isinstance(value, int | float):
@@ -91,7 +91,7 @@ def _read_by_fields(kind: type[Distribution], content: Any, unit: Quantity[int])
     return distribution
 
 
-def _read_empirical(content: Any, unit: Quantity[int], context: Context) -> Distribution:
+def _read_empirical(content: object, unit: Quantity[int], context: Context) -> Distribution:
     options = {"file": content} if isinstance(content, str) else content
     if not isinstance(options, Mapping) or "file" not in options:
         raise ValueError(
@@ -118,7 +118,7 @@ def _read_empirical(content: Any, unit: Quantity[int], context: Context) -> Dist
     return Empirical(values)
 
 
-def _read_fault_duration(value: Any, context: Context) -> int | Distribution:
+def _read_fault_duration(value: object, context: Context) -> int | Distribution:
     """Parse the duration of a fault: a constant, or a distribution to sample for each occurrence."""
     distribution = read(value, quantities.positive_duration, context)
     return distribution.value if isinstance(distribution, Constant) else distribution
@@ -141,7 +141,7 @@ FaultDuration = Annotated[
 OffsetDistribution = Annotated[Distribution, _make_syntax(quantities.signed_duration, "offsets")]
 
 
-def build_schema(unit: Quantity[int]) -> dict[str, Any]:
+def build_schema(unit: Quantity[int]) -> dict[str, object]:
     """Return the JSON Schema of a distribution whose values are quantities of the kind `unit`."""
     value = {"type": "string", "pattern": unit.pattern}
     number = {"type": "number", "exclusiveMinimum": 0}
@@ -149,7 +149,7 @@ def build_schema(unit: Quantity[int]) -> dict[str, Any]:
     pair = {"type": "array", "items": value, "minItems": 2, "maxItems": 2}
     file = build_mapping_schema({"file": text, "column": text, "unit": text}, ["file"])
     measured = "Measured values: a CSV file, relative to the scenario, with the unit in the header."
-    kinds = {"uniform": {**pair, "description": Uniform.__doc__}}
+    kinds: dict[str, dict[str, object]] = {"uniform": {**pair, "description": Uniform.__doc__}}
     for name, kind in BY_FIELDS.items():
         keys = {field.name: value if field.type == "int" else number for field in fields(kind)}
         kinds[name] = build_mapping_schema(keys, list_required_fields(kind), kind.__doc__)

@@ -10,7 +10,6 @@ import re
 from collections import Counter
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any
 
 from protocols.api import MS, SECOND
 from sim.rng.distributions import Histogram
@@ -34,7 +33,7 @@ Buckets = dict[float, float]
 """The number of observations up to each bound. Bounds are in nanoseconds, and may be infinite."""
 
 
-def read(content: Any, context: Context, default_metric: str = "") -> Histogram:
+def read(content: object, context: Context, default_metric: str = "") -> Histogram:
     """Parse the value of `histogram:`. `default_metric` is used if a file has several and none is named."""
     options = {"file": content} if isinstance(content, str) else content
     if not isinstance(options, Mapping) or ("file" in options) == ("buckets" in options):
@@ -63,7 +62,7 @@ def read(content: Any, context: Context, default_metric: str = "") -> Histogram:
     return from_buckets(buckets, maximum_ns, context.notices)
 
 
-def _read_buckets(written: Any) -> Buckets:
+def _read_buckets(written: object) -> Buckets:
     if not isinstance(written, Mapping):
         raise ValueError(
             f"found {describe(written)}, expected cumulative counts such as {{1ms: 90, 8ms: 100}}"
@@ -164,7 +163,7 @@ def from_buckets(buckets: Buckets, maximum_ns: int | None, notices: list[str]) -
     return Histogram(tuple(edges), tuple(counts))
 
 
-def write(histogram: Histogram) -> dict[str, Any]:
+def write(histogram: Histogram) -> dict[str, object]:
     """Return a histogram in the syntax of a scenario."""
     buckets: dict[str, int] = {}
     for edge, count in zip(histogram.edges[1:], histogram.counts[1:], strict=True):
@@ -173,7 +172,7 @@ def write(histogram: Histogram) -> dict[str, Any]:
     return {"histogram": {"buckets": buckets}}
 
 
-def build_schema() -> dict[str, Any]:
+def build_schema() -> dict[str, object]:
     """Return the JSON Schema of the value of `histogram:`."""
     text = {"type": "string", "minLength": 1}
     keys = {

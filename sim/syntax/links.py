@@ -123,7 +123,7 @@ class Regions(NamedTuple):
     jitter: Distribution  # added to the one-way time
 
 
-def _read_matrix(written: Any, context: Context) -> RoundTrips:
+def _read_matrix(written: object, context: Context) -> RoundTrips:
     if isinstance(written, str):
         return read_round_trips(context.trust.file(written))
     if not isinstance(written, Mapping):

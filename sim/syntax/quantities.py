@@ -14,10 +14,10 @@ import re
 from collections.abc import Callable, Iterable, Mapping
 from typing import Annotated, Any, Generic, NamedTuple, TypeVar
 
-from pydantic import GetCoreSchemaHandler
+from pydantic import GetCoreSchemaHandler, GetJsonSchemaHandler
 from pydantic_core import CoreSchema, core_schema
 
-from protocols.api import SECOND
+from protocols.api import SECOND, Unit
 
 NUMBER = r"(?:0|[1-9][0-9]{0,17})(?:\.[0-9]{1,18})?"
 """A decimal number without leading zeros and without an exponent, as a regular expression."""
@@ -52,23 +52,6 @@ _QUANTITY = re.compile(rf"([+-]?)({NUMBER})(\D*)")
 T = TypeVar("T")
 
 
-def describe(value: object) -> str:
-    """Describe a value from a scenario file for an error message, for example as `a list of 3`."""
-    if value is None:
-        return "nothing"
-    if isinstance(value, bool):
-        return str(value).lower()
-    if isinstance(value, int | float):
-        return str(value)
-    if isinstance(value, str):
-        return repr(value if len(value) <= 60 else value[:57] + "...")
-    if isinstance(value, list | tuple):
-        return f"a list of {len(value)}"
-    if isinstance(value, type):
-        return f"the class {value.__name__} itself"
-    return "a mapping" if isinstance(value, Mapping) else f"an object of type {type(value).__name__}"
-
-
 class Syntax:
     """Annotation metadata for a value with its own syntax.
 
@@ -77,37 +60,26 @@ class Syntax:
     """
 
     def __init__(
-        self, read: Callable[[Any, Any], Any], schema: Callable[[], dict[str, Any]], name: str = ""
+        self, read: Callable[[object, Any], object], schema: Callable[[], dict[str, object]], name: str = ""
     ) -> None:
         self._read = read
         self._schema = schema
         self._name = name
 
-    def __get_pydantic_core_schema__(self, source: Any, handler: GetCoreSchemaHandler) -> CoreSchema:
+    def __get_pydantic_core_schema__(self, source: object, handler: GetCoreSchemaHandler) -> CoreSchema:
         """Return a core schema that calls the parser."""
         return core_schema.with_info_plain_validator_function(
             lambda value, info: self._read(value, info.context)
         )
 
-    def __get_pydantic_json_schema__(self, schema: CoreSchema, handler: Any) -> dict[str, Any]:
+    def __get_pydantic_json_schema__(
+        self, schema: CoreSchema, handler: GetJsonSchemaHandler
+    ) -> dict[str, object]:
         """Return the JSON Schema, marked as shared if it has a name."""
         return {SHARED: [self._name, self._schema()]} if self._name else self._schema()
 
 
 _WHOLE, _FLOAT = int.__floordiv__, int.__truediv__
-
-
-def build_mapping_schema(
-    properties: Mapping[str, Any], required: Iterable[str], description: str | None = ""
-) -> dict[str, Any]:
-    """Return the JSON Schema of a mapping that allows only the given keys."""
-    closed = {"required": list(required), "additionalProperties": False}
-    return {
-        "type": "object",
-        "properties": properties,
-        **closed,
-        **({"description": description} if description else {}),
-    }
 
 
 class Quantity(Syntax, Generic[T]):
@@ -142,13 +114,13 @@ class Quantity(Syntax, Generic[T]):
         # The JSON Schema uses this pattern, so that editors reject the same syntax as the loader.
         self.pattern = f"^{sign}{NUMBER}(?:{'|'.join(map(re.escape, units))})$"
 
-    def schema(self) -> dict[str, Any]:
+    def schema(self) -> dict[str, object]:
         """Return the JSON Schema of the quantity."""
         return {"type": "string", "pattern": self.pattern, "description": self.expected}
 
     def __call__(self, value: object) -> T:
         """Parse a value from a scenario file."""
-        numerator, denominator = self._as_ratio(value)
+        numerator, denominator = self._read_ratio(value)
         if self._make is _WHOLE and numerator % denominator:
             unit = next(unit for unit, size in self.units.items() if size == self._per)
             raise ValueError(f"found {describe(value)}, which is not a whole number of {unit}")
@@ -156,10 +128,10 @@ class Quantity(Syntax, Generic[T]):
             raise ValueError(f"found {describe(value)}, {self._out_of_range}")
         return self._make(numerator, denominator)
 
-    def _as_ratio(self, value: object) -> tuple[int, int]:
+    def _read_ratio(self, value: object) -> tuple[int, int]:
         match = _QUANTITY.fullmatch(value) if isinstance(value, str) else None
         if match is None or match[3] not in self.units:
-            raise ValueError(f"found {describe(value)}{self._hint(value)}")
+            raise ValueError(f"found {describe(value)}{self._describe_expected(value)}")
         sign, number, unit = match.groups()
         self._check_sign(sign, value)
         whole, _, decimals = number.partition(".")
@@ -169,7 +141,7 @@ class Quantity(Syntax, Generic[T]):
         if sign and self.minimum >= 0:
             raise ValueError(f"found {describe(value)}, expected {self.expected}, without a sign")
 
-    def _hint(self, value: object) -> str:
+    def _describe_expected(self, value: object) -> str:
         """Return the end of an error message: what was expected, and the units if the unit is wrong."""
         if isinstance(value, int | float) and not isinstance(value, bool):
             return f" without a unit, expected {self.expected}"
@@ -192,10 +164,10 @@ class _Duration(Quantity[int]):
         self.pattern = f"^[+-]?{unsigned}$" if minimum < 0 else f"^{unsigned}$"
         self._syntax = re.compile(f"([+-]?)({unsigned})")
 
-    def _as_ratio(self, value: object) -> tuple[int, int]:
+    def _read_ratio(self, value: object) -> tuple[int, int]:
         match = self._syntax.fullmatch(value) if isinstance(value, str) else None
         if match is None:
-            raise ValueError(f"found {describe(value)}{self._hint(value)}")
+            raise ValueError(f"found {describe(value)}{self._describe_expected(value)}")
         sign, parts = match.groups()
         self._check_sign(sign, value)
         total = sum(
@@ -214,7 +186,8 @@ class Rate(NamedTuple):
 
 def _make_rate(events: int, decades: int) -> Rate:
     span_ns = DURATION_MAX_NS * decades
-    return Rate(events * SECOND / span_ns, (2 * span_ns + events) // (2 * events))
+    period_ns = (2 * span_ns + events) // (2 * events)  # rounded to the nearest nanosecond
+    return Rate(events * SECOND / span_ns, period_ns)
 
 
 _LARGEST = 1 << 40
@@ -266,7 +239,7 @@ _COUNT = rf"([0-9]{{1,9}}) in ({NUMBER}) ({'|'.join(_PERIODS)})s?"
 _COUNT_EXPECTED = "a count such as 4 in 18 months"
 
 
-def _read_observed_count(value: Any, _: Any) -> ObservedCount:
+def _read_observed_count(value: object, _: object) -> ObservedCount:
     match = re.fullmatch(_COUNT, value) if isinstance(value, str) else None
     if match is None:
         raise ValueError(f"found {describe(value)}, expected {_COUNT_EXPECTED}")
@@ -316,6 +289,7 @@ def write_duration(value_ns: float, unit: str | None = None, resolution_ns: int 
     >>> write_duration(1_500_000_000), write_duration(31_234_567_891, "s", resolution_ns=1_000_000)
     ('1500ms', '31.235s')
     """
+    # Dividing by 1 would make a float, which cannot hold every large integer.
     rounded_ns = round(value_ns if resolution_ns == 1 else value_ns / resolution_ns) * resolution_ns
     if unit is None:
         exact = [name for name, size in DURATIONS.items() if name.isascii() and rounded_ns % size == 0]
@@ -326,10 +300,10 @@ def write_duration(value_ns: float, unit: str | None = None, resolution_ns: int 
     return f"{sign}{whole}{decimals}{unit}"
 
 
-def write_parameter(value: Any, unit: str) -> Any:
+def write_parameter(value: Any, unit: Unit) -> object:
     """Convert the stored value of a parameter to its form in a scenario: 50_000_000, "duration" -> "50ms".
 
-    `unit` is one of `protocols.api.Unit`. The result is a string, a number, a bool or a list of strings.
+    The result is a string, a number, a bool or a list of strings.
     """
     if unit == "duration_range":
         return [write_duration(end) for end in value]
@@ -340,7 +314,7 @@ def write_parameter(value: Any, unit: str) -> Any:
     return write_duration(value) if unit == "duration" else value
 
 
-def write_flow_style(value: Any) -> str:
+def write_flow_style(value: object) -> str:
     """Return a result of `write_parameter` in the flow style of YAML, as `--set` takes it.
 
     >>> write_flow_style(["150ms", "300ms"]), write_flow_style(True)
@@ -348,4 +322,36 @@ def write_flow_style(value: Any) -> str:
     """
     if isinstance(value, list):
         return f"[{', '.join(map(write_flow_style, value))}]"
-    return str(value).lower() if isinstance(value, bool) else str(value) or '""'
+    if isinstance(value, bool):
+        return str(value).lower()
+    return str(value) or '""'
+
+
+def describe(value: object) -> str:
+    """Describe a value from a scenario file for an error message, for example as `a list of 3`."""
+    if value is None:
+        return "nothing"
+    if isinstance(value, bool):
+        return str(value).lower()
+    if isinstance(value, int | float):
+        return str(value)
+    if isinstance(value, str):
+        return repr(value if len(value) <= 60 else value[:57] + "...")
+    if isinstance(value, list | tuple):
+        return f"a list of {len(value)}"
+    if isinstance(value, type):
+        return f"the class {value.__name__} itself"
+    return "a mapping" if isinstance(value, Mapping) else f"an object of type {type(value).__name__}"
+
+
+def build_mapping_schema(
+    properties: Mapping[str, object], required: Iterable[str], description: str | None = ""
+) -> dict[str, object]:
+    """Return the JSON Schema of a mapping that allows only the given keys."""
+    closed = {"required": list(required), "additionalProperties": False}
+    return {
+        "type": "object",
+        "properties": properties,
+        **closed,
+        **({"description": description} if description else {}),
+    }

@@ -10,7 +10,7 @@ import re
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, replace
 from itertools import chain
-from typing import TYPE_CHECKING, Annotated, Any, TypeVar
+from typing import TYPE_CHECKING, Annotated, TypeVar
 
 from sim.syntax.base import Context, Names, collect_errors, nearest
 from sim.syntax.quantities import Syntax, describe
@@ -74,14 +74,14 @@ class SelectorContext:
         return (self.stream.choice(nodes),) if nodes else ()
 
     def majority(self, leader: bool | None = None) -> Nodes:
-        """Return a random smallest majority of the servers. See `_part` for `leader`."""
-        return self._part(len(self.world.servers) // 2 + 1, leader)
+        """Return a random smallest majority of the servers. See `_choose_servers` for `leader`."""
+        return self._choose_servers(len(self.world.servers) // 2 + 1, leader)
 
     def minority(self, leader: bool | None = None) -> Nodes:
         """Return a random largest minority of the servers. It is empty for one or two servers."""
-        return self._part((len(self.world.servers) - 1) // 2, leader)
+        return self._choose_servers((len(self.world.servers) - 1) // 2, leader)
 
-    def _part(self, size: int, leader: bool | None) -> Nodes:
+    def _choose_servers(self, size: int, leader: bool | None) -> Nodes:
         """Return `size` servers: with the leader (True), without it (False), or any (None)."""
         if not size:
             return ()
@@ -100,7 +100,7 @@ WORDS: dict[str, Callable[[SelectorContext], Nodes]] = {
     "a follower": lambda context: context.one_of(context.followers),
     # A follower that nothing else in this fault names.
     "another follower": lambda context: context.one_of(
-        tuple(n for n in context.followers if n not in context.named)
+        tuple(node for node in context.followers if node not in context.named)
     ),
     # The contenders and servers that nothing else in this fault names.
     "others": lambda context: tuple(node for node in context.members if node not in context.named),
@@ -132,6 +132,17 @@ ROLE_OF_WORD = {
 """The words that select only nodes of one role, and that role."""
 
 
+def resolve(selector: Selector, context: SelectorContext) -> Nodes:
+    """Return the nodes that a selector currently matches, in a deterministic order; () if there are none."""
+    nodes: list[str] = []
+    for part in selector.parts:
+        if part in WORDS:
+            nodes += WORDS[part](context)
+        else:
+            nodes += _resolve_fixed(part, context.world.group, context.world.regions)
+    return tuple(dict.fromkeys(nodes))
+
+
 def _resolve_fixed(part: str, group: Group, regions: Mapping[str, str]) -> Nodes:
     """Return the nodes of a role, of a region, of a node's name, or of `all`."""
     if part in ROLES:
@@ -158,17 +169,6 @@ def list_candidates(selector: Selector, group: Group) -> Nodes:
     return tuple(nodes)
 
 
-def resolve(selector: Selector, context: SelectorContext) -> Nodes:
-    """Return the nodes that a selector currently matches, in a deterministic order; () if there are none."""
-    nodes: list[str] = []
-    for part in selector.parts:
-        if part in WORDS:
-            nodes += WORDS[part](context)
-        else:
-            nodes += _resolve_fixed(part, context.world.group, context.world.regions)
-    return tuple(dict.fromkeys(nodes))
-
-
 def spread_to_machines(nodes: Nodes, machines: Mapping[str, Nodes], is_hit: Callable[[str], bool]) -> Nodes:
     """Return some nodes, followed by those others on their machines for which `is_hit` is true."""
     others = (other for node in nodes for other in machines.get(node, ()) if is_hit(other))
@@ -189,8 +189,9 @@ def resolve_all(
     def is_hit(node: str) -> bool:
         return node not in selected and spreads_to(world.nodes[node])
 
-    for is_late in (False, True):
-        due = [i for i, each in enumerate(selectors) if _RESOLVED_LAST.isdisjoint(each.parts) != is_late]
+    early = [i for i, selector in enumerate(selectors) if _RESOLVED_LAST.isdisjoint(selector.parts)]
+    late = [i for i, selector in enumerate(selectors) if _RESOLVED_LAST.intersection(selector.parts)]
+    for due in (early, late):
         found = {i: resolve(selectors[i], context) for i in due}
         selected.update(node for i in due if "all" not in selectors[i].parts for node in found[i])
         groups |= {i: spread_to_machines(nodes, world.machines, is_hit) for i, nodes in found.items()}
@@ -201,13 +202,14 @@ def resolve_all(
 # Parsing ----------------------------------------------------------------------------------------
 
 T = TypeVar("T")
+Written = TypeVar("Written")
 DEFAULT_NAME = re.compile(r"[a-z]{1,8}[1-9][0-9]{0,3}")
 """The name that a node has by its role, such as n1."""
 NAME = re.compile(r"[A-Za-z][A-Za-z0-9]*(?:[._-][A-Za-z0-9]+)*")
 """Any name of a node, including those from `names:`."""
 
 
-def parse(value: Any, names: Names | None, words: Iterable[str] = tuple(WORDS)) -> Selector:
+def parse(value: object, names: Names | None, words: Iterable[str] = tuple(WORDS)) -> Selector:
     """Parse a selector. If `names` is None, node names, roles and regions are not checked."""
     if not isinstance(value, tuple):
         return Selector((_parse_part(value, names, tuple(words)),))
@@ -221,7 +223,7 @@ def parse(value: Any, names: Names | None, words: Iterable[str] = tuple(WORDS)) 
     return Selector(tuple(parts))
 
 
-def _parse_part(value: Any, names: Names | None, words: tuple[str, ...]) -> str:
+def _parse_part(value: object, names: Names | None, words: tuple[str, ...]) -> str:
     if not isinstance(value, str):
         raise ValueError(f"found {describe(value)}, expected nodes such as leader, a follower, or n1")
     text = " ".join(value.split())
@@ -269,7 +271,9 @@ def _rank_part(part: str) -> int:
     return 2 if part in ROLES or part.startswith(_REGION) else 3
 
 
-def read_per_node(written: Mapping[str, Any], context: Context, read: Callable[[Any], T]) -> dict[str, T]:
+def read_per_node(
+    written: Mapping[str, Written], context: Context, read: Callable[[Written], T]
+) -> dict[str, T]:
     """Return the value for each node, from a mapping whose keys are nodes, roles, regions or `all`.
 
     A node's name takes precedence over a role or region, and these over `all`. Otherwise the later key wins.
@@ -307,7 +311,7 @@ FixedTargets = Annotated[Selector, SelectorSyntax("fixedNodes", ("all",))]
 """A selector that does not depend on the run: node names, roles, regions or `all`."""
 
 
-def _build_schema(words: tuple[str, ...]) -> dict[str, Any]:
+def _build_schema(words: tuple[str, ...]) -> dict[str, object]:
     """Return the JSON Schema of a selector or a list of selectors."""
     single = [
         {"enum": [*words, *ROLES]},

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from typing import Annotated, Any
+from typing import Annotated
 
 from protocols.api import SECOND
 from sim.syntax.base import Context
@@ -15,6 +15,33 @@ _TIME_OF_DAY = r"([01]?[0-9]|2[0-3]):([0-5][0-9])(?::([0-5][0-9])(?:\.([0-9]{1,9
 _EXPECTED = "a time of day on the 24-hour clock, such as 14:00 or 14:00:05.250"
 TIME_PATTERN = f"(?:{duration.pattern.strip('^$')}|{_TIME_OF_DAY})"
 """A point in time, as a regular expression."""
+
+
+def read_time(written: object, context: Context) -> int:
+    """Parse a point in time into nanoseconds since the start of the run.
+
+    While the start is unknown, a time of day is only checked, and gives 0.
+    """
+    if not is_time_of_day(written):
+        return duration(written)
+    read_time_of_day(written)
+    if not context.is_start_known:
+        return 0
+    start_ns, duration_ns = context.start_ns, context.duration_ns
+    if start_ns is None:
+        raise ValueError(
+            f"found the time of day {written}, but the scenario does not say when it starts; add a line "
+            "such as `start: 14:00:00`, or write the time since the start, such as 1m20s"
+        )
+    time_ns = _read_time_since(start_ns, written)
+    if duration_ns is None or time_ns <= duration_ns:
+        return time_ns
+    # The clock shows this time both before and after the run. The nearer one is probably meant.
+    if _DAY_NS - time_ns < time_ns - duration_ns:
+        start = write_time_of_day(start_ns)
+        raise ValueError(f"found {written}, which is before the start at {start}; set an earlier `start`")
+    end = write_time_of_day(start_ns + duration_ns)
+    raise ValueError(f"found {written}, which is after the end of the run at {end}; set a longer `duration`")
 
 
 def read_time_of_day(written: object) -> int:
@@ -61,33 +88,6 @@ def _read_time_since(start_ns: int, written: object) -> int:
     return (read_time_of_day(written) - start_ns) % _DAY_NS
 
 
-def read_time(written: object, context: Context) -> int:
-    """Parse a point in time into nanoseconds since the start of the run.
-
-    While the start is unknown, a time of day is only checked, and gives 0.
-    """
-    if not is_time_of_day(written):
-        return duration(written)
-    read_time_of_day(written)
-    if not context.is_start_known:
-        return 0
-    start_ns, duration_ns = context.start_ns, context.duration_ns
-    if start_ns is None:
-        raise ValueError(
-            f"found the time of day {written}, but the scenario does not say when it starts; add a line "
-            "such as `start: 14:00:00`, or write the time since the start, such as 1m20s"
-        )
-    time_ns = _read_time_since(start_ns, written)
-    if duration_ns is None or time_ns <= duration_ns:
-        return time_ns
-    # The clock shows this time both before and after the run. The nearer one is probably meant.
-    if _DAY_NS - time_ns < time_ns - duration_ns:
-        start = write_time_of_day(start_ns)
-        raise ValueError(f"found {written}, which is before the start at {start}; set an earlier `start`")
-    end = write_time_of_day(start_ns + duration_ns)
-    raise ValueError(f"found {written}, which is after the end of the run at {end}; set a longer `duration`")
-
-
 def write_time(time_ns: int, context: Context) -> str:
     """Format a point in time for an error message: as a time of day if the scenario has a `start`."""
     if context.start_ns is None or time_ns >= _DAY_NS:
@@ -95,7 +95,7 @@ def write_time(time_ns: int, context: Context) -> str:
     return write_time_of_day(context.start_ns + time_ns)
 
 
-def read_time_in(scenario: Mapping[str, Any], written: str) -> int:
+def read_time_in(scenario: Mapping[str, object], written: str) -> int:
     """Return a point in time of a valid scenario, which is given as a mapping, in ns since its start."""
     if is_time_of_day(written):
         return _read_time_since(read_time_of_day(scenario["start"]), written)
@@ -109,11 +109,11 @@ def _read_start(written: object, context: Context) -> int:
     return context.start_ns
 
 
-def _build_start_schema() -> dict[str, Any]:
+def _build_start_schema() -> dict[str, object]:
     return {"type": "string", "pattern": f"^{_TIME_OF_DAY}$", "description": _EXPECTED}
 
 
-def _build_time_schema() -> dict[str, Any]:
+def _build_time_schema() -> dict[str, object]:
     description = "a duration since the start such as 20s, or a time of day such as 14:00:20"
     return {"type": "string", "pattern": f"^{TIME_PATTERN}$", "description": description}
 

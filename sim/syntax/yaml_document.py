@@ -16,7 +16,7 @@ import os
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import yaml
 
@@ -26,7 +26,7 @@ SIZE_MAX = 1 << 20
 DEPTH_MAX = 20
 DIGITS_MAX = 30
 Path = tuple[str | int, ...]
-_Loader: Any = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
+_Loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 # Control characters, and the bidirectional controls that can make text display in a misleading order.
 _UNPRINTABLE = re.compile(
     "[^\t\n\r\x20-\x7e\x85\xa0-\u2029\u202f-\u2065\u206a-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]"
@@ -61,7 +61,7 @@ class Document:
     """
 
     name: str
-    values: dict[str, Any]
+    values: dict[str, object]
     places: dict[Path, Place] = field(default_factory=dict)
     problems: list[Problem] = field(default_factory=list)
     refused: set[Path] = field(default_factory=set)
@@ -93,7 +93,7 @@ def parse(text: str, name: str) -> Document:
     return document
 
 
-def parse_value(text: str, document: Document, path: Path = ()) -> Any:
+def parse_value(text: str, document: Document, path: Path = ()) -> object:
     """Parse a YAML value of any type; an empty text gives None.
 
     Positions and problems are recorded in `document`, under `path`.
@@ -127,14 +127,16 @@ def decode(data: bytes, name: str) -> str:
         raise _make_error(name, data[: error.start].decode("utf-8"), message) from None
 
 
-def of_mapping(values: Mapping[str, Any], name: str) -> Document:
+def of_mapping(values: Mapping[str, object], name: str) -> Document:
     """Return a document for a Python mapping. All its positions are line 1, column 1."""
     document = Document(name, {})
-    document.values = _freeze(values, (), document)
+    frozen = _freeze(values, (), document)
+    assert isinstance(frozen, dict)
+    document.values = frozen
     return document
 
 
-def _freeze(value: Any, path: Path, document: Document) -> Any:
+def _freeze(value: object, path: Path, document: Document) -> object:
     """Return a deep copy with string keys and with tuples for lists, and report unprintable text."""
     if len(path) > DEPTH_MAX:
         raise ScenarioError([Problem(document.name, 1, 1, ".".join(map(str, path)), _TOO_DEEP)])
@@ -151,7 +153,7 @@ def _freeze(value: Any, path: Path, document: Document) -> Any:
     return value
 
 
-def _convert_python_value(value: Any) -> Any:
+def _convert_python_value(value: object) -> object:
     """Convert a block such as `Crash(...)`, a path, or a numpy value. Return others unchanged."""
     if type(value) in (str, int, dict, tuple):  # nearly all values
         return value
@@ -161,7 +163,7 @@ def _convert_python_value(value: Any) -> Any:
     return os.fspath(value) if isinstance(value, os.PathLike) else value
 
 
-def inline(value: Any) -> str:
+def inline(value: object) -> str:
     """Return a value as one line of YAML, in its subset JSON. Raise UserError if a file cannot have it."""
     try:
         return json.dumps(
@@ -238,7 +240,7 @@ def read_scalar(text: str) -> str | int | float | bool | None:
 class _Dumper(yaml.SafeDumper):
     """A dumper that also quotes the text that only YAML 1.2 reads as a number, such as `1e3`."""
 
-    def ignore_aliases(self, data: Any) -> bool:
+    def ignore_aliases(self, data: object) -> bool:
         """Write a shared value out each time, because scenario files may have no anchors."""
         return True
 
@@ -247,7 +249,7 @@ for _pattern in (_NUMBER, *_REFUSED):
     _Dumper.add_implicit_resolver("!number", re.compile(f"(?:{_pattern.pattern})$"), None)
 
 
-def to_yaml(values: Mapping[str, Any]) -> str:
+def to_yaml(values: Mapping[str, object]) -> str:
     """Return a scenario mapping as the text of a YAML file."""
     return yaml.dump(
         values, Dumper=_Dumper, sort_keys=False, allow_unicode=True, width=100, default_flow_style=None
@@ -257,16 +259,22 @@ def to_yaml(values: Mapping[str, Any]) -> str:
 # Events -----------------------------------------------------------------------------------------
 
 
+def _locate(event: yaml.Event) -> tuple[int, int]:
+    """Return the line and the column of an event, counted from 1."""
+    assert event.start_mark is not None
+    return event.start_mark.line + 1, event.start_mark.column + 1
+
+
 class _Builder:
     """Builds the values of one document from parser events, and records its positions and problems."""
 
-    def __init__(self, document: Document, events: Iterator[Any]) -> None:
+    def __init__(self, document: Document, events: Iterator[yaml.Event]) -> None:
         self._document = document
         self._events = events
 
-    def build(self, path: Path) -> Any:
+    def build(self, path: Path) -> object:
         """Return the document's value, or None if it is empty. Positions are recorded under `path`."""
-        values: Any = None
+        values: object = None
         documents = 0
         for event in self._events:
             if isinstance(event, yaml.DocumentStartEvent):
@@ -275,71 +283,76 @@ class _Builder:
                     self._refuse(event, path, "found a second document, expected one scenario per file")
                     break
             elif isinstance(event, yaml.NodeEvent):
-                values = self._node(event, path, event)
+                values = self._build_node(event, path, event)
         return values
 
-    def _node(self, event: Any, path: Path, key: Any) -> Any:
-        key_mark, value_mark = key.start_mark, event.start_mark
-        self._document.places[path] = Place(
-            key_mark.line + 1, key_mark.column + 1, value_mark.line + 1, value_mark.column + 1
-        )
+    def _build_node(self, event: yaml.Event, path: Path, key: yaml.Event) -> object:
+        self._document.places[path] = Place(*_locate(key), *_locate(event))
         if isinstance(event, yaml.AliasEvent):
             self._document.refused.add(path)
-            return self._refuse(event, path, f"found the alias *{event.anchor}; write the value out")
+            self._refuse(event, path, f"found the alias *{event.anchor}; write the value out")
+            return None
+        assert isinstance(event, yaml.ScalarEvent | yaml.CollectionStartEvent)
         self._check_properties(event, path)
         if isinstance(event, yaml.ScalarEvent):
-            return self._scalar(event, path)
+            return self._build_scalar(event, path)
         if len(path) >= DEPTH_MAX:
             self._refuse(event, path, _TOO_DEEP)
             raise ScenarioError(self._document.problems)
-        return self._mapping(path) if isinstance(event, yaml.MappingStartEvent) else self._sequence(path)
+        return (
+            self._build_mapping(path)
+            if isinstance(event, yaml.MappingStartEvent)
+            else self._build_sequence(path)
+        )
 
-    def _check_properties(self, event: Any, path: Path) -> None:
+    def _check_properties(self, event: yaml.ScalarEvent | yaml.CollectionStartEvent, path: Path) -> None:
         if event.anchor is not None:
             self._refuse(event, path, f"found the anchor &{event.anchor}; anchors are not supported")
         if event.tag is not None:
             self._refuse(event, path, f"found the tag {event.tag}; put text that begins with ! in quotes")
 
-    def _scalar(self, event: Any, path: Path) -> Any:
+    def _build_scalar(self, event: yaml.ScalarEvent, path: Path) -> object:
         if unprintable := _UNPRINTABLE.search(event.value):  # written as an escape, such as "\x1b"
             self._document.refused.add(path)
-            return self._refuse(event, path, _describe_character(unprintable))
-        if not event.implicit[0]:
+            self._refuse(event, path, _describe_character(unprintable))
+            return None
+        if not event.implicit[0]:  # it is quoted or tagged
             return str(event.value)
         try:
             return read_scalar(event.value)
         except ValueError as error:
             self._document.refused.add(path)
-            return self._refuse(event, path, str(error))
+            self._refuse(event, path, str(error))
+            return None
 
-    def _sequence(self, path: Path) -> tuple[Any, ...]:
-        items: list[Any] = []
+    def _build_sequence(self, path: Path) -> tuple[object, ...]:
+        items: list[object] = []
         for event in self._events:
             if isinstance(event, yaml.SequenceEndEvent):
                 break
-            items.append(self._node(event, (*path, len(items)), event))
+            items.append(self._build_node(event, (*path, len(items)), event))
         return tuple(items)
 
-    def _mapping(self, path: Path) -> dict[str, Any]:
-        values: dict[str, Any] = {}
+    def _build_mapping(self, path: Path) -> dict[str, object]:
+        values: dict[str, object] = {}
         for event in self._events:
             if isinstance(event, yaml.MappingEndEvent):
                 break
-            key = self._key(event, path)
+            key = self._read_key(event, path)
             inner = (*path, key)
             if key in values:
                 first = self._document.places[inner]
                 where = f"line {first.line}, column {first.column}"
                 self._refuse(event, inner, f"found a second key '{key}'; the first is at {where}")
                 # Skip the duplicate's value by building it into a throwaway document.
-                _Builder(Document(self._document.name, {}), self._events)._node(
+                _Builder(Document(self._document.name, {}), self._events)._build_node(
                     next(self._events), inner, event
                 )
             else:
-                values[key] = self._node(next(self._events), inner, event)
+                values[key] = self._build_node(next(self._events), inner, event)
         return values
 
-    def _key(self, event: Any, path: Path) -> str:
+    def _read_key(self, event: yaml.Event, path: Path) -> str:
         if not isinstance(event, yaml.ScalarEvent):
             self._refuse(event, path, "found a key that is not text; expected `key: value`")
             raise ScenarioError(self._document.problems)
@@ -349,8 +362,7 @@ class _Builder:
             self._document.refused.add((*path, "<<"))
         return str(event.value)
 
-    def _refuse(self, event: Any, path: Path, message: str) -> None:
-        mark = event.start_mark
+    def _refuse(self, event: yaml.Event, path: Path, message: str) -> None:
         dotted = ".".join(map(str, path))
-        problem = Problem(self._document.name, mark.line + 1, mark.column + 1, dotted, message)
+        problem = Problem(self._document.name, *_locate(event), dotted, message)
         self._document.problems.append(problem)

@@ -6,7 +6,7 @@ import pytest
 
 from analysis.formatting import format_duration, format_value, three_digits
 from analysis.measures.metrics import format_metric
-from protocols.api import SECOND
+from protocols.api import SECOND, Unit
 from sim.syntax.quantities import write_parameter
 
 
@@ -82,6 +82,6 @@ def test_metric_is_shown_in_its_unit(name: str, value: float | None, expected: s
         ("x", "text", "x"),
     ],
 )
-def test_default_is_shown_as_a_scenario_writes_it(value: object, unit: str, expected: object) -> None:
+def test_default_is_shown_as_a_scenario_writes_it(value: object, unit: Unit, expected: object) -> None:
     """It can be copied into a file."""
     assert write_parameter(value, unit) == expected

@@ -6,7 +6,7 @@ import re
 from functools import cache
 from pathlib import Path
 
-from pydantic import Field
+from pydantic import Field, TypeAdapter
 
 from leadersim._check.election import Unit
 from leadersim._check.project import Settings
@@ -54,7 +54,7 @@ def programs() -> tuple[KnownProgram, ...]:
     """Return the entries of `programs.yaml`. The last is that of all other programs."""
     path = Path(__file__).parents[1] / "programs.yaml"
     document = yaml_document.parse(path.read_text("utf-8"), path.name)
-    return tuple(map(KnownProgram.model_validate, document.values["programs"]))
+    return TypeAdapter(tuple[KnownProgram, ...]).validate_python(document.values["programs"])
 
 
 def of_image(image: str) -> list[KnownProgram]:

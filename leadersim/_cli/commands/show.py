@@ -32,6 +32,8 @@ from sim.untrusted.files import read_argument, text_of
 if TYPE_CHECKING:
     from pydantic.fields import FieldInfo
 
+    from protocols.api import Unit
+
 Item = dict[str, Any]
 Row = tuple[str, str]
 
@@ -356,7 +358,7 @@ def _parameter(field: Field[Any]) -> Item:
     from sim.syntax.quantities import write_parameter
 
     unit, minimum = field.metadata["unit"], field.metadata["minimum"]
-    minimum_unit = "duration" if unit == "duration_range" else unit  # it applies to both ends of a range
+    minimum_unit: Unit = "duration" if unit == "duration_range" else unit  # it applies to both ends
     return {
         "name": field.name,
         "unit": unit,
