@@ -13,9 +13,9 @@ from collections.abc import Collection, Iterable, Iterator
 from contextlib import contextmanager
 from functools import cache
 from pathlib import Path
-from typing import Any, BinaryIO
+from typing import BinaryIO
 
-from pydantic import ConfigDict, TypeAdapter, ValidationError
+from pydantic import ConfigDict, TypeAdapter, ValidationError, with_config
 
 from sim.errors import TraceError
 from sim.trace.records import BY_KIND, Record, RunEnded, RunStarted, as_dict
@@ -102,9 +102,8 @@ def _parse_records(path: Path, lines: Iterable[bytes], leave_out: Collection[str
 
 @cache
 def _build_validator(kind: str) -> TypeAdapter[Record]:
-    # pydantic accepts a configuration for a plain dataclass only if that is part of another type.
-    annotation: Any = BY_KIND[kind] | None
-    return TypeAdapter(annotation, config=ConfigDict(strict=True, extra="forbid"))
+    make_strict = with_config(ConfigDict(strict=True, extra="forbid"))
+    return TypeAdapter(make_strict(BY_KIND[kind]))
 
 
 @contextmanager
