@@ -28,7 +28,6 @@ from tests.support.paths import ROOT
 
 MINORS = ("3.11", "3.12", "3.13", "3.14")
 NOT_FOR_A_RUN = {
-    "dulwich",
     "filelock",
     "matplotlib",
     "pandas",

@@ -702,72 +702,13 @@ unreadable-file:
   title: unreadable files
   one: "{reason:sentence}"
   about: >-
-    A file that was named cannot be parsed, or has no election although something is required. In a directory,
-    such a file is skipped if it mentions an election.
+    A file that was named cannot be parsed, or is a folder, a chart, a kustomization or a template. Render such
+    input first, and pass the result as a file or on standard input.
 file-without-election:
-  severity: note
+  severity: inconclusive
   title: files without an election
   one: "{reason:sentence}"
   about: A file that was named has no election, and completes none of the other files.
-election-disappeared:
-  severity: error
-  title: elections that have disappeared
-  one: The election {name} is no longer found in {file}.
-  about: >-
-    The inventory lists an election that the files no longer have. It was deleted or excluded, or the setting that
-    showed it is gone. If that is intended, run the check with --write-inventory.
-election-no-longer-checked:
-  severity: error
-  title: elections that are no longer checked
-  one: This election of the inventory can no longer be checked in {file}. {reason}
-  about: >-
-    A controller without its flag for leader election runs without one, and a value that has become a template
-    hides any mistake. If the change is intended, run the check with --write-inventory.
-permission-lost:
-  severity: error
-  title: controllers that may no longer write their Lease
-  one: The files no longer give its service account a role that may update Leases, so no replica may be able to lead.
-  about: >-
-    The inventory records that a role and its binding allowed the election. If they are now kept elsewhere, run the
-    check with --write-inventory.
-election-shrank:
-  severity: error
-  title: elections that have shrunk
-  one: The number of {key} in {file} has fallen from {before} to {now}.
-  about: >-
-    Fewer members, replicas or servers of the coordinator than in the inventory may tolerate fewer failures. The
-    definitions are the files or containers that configure a member; they count even if the list of peers is
-    unchanged. If that is intended, run the check with --write-inventory.
-size-no-longer-known:
-  severity: error
-  title: sizes that the files no longer give
-  one: The inventory has {before} {key} for {file}, but the files no longer give their number.
-  about: >-
-    The election may have shrunk, as when only one of its Compose services is left. Otherwise state the number
-    in the project file, or run the check with --write-inventory.
-findings-gained:
-  severity: error
-  title: findings that the inventory does not list
-  one: "These findings are new: {codes:and}."
-  about: >-
-    With an inventory, each new warning fails the check. Findings are counted by their code for each election.
-    Fix them, or accept them by running the check with --write-inventory.
-inventory-outdated:
-  severity: note
-  title: an outdated inventory
-  one: >-
-    The files differ from the inventory in {count:entry|entries}, beginning with {first}, but nothing was lost.
-    To record that, add --write-inventory.
-  about: >-
-    An election was added, moved, enlarged or given other timers, or a finding was fixed. Until the inventory is
-    written again, a return to the old state does not fail.
-inventory-not-compared:
-  severity: warning
-  title: an inventory of other paths
-  one: This inventory is for {paths:and}, so it was not compared with the paths of this check.
-  about: >-
-    Files are completed by those beside them, so a part of a project may be read differently from the whole.
-    Check the paths of the inventory, or keep one for these paths with --inventory FILE.
 would-not-start:
   severity: error
   title: settings that the program rejects
@@ -779,76 +720,34 @@ value-unresolved:
   one: "{reason:sentence}."
   about: >-
     A setting comes from a variable, a template or a file that cannot be seen, so a default would be wrong.
-    Pass what is missing, or state the value in the project file.
+    Pass what is missing, or give the value with --set.
 election-off:
   severity: error
   title: replicas without an election
   one: >-
     Several replicas run with leader election off, so all act at once. Set {switch}, or run one replica.
   about: >-
-    Without an election, every replica of a controller works on the same objects all the time. If the
-    program is made for that, ignore this code for it in the project file.
-required-election-missing:
-  severity: inconclusive
-  title: requirements without an election
-  one: >-
-    No election is named {name}, so its requirements were not checked. Correct the name, or remove the
-    entry.
-  about: An entry of the project file has requirements, but its election is misspelled, renamed or gone.
-required-path-empty:
-  severity: inconclusive
-  title: directories without an election
-  one: No election was found here, so the requirements were not checked for this directory.
-  about: With --require, each directory that you name must have an election. Its files may have moved, or be excluded.
-required-path-excluded:
-  severity: inconclusive
-  title: excluded paths
-  one: This is excluded or skipped in {project}, so the requirements were not checked for it.
-  about: With --require, each path that you name must be checked. Leave it out of the command, or change the project file.
-requirement-without-election:
-  severity: inconclusive
-  title: requirements that apply to nothing
-  one: No election was found to which the requirement {requirement} applies.
-  about: >-
-    The files have moved, are excluded or skipped, or configure only systems without that figure. A requirement for
-    one election belongs under its name in the project file.
-requirement-not-read:
-  severity: inconclusive
-  title: requirements in another project file
-  one: >-
-    The requirements in this file were not checked, because the project file is {project}. Move them there,
-    or choose one file with --project.
-  about: >-
-    One check uses one project file. If a folder has its own, list it under `exclude`, and check it
-    separately with --project.
-unused-project-file:
+    Without an election, every replica of a controller works on the same objects all the time.
+value-uncertain:
   severity: warning
-  title: other project files
-  one: >-
-    This file is not used, because the project file is {project}. Move its lines there, or choose one file
-    with --project.
-  about: One check uses one project file, so what another states has no effect.
-guess-stated:
-  severity: warning
-  title: guesses in the project file
-  one: >-
-    Values that are still marked as guesses count as facts ({lines} in this file). Write the real values, and
-    remove the comments.
-  about: The lines that `check` prints for the project file have usual values, which may not be yours.
+  title: values that may be overridden
+  one: "Some values are only guesses: {reason}."
+  about: >-
+    The configuration includes a file that was not named, or a command may change it before the program reads it.
+    No rule and no verdict rests on such a value. Pass what the program really reads, or use --set.
 not-supported:
-  severity: note
+  severity: inconclusive
   title: configurations that cannot be simulated
   one: "This is not checked: {reason}."
   about: >-
-    No model describes this system or setting. To accept that, write `skip: true` for the election in the
-    project file.
+    No model describes this system or setting. Leave its file out to check the others.
 workload-skipped:
-  severity: note
+  severity: inconclusive
   title: skipped workloads
   one: "This is not checked: {reason}."
   about: >-
-    A workload, script or other file shows signs of an election, but not how it is configured. Pass the rendered
-    file, or state a controller's timers or `skip: true` in the project file.
+    A workload or a custom resource shows signs of an election, but not how it is configured. Pass the rendered
+    file, or give a controller's timers with --set.
 cluster-paused:
   severity: warning
   title: a paused cluster
@@ -888,25 +787,13 @@ leaves-on-terminate:
     from servers that come back.
   about: >-
     Each server that leaves makes the quorum smaller. In the simulation, a stopped server remains a voter.
-unused-entry:
-  severity: warning
-  title: entries without an election
-  one: No election is named {name}. Correct the name, or remove the entry.
-  about: >-
-    An entry of the project file matches no election of the project, so what it states has no effect.
-entry-overridden:
-  severity: warning
-  title: outdated entries
-  one: The stated {key} is not used, because {where} gives {value}. Remove this line.
-  about: >-
-    What a configuration writes wins over the project file, so that an old entry cannot hide a change.
 option-overridden:
-  severity: warning
+  severity: inconclusive
   title: options that the files contradict
   one: >-
-    The option --{key} {stated} is not used, because the files give {value}. Remove it, or change the file.
+    The stated {stated} is not used, because the files give {value}. Remove it, or change the file.
   about: >-
-    Options supply what the files lack. To see the figures for another number, check a changed copy of the
+    Options supply what the files lack. To see the figures for another value, check a changed copy of the
     file, and pass the original as `--before`.
 no-election:
   severity: detail
@@ -1027,6 +914,13 @@ no-spare-voter:
   about: >-
     A voter that does not run counts as one that has failed, so the next failure leaves no quorum. Sentinel
     forgets other sentinels only on `SENTINEL RESET`.
+quorum-needs-one-machine:
+  severity: error
+  title: a quorum that depends on one machine
+  one: >-
+    The host {host} runs {count} of the {members}, and an election needs {quorum}. If that host fails, there is
+    no failover. Give each its own machine.
+  about: Voters on one machine fail together. Hosts are compared as the files write them.
 duplicate-member:
   severity: error
   title: members with the same identity
@@ -1038,7 +932,7 @@ no-candidate:
   one: No standby may be promoted, so there is no failover. Allow that for one of them, or add another.
   about: >-
     Patroni never promotes a member with the tag `nofailover` or a `failover_priority` of 0, and Sentinel none with
-    a `replica-priority` of 0. If that standby only serves reads or backups, ignore this code in the project file.
+    a `replica-priority` of 0.
 two-voters:
   severity: error
   title: two voters
@@ -1054,7 +948,7 @@ quorum-unreachable:
     run more.
   about: >-
     Sentinel starts a failover only if as many sentinels as its quorum agree that the master is down. If
-    more sentinels run than the files show, state `members` in the project file.
+    more sentinels run than the files show, give their number with --members.
 quorum-of-all:
   severity: error
   title: a quorum that one failure breaks
@@ -1085,7 +979,7 @@ requirement-unmet:
   title: unmet requirements
   one: "The requirement {requirement} is not met: the figure is {value}. {reason}"
   about: >-
-    A figure of `check` is outside the bound of `--require` or of the project file. Any settings that are
+    A figure of `check` is outside the bound of `--require`. Any settings that are
     recommended were simulated, and met all requirements that could be decided.
 requirement-not-guaranteed:
   severity: error
@@ -1102,45 +996,43 @@ requirement-needs-failover:
   one: The requirement {requirement} is not met. {reason}
   about: >-
     The cluster has too few members to replace its leader, so it has no figures. If more run than the files
-    show, state `members` in the project file.
+    show, give their number with --members.
 requirement-rests-on-guess:
   severity: inconclusive
   title: requirements that rest on a guess
   one: >-
     The requirement {requirement} depends on {keys:and}, which the files do not give. With the guessed values
-    it is {answer}: the figure is {value}. State the real ones in the project file.
+    it is {answer}: the figure is {value}. {advice}
   about: >-
     A program may set other values in its code than the usual ones, so a verdict could be wrong either way.
-    `check` prints the lines to add to `.leadersim.yaml`.
+    `check` prints the --set options to correct. Any settings that it recommends include every guessed timer.
 requirement-undecided:
   severity: inconclusive
   title: requirements that the simulation cannot decide
   one: The requirement {requirement} cannot be decided. {reason}
   about: >-
     The figure depends on a part of the system that is not simulated, or needs more runs than are
-    affordable. Require another figure of this election in the project file. If the number of members is a guess
-    with which there is no failover, state the real one there.
+    affordable. Require another figure. If the number of members is a guess
+    with which there is no failover, give the real one with --members.
 requirement-not-checked:
   severity: inconclusive
   title: requirements on what was not simulated
   one: This was not simulated, so it is unknown whether it meets {requirements:and}.
   about: >-
-    Another finding about the same election gives the reason. Answer that, or skip the election in the
-    project file.
+    Another finding about the same election gives the reason. Answer that, or leave its file out.
 guessed-timers:
   severity: detail
   title: guessed timers
   one: >-
-    The files do not give {keys:and}, so the usual values are guessed. State the real ones in the project
-    file.
+    The files do not give {keys:and}, so the usual values are guessed. Give the real ones with --set.
   about: >-
     Most controllers set their timers in code. The real failover can take several times as long as with the usual
     values. In Go, search for LeaseDuration; a manager of controller-runtime without it has 15s, 10s and 2s.
 guessed-size:
   severity: detail
   title: guessed sizes
-  one: The files do not give the number of {keys:or}. State what is guessed in the project file.
-  about: No rule and no inventory can tell that a number is too small while it is a guess.
+  one: The files do not give the number of {keys:or}. Give it with --set.
+  about: No rule can tell that a number is too small while it is a guess.
 absent-voters:
   severity: warning
   title: voters that do not run
@@ -1156,7 +1048,7 @@ single-endpoint:
   one: All members reach Consul through one of its servers, so none can lead while that is down. Give each an agent.
   about: Vault talks only to its `address`, and does not try the other servers of Consul.
 members-on-one-machine:
-  severity: warning
+  severity: error
   title: all members on one machine
   one: All {count} members run on one machine, so they fail together. Give each a machine of its own.
   about: >-

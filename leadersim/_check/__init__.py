@@ -1,1 +1,1 @@
-"""`leadersim check`: a linter for the configuration of elections, with figures from simulations."""
+"""`leadersim check`: the failover time and the mistakes of the elections in some configuration files."""

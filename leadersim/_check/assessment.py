@@ -12,7 +12,7 @@ from analysis.formatting import listed
 from analysis.render.finding import MODEL_LIMIT
 from leadersim._check import rules
 from leadersim._check.deployment import Deployment, deployments_of
-from leadersim._check.election import ConfiguredElection, FileFinding, Location, Options, ParsedFiles
+from leadersim._check.election import ConfiguredElection, FileFinding, Options, ParsedFiles
 from leadersim._check.measurements import LimitKey, Measurement, measure
 from leadersim._check.requirements import Requirement, figures_of, recommend
 from leadersim._check.runner import ExperimentRunner
@@ -36,7 +36,6 @@ of the elections that have no requirement, and "full" adds every figure."""
 LATENCY_MAX_NS = 10 * SECOND
 _USERS_OF_OPTIONS = {
     "session_timeout": ({"zookeeper"}, "ZooKeeper"),
-    "replicas": ({"sentinel"}, "Redis Sentinel"),
     "health_check": ({"patroni", "sentinel"}, "Patroni and Redis Sentinel"),
 }
 
@@ -70,9 +69,14 @@ class Assessment:
     before: Measurement | None = None
 
     @property
+    def goals(self) -> list[Requirement]:
+        """The requirements that are simulated, and that a recommendation is to meet."""
+        return [*self.pending, *self.on_guesses]
+
+    @property
     def recommended(self) -> list[str]:
-        """The settings with which it meets all requirements that can be decided, if any were found."""
-        if self.proposal and self.deployment and all(_verdicts(self.pending, self.proposal).values()):
+        """The settings with which it meets all its `goals`, if any were found."""
+        if self.proposal and self.deployment and all(_verdicts(self.goals, self.proposal).values()):
             return self.deployment.changes(self.proposal.system)
         return []
 
@@ -80,37 +84,33 @@ class Assessment:
 # Without a simulation ---------------------------------------------------------------------------------
 
 
-def lint(files: ParsedFiles, given: Options) -> list[Assessment]:
+def lint(files: ParsedFiles) -> list[Assessment]:
     """Return the elections with the findings that need no simulation.
 
     Raises:
-        UserError: A requirement or one of the `given` options is invalid, or applies to no election.
+        UserError: A requirement or an option is invalid, or applies to no election.
     """
-    _refuse_unused(files, given)
-    shared = [Requirement.parse(text) for text in files.options.require]
-    has_election = any(each.status != "disabled" for each in files.elections)
+    _refuse_unused(files, files.options)
+    requirements = [Requirement.parse(text) for text in files.options.require]
+    has_election = any(election.status != "disabled" for election in files.elections)
     found = []
     for election, deployment in zip(files.elections, deployments_of(files), strict=True):
-        requirements = [Requirement.parse(text) for text in election.options.require]
-        own = [each for each in requirements if each not in shared]
         assessment = Assessment(election, deployment)
         found.append(assessment)
         if deployment:
             _apply_rules(assessment, deployment, requirements)
-            _refuse_inapplicable(own, [assessment])
-        # A requirement for all elections does not apply to a client or a proxy, unless there is nothing else.
-        elif unchecked := own if election.status == "disabled" and has_election else requirements:
-            assessment.verdicts = dict.fromkeys(unchecked)
-            election.report("requirement-not-checked", requirements=list(map(str, unchecked)))
-    _refuse_inapplicable(map(Requirement.parse, given.require), found)
+        # A requirement does not apply to a client or a proxy, unless there is nothing else.
+        elif requirements and not (election.status == "disabled" and has_election):
+            assessment.verdicts = dict.fromkeys(requirements)
+            election.report("requirement-not-checked", requirements=list(map(str, requirements)))
+    _refuse_inapplicable(requirements, found)
     return found
 
 
 def _refuse_unused(files: ParsedFiles, given: Options) -> None:
-    for options in (given, *(election.options for election in files.elections)):
-        for name, value in (("rtt", options.rtt), ("fsync", options.fsync)):
-            if value and not 1000 <= value <= LATENCY_MAX_NS:
-                raise UserError(f"{name}: found {value / SECOND:g}s, expected 1us to 10s")
+    for name, value in (("rtt", given.rtt), ("fsync", given.fsync)):
+        if value and not 1000 <= value <= LATENCY_MAX_NS:
+            raise UserError(f"{name}: found {value / SECOND:g}s, expected 1us to 10s")
     systems = {election.system for election in files.elections}
     if files.metrics and "etcd" not in systems and not files.findings:
         raise UserError(f"{files.metrics[0].location}: these are metrics of etcd; pass its configuration too")
@@ -129,16 +129,6 @@ def _refuse_inapplicable(requirements: Iterable[Requirement], found: Sequence[As
             raise UserError(
                 f"no election here has {requirement.figure}{nearest(str(requirement.figure), known)}"
             )
-
-
-def unapplied(files: ParsedFiles, found: Sequence[Assessment]) -> Iterator[FileFinding]:
-    """Yield a finding for each requirement for all elections that applies to none."""
-    if any(each.verdict != "pass" for each in files.findings):
-        return  # that finding says why, and cannot be ignored
-    for requirement in map(Requirement.parse, files.options.require):
-        if not any(requirement in each.verdicts for each in found):
-            fields = {"requirement": str(requirement)}
-            yield FileFinding("requirement-without-election", fields, location=Location(files.paths[0]))
 
 
 def _apply_rules(found: Assessment, deployment: Deployment, requirements: Sequence[Requirement]) -> None:
@@ -182,6 +172,8 @@ def _why_not_simulated(deployment: Deployment, requirement: Requirement) -> File
         reason = f"This system has too few runs for that percentile; require {requirement.figure.group}.max."
     if requirement.figure.group == MACHINE_FAILURES and not deployment.is_whole:
         reason = "The simulation lacks some of the members, or what was found about them."
+    if any(finding.code == "members-differ" for finding in deployment.election.findings):
+        reason = "The members have different settings, and only those of one are simulated."
     if reason:
         return deployment.finding("requirement-undecided", requirement=text, reason=reason)
     return None
@@ -232,7 +224,7 @@ def _measure(runner: ExperimentRunner, found: Assessment, deployment: Deployment
     names, limits = _plan(system, found.detail)
     cases = system.cases() if found.detail == "full" else []
     on_screen = {name: () for name in names if not deployment.is_unknown(name)}
-    wanted = on_screen | figures_of([*found.pending, *found.on_guesses])
+    wanted = on_screen | figures_of(found.goals)
     limits = [limit for limit in limits if not deployment.is_unknown(FigureName("survives", limit[0]))]
     measured = measure(runner, system, wanted, cases, limits)
     found.verdicts |= _verdicts(found.pending, measured)
@@ -240,14 +232,18 @@ def _measure(runner: ExperimentRunner, found: Assessment, deployment: Deployment
         found.election.findings.append(deployment.finding("no-stable-leader", *system.timers))
         return
     unmet = [each for each in dict.fromkeys(found.pending) if not found.verdicts[each]]
-    if unmet and (best := recommend(runner, system, found.pending)):
+    if not all(_verdicts(found.goals, measured).values()) and (
+        best := recommend(runner, system, found.goals)
+    ):
         # The screen shows the figures that the change makes worse, even if no requirement names them.
-        shown = dict.fromkeys(_trade_off(deployment, best) if has_screen else (), ()) | required
+        shown = dict.fromkeys(_trade_off(deployment, best) if has_screen else (), ()) | figures_of(
+            found.goals
+        )
         found.proposal = measure(runner, best, shown)
         measured = measure(runner, system, shown | wanted, cases, limits)
     found.measured = measured
     found.election.findings += [_unmet(found, deployment, each, measured) for each in unmet]
-    found.election.findings += [_on_guess(deployment, each, measured) for each in found.on_guesses]
+    found.election.findings += [_on_guess(found, deployment, each, measured) for each in found.on_guesses]
     # Each battery meets some limit of the model, which its screen lists. Those behind a verdict are findings.
     decisive = {name: () for name in system.failover_figures if name in wanted} | required
     for deviation in measure(runner, system, decisive).deviations.items():
@@ -258,9 +254,10 @@ def _measure(runner: ExperimentRunner, found: Assessment, deployment: Deployment
     }
 
 
-def _unmet(
+def _advise(
     found: Assessment, deployment: Deployment, requirement: Requirement, measured: Measurement
-) -> FileFinding:
+) -> str:
+    """Return what to do about a requirement that the figures do not meet."""
     system, best = deployment.system, found.proposal and found.proposal.system
     if measured.tolerance and requirement.figure.group == MACHINE_FAILURES:
         fix = measured.tolerance.outcomes[requirement.figure.subject].sentence(system)
@@ -271,16 +268,24 @@ def _unmet(
         fix = f"Set {listed(found.recommended)}. With that, a partition can leave a stale leader. {why}"
     else:
         fix = f"Set {listed(found.recommended)}."
+    return f"{fix.strip()} {system.explanation(requirement.figure)}".strip()
+
+
+def _unmet(
+    found: Assessment, deployment: Deployment, requirement: Requirement, measured: Measurement
+) -> FileFinding:
     return deployment.finding(
         "requirement-not-guaranteed" if requirement.figure.group == "no_split_brain" else "requirement-unmet",
-        *system.timers,
+        *deployment.system.timers,
         requirement=str(requirement),
         value=measured.figures[requirement.figure].text,
-        reason=f"{fix.strip()} {system.explanation(requirement.figure)}".strip(),
+        reason=_advise(found, deployment, requirement, measured),
     )
 
 
-def _on_guess(deployment: Deployment, requirement: Requirement, measured: Measurement) -> FileFinding:
+def _on_guess(
+    found: Assessment, deployment: Deployment, requirement: Requirement, measured: Measurement
+) -> FileFinding:
     keys, figure = deployment.guesses_behind(requirement.figure), measured.figures[requirement.figure]
     return deployment.finding(
         "requirement-rests-on-guess",
@@ -289,6 +294,7 @@ def _on_guess(deployment: Deployment, requirement: Requirement, measured: Measur
         keys=list(keys),
         value=figure.text,
         answer="met" if requirement.is_met_by(figure) else "not met",
+        advice="" if requirement.is_met_by(figure) else _advise(found, deployment, requirement, measured),
     )
 
 
@@ -333,7 +339,7 @@ def _counterpart(
     return old[new.index(election)] if len(old) == len(new) else None
 
 
-def removed(now: Sequence[Assessment], earlier: Sequence[Deployment]) -> Iterator[FileFinding]:
+def report_removed(now: Sequence[Assessment], earlier: Sequence[Deployment]) -> Iterator[FileFinding]:
     """Yield a finding for each earlier election to which none corresponds."""
     kept = [_counterpart(each, now, earlier) for each in now if each.deployment]
     for each in earlier:

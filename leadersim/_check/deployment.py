@@ -70,7 +70,8 @@ class Deployment:
         election = self.election
         is_capped = any(count.number > MEMBERS_MAX for count in election.numbers.values())
         has_absent = election.size.absent or (election.servers and election.servers.absent)
-        is_misplaced = any(each.code in _NOT_SIMULATED for each in election.findings)
+        is_misplaced = any(finding.code in _NOT_SIMULATED for finding in election.findings)
+        is_misplaced |= len(set(election.voter_hosts)) < len(election.voter_hosts)
         return not (is_capped or has_absent or election.barred or is_misplaced)
 
     def guesses_behind(self, *figures: FigureName) -> tuple[str, ...]:
@@ -104,11 +105,11 @@ class Deployment:
 
     def changes(self, other: System) -> list[str]:
         """Return the settings that turn this configuration into another, in the syntax of the user's file."""
-        return [
-            self.settings[key].spelled(new)
-            for key, new in other.settings
-            if new != self.system.values[key] and key not in other.derived
-        ]
+        keys = {key for key, value in other.settings if value != self.system.values[key]}
+        if keys.intersection(other.timers):  # they fit the guessed timers, which may not be the real ones
+            keys.update(key for key in other.timers if key in self.guessed)
+        keys.difference_update(other.derived)
+        return [self.settings[key].spelled(value) for key, value in other.settings if key in keys]
 
 
 def deployments_of(files: ParsedFiles) -> list[Deployment | None]:
@@ -123,7 +124,7 @@ def deployment_of(election: ConfiguredElection, metrics: Sequence[EtcdMetrics]) 
     settings, notes = dict(election.settings), [*election.notes, *(n for m in metrics for n in m.notes)]
     if product is ZooKeeperClients and options.session_timeout:
         settings["session_timeout"] = FileSetting(
-            "sessionTimeout", options.session_timeout, "ms", origin="written"
+            "sessionTimeout", options.session_timeout, "ms", origin="stated"
         )
     values = {key: setting.value for key, setting in settings.items()}
     guessed = [key for key, setting in settings.items() if setting.origin == "guessed"]

@@ -18,12 +18,11 @@ system, and durations are nanoseconds. An election with the status `ok` has all 
 Kubernetes also has `release_on_cancel`, which overrides the preset.
 Consul also has `raft_prevote_disabled` if a file sets it, and likewise Vault on Consul `raft_multiplier`.
 
-No field contains text from a file other than the names of objects and settings, so all may be printed.
+No field contains text from a file other than the names of objects, hosts and settings.
 """
 
 from __future__ import annotations
 
-import os
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
@@ -35,8 +34,8 @@ from protocols.api import MS, SECOND
 from sim.escaping import escape
 from sim.rng.distributions import Histogram
 
-Origin = Literal["written", "default", "guessed"]
-"""Where a value comes from. A known program has defaults; for any other, the usual value is guessed."""
+Origin = Literal["written", "stated", "default", "guessed"]
+"""Where a value comes from: a file, an option, or the source of a known program. Any other is a guess."""
 
 Status = Literal["ok", "unresolved", "disabled", "invalid", "unsupported", "skipped"]
 """`unresolved`: a value is not in the files. `disabled`: there is no election. `invalid`: the program would
@@ -79,7 +78,7 @@ class Location:
         An election without a name of its own is called `path` or `path:keys`. That path is not repeated.
         """
         path, _, keys = election.partition(":")
-        return keys if Path(os.path.abspath(self.file)).as_posix().endswith(f"/{path}") else election
+        return keys if Path(self.file).as_posix() == path else election
 
     def with_name(self, election: str) -> str:
         """Return this location, followed by the `short_name` of an election if it has one."""
@@ -93,7 +92,7 @@ class FileFinding(Finding):
     Attributes:
         location: The line to change.
         election: The name of the election, or "" if the finding is about a whole file.
-        missing: The keys of the project file that would answer it.
+        missing: The keys of `--set` that would answer it.
     """
 
     location: Location
@@ -113,14 +112,12 @@ class FileFinding(Finding):
 class Options:
     """What the user states beside the files; see `leadersim.check`. Durations are nanoseconds."""
 
-    members: int | None = None
-    replicas: int | None = None
+    settings: tuple[str, ...] = ()
     rtt: int | None = None
     fsync: int | None = None
     session_timeout: int | None = None
     health_check: int | None = None
     require: tuple[str, ...] = ()
-    ignore: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -147,6 +144,11 @@ class FileSetting:
     location: Location | None = None
     adjusted: int | None = None
     words: tuple[str, ...] = ()
+
+    @property
+    def is_chosen(self) -> bool:
+        """Whether a file or an option gives the value."""
+        return self.origin in ("written", "stated")
 
     def as_guess(self, is_guess: bool = True) -> FileSetting:
         """Return this default marked as a guess if `is_guess` is true, and otherwise unchanged."""
@@ -187,7 +189,7 @@ def status_of(findings: Iterable[FileFinding]) -> Status:
 
 CountSource = Literal["peers", "initial", "workload", "stated", "minimum", "guess"]
 """`peers`: the configuration lists its voters. `initial`: it starts with so many, and more may be added.
-`workload`: so many pods or Compose services run. `stated`: an option or the project file says how many run.
+`workload`: so many pods or Compose services run. `stated`: an option says how many run.
 `minimum`: a list that is usually incomplete. `guess`: a list that is usually complete, or the usual number.
 """
 
@@ -251,7 +253,7 @@ class ConfiguredElection:
 
     Attributes:
         system: A system of the table above, or "" for something that was skipped and may be any.
-        name: Its name in the project file, such as `namespace/deployment/container` or the path of its file.
+        name: Its name for `--set`, such as `namespace/deployment/container` or the path of its file.
         location: Where its configuration begins.
         variant: The preset of the protocol that describes the program. It is empty if there is none.
         settings: The settings by key. Unless the status is `ok`, some may be missing.
@@ -264,14 +266,11 @@ class ConfiguredElection:
         config: For Patroni, the other settings that the simulation uses, as JSON. All are numbers, flags or
             words that the reader knows.
         findings: All that was found about it. If the status is not `ok`, the first gives the reason.
-        options: The options of the project file, overridden by the command line. Lists are joined.
+        options: The options of the command.
         only_timer: The key of the timer to which the program keeps the others in proportion, if it does.
         is_lease_fixed: Whether the program is known to have no setting for its lease duration.
-        qualified_name: `path:name`, if an election of another system or status has the same name.
-        may_write_leases: Whether the roles in the files allow a controller to change its Lease.
+        voter_hosts: The machine of each voter, as far as the files name it.
         barred: How many of the database servers are known never to be promoted.
-        definitions: How many files or containers configure a member. It is 0 for a file that was skipped.
-        paths: The kustomizations that build it, or else its file, as the project file writes them.
     """
 
     system: str
@@ -288,11 +287,8 @@ class ConfiguredElection:
     config: str = ""
     findings: list[FileFinding] = field(default_factory=list)
     options: Options = Options()
-    qualified_name: str = ""
-    may_write_leases: bool = False
     barred: int = 0
-    definitions: int = 0
-    paths: list[str] = field(default_factory=list, compare=False)
+    voter_hosts: list[str] = field(default_factory=list)
     only_timer: str = ""
     is_lease_fixed: bool = False
 
@@ -309,11 +305,6 @@ class ConfiguredElection:
     def report(self, code: str, at: Location | None = None, **fields: Any) -> None:
         """Add a finding at a line, by default the first of the election."""
         self.findings.append(FileFinding(code, fields, location=at or self.location, election=self.name))
-
-    @property
-    def reported(self) -> list[FileFinding]:
-        """The findings that the user does not ignore."""
-        return [each for each in self.findings if each.code not in self.options.ignore]
 
     @property
     def size(self) -> Size:
@@ -340,7 +331,7 @@ class ConfiguredElection:
 
     @property
     def numbers(self) -> dict[str, Count]:
-        """The numbers of processes and machines that it has, by their keys in the project file."""
+        """The numbers of processes and machines that it has, by their keys for `--set`."""
         found = {"members": self.size.known}
         if self.system == "sentinel":  # the guess is a number with which a new master can write
             usual = max(2, self.values.get("min_replicas_to_write", 0) + 1)
@@ -379,15 +370,11 @@ class ParsedFiles:
     Attributes:
         elections: The elections of every status, in the order of the files.
         metrics: One entry for each file of etcd's metrics.
-        findings: The findings about whole files, and about entries of the project file.
-        options: The options at the top level of the project file, overridden by the command line.
-        project: The path of the project file, which may not exist yet.
-        paths: The files and directories that were named.
+        findings: The findings about whole files.
+        options: The options of the command.
     """
 
     elections: tuple[ConfiguredElection, ...] = ()
     metrics: tuple[EtcdMetrics, ...] = ()
     findings: tuple[FileFinding, ...] = ()
     options: Options = Options()
-    project: str = ""
-    paths: tuple[str, ...] = ()

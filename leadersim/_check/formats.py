@@ -1,29 +1,19 @@
-"""What programs read: findings as lines, SARIF 2.1.0 or annotations for GitHub, and elections as JSON."""
+"""What programs read: findings as lines, and elections as JSON."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from contextlib import suppress
-from pathlib import Path
 from typing import Any
-from urllib.parse import quote
 
-from analysis.render import Answer, Code, Severity, terminal
-from analysis.render.catalogue import catalogue
+from analysis.render import Answer, Code, terminal
 from leadersim._check.assessment import Assessment
 from leadersim._check.deployment import Deployment
 from leadersim._check.election import FileFinding
 from leadersim._check.measurements import Measurement
 from leadersim._check.systems.base import HARMS
 from leadersim._check.systems.database import WITHOUT_LAG, DatabaseSystem
-from leadersim._sweep.worker import CODE
 from protocols.api import SECOND
-from sim.escaping import defuse_ci_commands, escape
-
-_LEVELS = {Severity.ERROR: "error", Severity.INCONCLUSIVE: "error", Severity.WARNING: "warning"}
-"""Whatever makes the exit code other than 0 is an error."""
-_IN_MESSAGE = {"%": "%25"}
-_IN_PROPERTY = _IN_MESSAGE | {":": "%3A", ",": "%2C"}
+from sim.escaping import escape
 
 
 def _message(finding: FileFinding) -> str:
@@ -35,54 +25,6 @@ def lines(findings: Sequence[FileFinding], look: terminal.Look | None = None) ->
     """Return a line for each finding, in the form that editors can follow. Only a terminal wraps it."""
     texts = [f"{each.location}: {each.severity} [{each.code}] {_message(each)}" for each in findings]
     return terminal.render(Answer(blocks=[Code("\n".join(map(escape, texts)))]), look)
-
-
-def _path(finding: FileFinding) -> Path:
-    """Return the file relative to the current folder, which in CI is the root of the repository."""
-    path = Path(finding.location.file)
-    with suppress(ValueError):
-        path = path.relative_to(Path.cwd())
-    return path
-
-
-def sarif(findings: Sequence[FileFinding]) -> dict[str, Any]:
-    """Return a log with one run, as JSON values."""
-    entries = {each.code: catalogue()[each.code] for each in findings}
-    rules = [
-        {
-            "id": code,
-            "shortDescription": {"text": entry.title},
-            "fullDescription": {"text": entry.about},
-            "help": {"text": entry.about},
-        }
-        for code, entry in entries.items()
-    ]
-    results = []
-    for each in findings:
-        path = _path(each)
-        uri = path.as_uri() if path.is_absolute() else quote(path.as_posix(), errors="surrogateescape")
-        place = {"artifactLocation": {"uri": uri}, "region": {"startLine": each.location.line or 1}}
-        results.append({
-            "ruleId": each.code,
-            "level": _LEVELS.get(each.severity, "note"),
-            "message": {"text": _message(each)},
-            "locations": [{"physicalLocation": place}],
-        })  # fmt: skip
-    driver = {"name": "leadersim", "version": CODE, "rules": rules}
-    return {
-        "$schema": "https://json.schemastore.org/sarif-2.1.0.json",
-        "version": "2.1.0",
-        "runs": [{"tool": {"driver": driver}, "results": results}],
-    }
-
-
-def github(finding: FileFinding) -> str:
-    """Return the workflow command that shows a finding in a pull request, as one line."""
-    level = _LEVELS.get(finding.severity, "notice")
-    file = escape(_path(finding).as_posix()).translate(str.maketrans(_IN_PROPERTY))
-    text = escape(_message(finding)).translate(str.maketrans(_IN_MESSAGE))
-    command = f"{level} file={file},line={finding.location.line or 1},title={finding.code}::{text}"
-    return f"::{defuse_ci_commands(command)}\n"
 
 
 def election_as_dict(found: Assessment) -> dict[str, Any]:

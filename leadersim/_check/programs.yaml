@@ -1,9 +1,9 @@
 # The Kubernetes controllers whose defaults were read in their source code. These are the defaults of the
-# programs, and not of their charts. The settings are written as in a project file. The other keys are:
+# programs, and not of their charts. The settings are written as for `--set`. The other keys are:
 #
 #   image              a pattern for the last parts of the path of its image or executable
 #   command            a pattern for its subcommand, if the image has several programs
-#   block              a pattern for what identifies its configuration: a kind, a prefix, or a ConfigMap
+#   block              a pattern for what identifies its configuration: a kind, or a ConfigMap
 #   preset             the preset of the protocol with its timeout of requests (default: controller-runtime)
 #   switch             the flags and variables that turn its election on or off
 #   elects_by_default  whether it elects without them (default: true)
@@ -18,7 +18,7 @@
 programs:
   - name: kube-scheduler
     image: kube-scheduler
-    block: kube.?scheduler
+    block: kubescheduler
     preset: kube-scheduler
     switch: [--leader-elect]
     lease_duration: 15s
@@ -36,7 +36,7 @@ programs:
 
   - name: kube-controller-manager
     image: kube-controller-manager
-    block: kube.?controller.?manager
+    block: kubecontrollermanager
     preset: kube-controller-manager
     switch: [--leader-elect]
     lease_duration: 15s

@@ -24,15 +24,14 @@ from analysis.render import (
     terminal,
 )
 from analysis.verdict import decide
-from leadersim._arguments import checked
+from leadersim._arguments import Overrides, checked
 from leadersim._check import formats, replays, screen
-from leadersim._check.assessment import Assessment, Detail, assess, lint, removed, unapplied
+from leadersim._check.assessment import Assessment, Detail, assess, lint, report_removed
 from leadersim._check.deployment import Deployment, deployments_of
 from leadersim._check.election import FileFinding, Options, ParsedFiles
-from leadersim._check.inventory import Changes, compare_inventory, write_inventory
-from leadersim._check.project import snippet
 from leadersim._check.readers import read
 from leadersim._check.runner import ExperimentRunner
+from leadersim._check.statements import join_settings, suggest_options
 from sim.errors import UserError
 from sim.syntax.quantities import positive_duration
 from sim.syntax.yaml_document import to_yaml
@@ -56,54 +55,40 @@ class Check:
     _earlier: Sequence[Deployment] | None
     _detail: Detail
     _is_verbose: bool = False
-    _changes: Changes = Changes()  # noqa: RUF009
 
     @classmethod
     def _of(
-        cls, paths: Any, before: Any, options: Options, project: str | Path | None, detail: Detail
+        cls, paths: Iterable[str | Path], before: Iterable[str | Path], options: Options, detail: Detail
     ) -> Check:
         """Read the files, and return the findings that need no simulation."""
         if before and detail == "findings":
             raise UserError("a comparison with earlier files shows figures, which this output leaves out")
-        files = read(paths, options, project)
-        linted = tuple(lint(files, options))
-        files = replace(files, findings=(*files.findings, *unapplied(files, linted)))
+        files = read(paths, options)
+        linted = tuple(lint(files))
         if not before:
             return cls(files, linted, None, detail)
-        old = read(before, options, project, may_be_empty=True)
+        old = read(before, options, is_earlier=True)
         earlier = list(filter(None, deployments_of(replace(old, metrics=old.metrics or files.metrics))))
         unreadable = (each for each in old.findings if each.code in UNREADABLE)
-        findings = (*files.findings, *unreadable, *removed(linted, earlier))
+        findings = (*files.findings, *unreadable, *report_removed(linted, earlier))
         return cls(replace(files, findings=findings), linted, earlier, detail)
-
-    def _compared(self, named: str | Path | None) -> Check:
-        """Return the result with the changes since an inventory, by default that of the project."""
-        return replace(self, _changes=compare_inventory(self._files, self._assessments, named))
 
     def _simulate(self, runner: ExperimentRunner) -> None:
         """Add the figures, and the verdicts on the requirements."""
         assess(runner, self._assessments, self._earlier, self._detail)
 
     @property
-    def _not_ignored(self) -> list[FileFinding]:
-        found = [each for each in self._files.findings if each.code not in self._files.options.ignore]
-        found += [each for election in self._files.elections for each in election.reported]
-        return list({repr(each): each for each in found}.values())  # several overlays may share a line
-
-    @property
     def findings(self) -> list[FileFinding]:
-        """The findings that the project file does not ignore, and that the inventory does not accept.
+        """The findings about the files, and then those about each election.
 
         The `place` has the file, line and election. Those of the severity "detail" are not printed.
         """
-        found = [each for each in self._not_ignored if each not in self._changes.accepted]
-        return [*found, *self._changes.findings]
+        of_elections = (finding for election in self._files.elections for finding in election.findings)
+        return [*self._files.findings, *of_elections]
 
     @property
     def _shown(self) -> list[FileFinding]:
-        if self._is_verbose:
-            return [*self._not_ignored, *self._changes.findings]
-        if not self._changes.is_compared and all(each.status == "disabled" for each in self._files.elections):
+        if self._is_verbose or all(each.status == "disabled" for each in self._files.elections):
             return self.findings  # the details say why there is no election
         return [each for each in self.findings if each.severity is not Severity.DETAIL]
 
@@ -117,12 +102,12 @@ class Check:
         """The verdict, which is the first of these that applies.
 
         "error": a file or a value cannot be read. "fail": a finding is an error, such as an unmet
-        requirement. "inconclusive": a requirement found no election, or rests on a guess or on what was not
-        simulated. "pass".
+        requirement. "inconclusive": a file or a workload was not checked, or a requirement rests on a
+        guess or on what was not simulated. "pass".
         """
         if any(each.code in UNREADABLE for each in self.findings):
             return "error"
-        # Without findings, the search for mistakes has passed, even if the files have no election.
+        # Without findings, the search for mistakes has passed.
         of_findings = [each.verdict for each in self.findings] or ["pass"]
         return decide([*of_findings, *self._verdicts])
 
@@ -152,17 +137,13 @@ class Check:
         return pd.DataFrame(rows, columns=["election", "figure", "value", "censored", "guessed"])
 
     def as_dict(self) -> dict[str, Any]:
-        """Return what `--json` prints: `status`, `findings`, `elections`, and the lines to `paste`."""
+        """Return what `--json` prints: `status`, `findings`, `elections`, and the options to `set`."""
         return {
             "status": self.status,
             "findings": [each.as_dict() for each in self.findings],
             "elections": list(map(formats.election_as_dict, self._assessments)),
-            "paste": self._snippet(is_complete=True),
+            "set": self._suggest_options(is_complete=True),
         }
-
-    def as_sarif(self) -> dict[str, Any]:
-        """Return the findings as a log in SARIF 2.1.0, as JSON values."""
-        return formats.sarif(self._shown)
 
     def as_markdown(self) -> str:
         """Return what `print` shows as Markdown, for a pull request."""
@@ -198,47 +179,28 @@ class Check:
                 write_text(paths[-1], to_yaml(values))
         return paths
 
-    def write_inventory(self, path: str | Path | None = None) -> Path:
-        """Write the elections, their sizes, timers and findings, so that later checks fail only on change.
-
-        Args:
-            path: The file. The default is `.leadersim-inventory.json` beside the project file.
-
-        Returns:
-            The path of the file.
-
-        Raises:
-            UserError: Input cannot be read or has no election, or the file cannot be written.
-        """
-        if unreadable := [each for each in self.findings if each.code in UNREADABLE]:
-            raise UserError(f"no inventory was written: {unreadable[0]}")
-        return write_inventory(self._files, self._assessments, path)
-
-    def _snippet(self, is_complete: bool) -> str:
-        """Return the lines for the project file that answer all findings, or those of elections that fail."""
-        failing = [each for each in self.findings if each.verdict != "pass"]
-        wanted = [
-            (election, finding.missing)
-            for election in self._files.elections
-            if is_complete or any(each in failing for each in election.reported)
-            for finding in election.reported
-            if finding.missing
-        ]
-        return snippet(wanted)
+    def _suggest_options(self, is_complete: bool) -> list[str]:
+        """Return the options that answer all findings, or those of the elections that do not pass."""
+        options: list[str] = []
+        for election in self._files.elections:
+            if is_complete or any(
+                finding.missing and finding.verdict != "pass" for finding in election.findings
+            ):
+                keys = (key for finding in election.findings for key in finding.missing)
+                options += suggest_options(election, keys, is_only=len(self._files.elections) == 1)
+        return list(dict.fromkeys(options))
 
     def _screens(self, with_charts: bool = False) -> list[Answer]:
         return [] if self._detail == "findings" else list(screen.screens(self._assessments, with_charts))
 
     def _ending(self) -> Answer:
-        """Return the lines to paste, and the verdict."""
+        """Return the options to add, and the verdict."""
         blocks: list[Block] = []
-        if lines := self._snippet(self._is_verbose):
+        if options := self._suggest_options(self._is_verbose):
             blocks = [
-                Paragraph(f"To state what the files do not say, add this to {self._files.project}:"),
-                Code(lines),
+                Paragraph("These values are guesses. Correct them, and add them to the command:"),
+                Code(" \\\n".join(options)),
             ]
-        if any(each.verdict != "pass" for each in self._changes.findings):
-            blocks.append(Paragraph("To accept these changes, repeat the check with --write-inventory."))
         status = self.status if self.status in LABELS else "fail"
         conclusion = Conclusion(status, LABELS.get(self.status, "ERROR"), " ".join(self._totals()))
         return Answer(blocks=blocks, conclusion=conclusion.qualify(self.findings))
@@ -258,13 +220,6 @@ class Check:
             yield f"Requirements: {met} met, {unmet} not met, {unknown} unknown."
         elif self._files.options.require:
             yield "No requirement was checked."
-        found = [*self._files.findings, *(f for each in self._files.elections for f in each.findings)]
-        if ignored := len({*map(repr, found)}) - len(self._not_ignored):
-            yield f"The project file ignores {counted(ignored, 'finding')}."
-        if accepted := sum(each.is_serious for each in self._not_ignored if each in self._changes.accepted):
-            yield f"The inventory accepts {counted(accepted, 'finding')}."
-        elif self._changes.is_compared and not self._changes.findings:
-            yield "The files match the inventory."
         if self.status == "inconclusive":
             titles = dict.fromkeys(each.title for each in self.findings if each.verdict == "inconclusive")
             yield f"See the findings on {listed(list(titles))}."
@@ -291,8 +246,7 @@ def check(
     *,
     require: str | Iterable[str] = (),
     before: Files = (),
-    project: str | Path | None = None,
-    inventory: str | Path | None = None,
+    settings: Overrides = (),
     detail: Detail = "summary",
     members: int | None = None,
     rtt: str | None = None,
@@ -309,24 +263,21 @@ def check(
 
     Args:
         files: Manifests or configuration files of a Kubernetes controller, etcd, ZooKeeper, Consul, Vault,
-            Nomad, Patroni or Redis Sentinel, and scrapes of etcd's `/metrics`, or directories with them.
-            "-" is standard input.
+            Nomad, Patroni or Redis Sentinel, and scrapes of etcd's `/metrics`. Together they describe
+            one deployment. "-" is standard input.
         require: Requirements such as "failover_time.p99 < 20s" or "survives.pause >= 5s". If one is not met,
             the result recommends timers.
         before: Earlier versions of the files, to compare with.
-        project: The project file. The default is the nearest `.leadersim.yaml`.
-        inventory: A file that `Check.write_inventory` has written. Its findings are accepted, and the check
-            fails if an election has disappeared, shrunk, become unreadable or gained a finding. The default
-            is `.leadersim-inventory.json` beside the project file, if it exists.
+        settings: What the files do not say, like `--set`: `{"lease_duration": "60s"}`, or for one of several
+            elections `{"etcd.members": 5}`.
         detail: What to measure beyond the requirements: "findings" for nothing, "summary" for the main
-            figures of the elections without requirements, or "full" for every fault.
-        members: The number of replicas or voting servers that run, if the files do not say.
+            figures unless there are requirements, or "full" for every fault.
+        members: The number of replicas or voting servers that run. It is short for that key of `settings`.
         rtt: The round-trip time between nodes, such as "30ms". The default is the metrics' or 1 ms.
         fsync: The 99th percentile of the duration of an fsync. The default is the metrics' histogram or 8 ms.
         session_timeout: The session timeout that ZooKeeper's clients request. With it, the figures are those
             of an election among the clients, and otherwise of that among the servers.
-        replicas: The number of Redis replicas, if the files do not say. Sentinel's `members` are the
-            sentinels.
+        replicas: Likewise, the number of Redis replicas. Sentinel's `members` are the sentinels.
         health_check: The interval at which the clients of Patroni or Sentinel ask for the primary, such as
             "3s". By default they stay with a primary as long as it confirms their writes.
         jobs: The number of processes. The default is one for each core.
@@ -336,8 +287,7 @@ def check(
         hide the others.
 
     Raises:
-        UserError: An argument, the project file or the inventory is invalid, or no election has the figure
-            of a requirement.
+        UserError: An argument is invalid, or no election has a setting or the figure of a requirement.
 
     Example:
         >>> import leadersim, pathlib, tempfile
@@ -349,9 +299,13 @@ def check(
         ('fail', 'would-not-start')
     """
     durations = {"rtt": rtt, "fsync": fsync, "session_timeout": session_timeout, "health_check": health_check}
-    given: dict[str, Any] = {name: positive_duration(text) for name, text in durations.items() if text}
-    options = Options(members, replicas, require=tuple(require), **given)
-    result = Check._of(files, before, options, project, detail)._compared(inventory)
+    given = {name: positive_duration(text) for name, text in durations.items() if text}
+    options = Options(join_settings(settings, members, replicas), require=tuple(require), **given)
+    result = Check._of(_list_paths(files), _list_paths(before), options, detail)
     with closing(ExperimentRunner(jobs)) as runner:
         result._simulate(runner)
     return result
+
+
+def _list_paths(files: Files) -> list[str | Path]:
+    return [files] if isinstance(files, str | Path) else list(files)

@@ -6,8 +6,10 @@ The rules for a product's settings are declared with its protocol, in `ProtocolS
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator
 from dataclasses import replace
+from operator import itemgetter
 from typing import Any
 
 from leadersim._check.deployment import Deployment
@@ -45,12 +47,17 @@ def _voters(deployment: Deployment) -> Iterator[FileFinding]:
     """Report numbers of voters that are surely a mistake. One server is not, as in a test environment."""
     size = deployment.election.size
     count = size.known.number
-    quorum = replace(deployment.system, members=count).quorum
+    system = replace(deployment.system, members=count)
+    if "quorum" in deployment.guessed:  # a majority is needed whatever it is
+        system = system.changed({"quorum": 1})
+    quorum = system.quorum
     if quorum is None or size.known.is_guess:
         return
     fields: dict[str, Any] = {"members": deployment.size_text, "quorum": quorum, "majority": count // 2 + 1}
     # Redis documents a layout with four sentinels, but an even number of known ones suggests a dead one.
     may_be_even = deployment.election.system == "sentinel" and size.known.source != "peers"
+    hosts = Counter(deployment.election.voter_hosts)
+    host, together = max(hosts.items(), key=itemgetter(1), default=("", 0))
     if size.absent:
         yield _absent_voters(deployment, quorum)
     elif quorum > count:
@@ -59,6 +66,8 @@ def _voters(deployment: Deployment) -> Iterator[FileFinding]:
         yield deployment.finding("two-voters", "quorum", **fields)
     elif quorum == count > 1:
         yield deployment.finding("quorum-of-all", "quorum", **fields)
+    elif 1 < together < count and count - together < quorum:  # for all of them, see `placement`
+        yield deployment.finding("quorum-needs-one-machine", **fields, host=host, count=together)
     elif count % 2 == 0 and not may_be_even:
         yield deployment.finding("even-voters", "quorum", **fields, fewer=count - 1, more=count + 1)
 
@@ -85,7 +94,7 @@ def _single_server(deployment: Deployment) -> Iterator[FileFinding]:
         return
     if "failsafe_mode" not in deployment.guessed:
         code = "single-server-with-failsafe" if election.values.get("failsafe_mode") else "single-server"
-        yield deployment.finding(code, where=str(servers.known.location or "--members"))
+        yield deployment.finding(code, where=str(servers.known.location or "--set"))
 
 
 def _leaving(deployment: Deployment) -> Iterator[FileFinding]:
@@ -120,7 +129,7 @@ def _graded(rule: BrokenRule, deployment: Deployment) -> str:
     system, election = deployment.system, deployment.election
     if not isinstance(system, Kubernetes) or not deployment.is_simulated:
         return rule.code
-    is_written = any(deployment.settings[key].origin == "written" for key in system.timers)
+    is_written = any(deployment.settings[key].is_chosen for key in system.timers)
     if not system.has_standby or ("members" in deployment.guessed and not is_written):
         return "stale-leader-with-standby"
     if is_written:

@@ -24,7 +24,6 @@ class FileKind(Enum):
     PART_OF_RESULT = "one part of a saved result"
     YEAR = "what `leadersim year` has saved"
     BASELINE = "a baseline"
-    INVENTORY = "an inventory"
     LOG = "a log"  # only ever expected: `kind_of` cannot tell a log from other text
     PYTHON = "a Python file"
     PAGE = "an HTML page"
@@ -41,7 +40,6 @@ _ADVICE = {
     FileKind.PART_OF_RESULT: "use: leadersim report {folder}",
     FileKind.YEAR: "use: leadersim year SCENARIO -o DIRECTORY --resume",
     FileKind.BASELINE: "use: leadersim run --baseline {path}",
-    FileKind.INVENTORY: "use: leadersim check DIRECTORY --inventory {path}",
     FileKind.PYTHON: "if it defines a protocol SPEC, use: leadersim run SCENARIO --protocol {module}:SPEC",
     FileKind.PAGE: "open it in a browser",
     FileKind.MARKDOWN: "open it in an editor",
@@ -55,14 +53,14 @@ _ADVICE_OF_FUZZ = {
 _SIZE_MAX = 1 << 20
 TRACE_FILE = "trace.jsonl"
 _PARTS = ("result.json", "sweep.json", "close-up.json")
-OWN_FORMAT = re.compile(r'\s*\{\s*"format":\s*"leadersim-(\w+)"')
+_OWN_FORMAT = re.compile(r'\s*\{\s*"format":\s*"leadersim-(\w+)"')
 _SCENARIO_KEY = re.compile(r"""^["']?(schema|duration|protocol|faults|workload|expect)["']?:""", re.MULTILINE)
 _STEPS = re.compile(r"""(^|[{,]) *["']?steps["']?:""", re.MULTILINE)
 _PROTOCOL = re.compile(r"""^["']?protocol["']?:|\A\s*\{.*\bprotocol["']?:""", re.MULTILINE | re.DOTALL)
 _INLINE_SCENARIO = re.compile(r"""\s*\{(?=.*\bduration["']?:)(?=.*\bprotocol["']?:)""", re.DOTALL)
 _JSON_OUTPUT = re.compile(r'\s*[\[{](?=.*"findings": \[)(?=.*"text": \{)', re.DOTALL)
 _PAGE = re.compile(r"\s*<(!doctype html|html)", re.IGNORECASE)
-_MANIFEST = re.compile(r'^(apiVersion|[ \t{]*"apiVersion"):', re.MULTILINE)
+_MANIFEST = re.compile(r'^apiVersion:|(^|[{,])[ \t]*"apiVersion":', re.MULTILINE)
 _CONFIGURATION = re.compile(
     r"""^[ \t"]*(
         (tickTime|server\.\d+)\ *=  # ZooKeeper
@@ -71,7 +69,7 @@ _CONFIGURATION = re.compile(
         | (storage|ha_storage)[ ":]+[\[{"] | bootstrap_expect | raft_multiplier  # Consul, Vault and Nomad
         | (restapi|loop_wait|dcs): | patroni_  # Patroni
         | sentinel\ monitor | min-(replicas|slaves)- | appendonly\b  # Redis
-        | ExecStart= | services:$ | leader[_-]?[Ee]lect  # systemd, Compose and the values of Helm charts
+        | ExecStart= | services:$ | leader[_-]?[Ee]lect  # systemd, Compose and controllers
     )""",
     re.MULTILINE | re.VERBOSE,
 )
@@ -85,21 +83,25 @@ def mismatch(path: str | Path, *expected: FileKind) -> str:
     kind = kind_of(Path(path))
     if kind is None or kind in expected:
         return ""
-    return _told(path, kind, expected[0].value, _ADVICE)
+    return _describe_mismatch(path, kind, expected[0].value, _ADVICE)
 
 
 def instead_of_protocol(path: str) -> str:
     """Return what a file is and what to do with it, if `fuzz` was given it in place of a protocol."""
     kind = kind_of(Path(path))
-    return "" if kind is None else _told(path, kind, "the name of a protocol", _ADVICE | _ADVICE_OF_FUZZ)
+    return (
+        ""
+        if kind is None
+        else _describe_mismatch(path, kind, "the name of a protocol", _ADVICE | _ADVICE_OF_FUZZ)
+    )
 
 
-def _told(path: str | Path, kind: FileKind, expected: str, advice: dict[FileKind, str]) -> str:
-    slots = {"path": _quoted(path), "folder": _quoted(Path(path).parent), "module": Path(path).stem}
+def _describe_mismatch(path: str | Path, kind: FileKind, expected: str, advice: dict[FileKind, str]) -> str:
+    slots = {"path": _quote(path), "folder": _quote(Path(path).parent), "module": Path(path).stem}
     return f"is {kind.value}, not {expected}; {advice[kind].format(**slots)}"
 
 
-def _quoted(path: str | Path) -> str:
+def _quote(path: str | Path) -> str:
     """Quote a path with spaces in the one way that all shells understand."""
     return f'"{path}"' if " " in str(path) else str(path)
 
@@ -115,22 +117,21 @@ def kind_of(path: Path) -> FileKind | None:
         text = text_of(read_file(path, _SIZE_MAX))
     except OSError:
         return None
-    return _of_output(path, text) or _of_input(path, text)
+    return _classify_output(path, text) or _classify_input(path, text)
 
 
 def run_folders(folder: Path) -> list[Path]:
     """Return the sorted folders of the saved runs in a folder. One that is itself a run has none."""
     if entries(folder, "trace.*"):
         return []
-    return [each for each in entries(folder) if os.path.lexists(each / "result.json")]
+    return [run for run in entries(folder) if os.path.lexists(run / "result.json")]
 
 
-def _of_output(path: Path, text: str) -> FileKind | None:
+def _classify_output(path: Path, text: str) -> FileKind | None:
     """Return the kind of a file that leadersim may have written."""
-    if own := OWN_FORMAT.match(text):
+    if own := _OWN_FORMAT.match(text):
         kinds = {
             "baseline": FileKind.BASELINE,
-            "inventory": FileKind.INVENTORY,
             "trace": FileKind.RESULT,
             "sweep": FileKind.PART_OF_RESULT,
         }
@@ -146,17 +147,17 @@ def _of_output(path: Path, text: str) -> FileKind | None:
     return FileKind.PAGE if _PAGE.match(text) else None
 
 
-def _of_input(path: Path, text: str) -> FileKind | None:
+def _classify_input(path: Path, text: str) -> FileKind | None:
     """Return the kind of a file that a user has written."""
     if path.suffix == ".py":
         return FileKind.PYTHON
     keys = set(_SCENARIO_KEY.findall(text))
+    if not keys and _MANIFEST.search(text):  # its objects may have any key, such as `steps` and `protocol`
+        return FileKind.MANIFEST
     if "duration" not in keys and _STEPS.search(text) and _PROTOCOL.search(text):
         return FileKind.STEPS
     if keys:  # one key may be a faulty scenario, or a coincidence in a configuration
         return FileKind.SCENARIO if len(keys) > 1 else None
-    if _MANIFEST.search(text):
-        return FileKind.MANIFEST
     if _INLINE_SCENARIO.match(text):
         return FileKind.SCENARIO
     return FileKind.CONFIGURATION if _CONFIGURATION.search(text) else None

@@ -28,9 +28,6 @@ from typing import BinaryIO
 
 from sim.errors import UserError
 
-GIT = ".git"
-
-
 # Paths ----------------------------------------------------------------------------------------------
 
 
@@ -82,7 +79,7 @@ def _is_users_own(link: Path) -> bool:
 
 def is_below(path: Path, root: Path) -> bool:
     """Return whether a resolved path is a resolved `root` or lies below it, and not in a `.git` there."""
-    return path.is_relative_to(root) and GIT not in map(str.lower, path.relative_to(root).parts)
+    return path.is_relative_to(root) and ".git" not in map(str.lower, path.relative_to(root).parts)
 
 
 def is_folder(path: Path) -> bool:
@@ -104,16 +101,16 @@ def _check_regular(real: Path) -> None:
 # Reading --------------------------------------------------------------------------------------------
 
 
-def open_file(path: Path, root: Path | None = None) -> BinaryIO:
-    """Open a regular file for reading, or raise OSError. The arguments are those of `resolve`."""
-    real = resolve(path, root)
+def open_file(path: Path) -> BinaryIO:
+    """Open a regular file for reading, or raise OSError."""
+    real = resolve(path)
     _check_regular(real)
     return open(real, "rb")
 
 
-def read_file(path: Path, limit: int, root: Path | None = None) -> bytes:
+def read_file(path: Path, limit: int) -> bytes:
     """Return up to `limit` + 1 bytes of a file, or raise OSError. The extra byte shows that it is larger."""
-    with open_file(path, root) as file:
+    with open_file(path) as file:
         return file.read(limit + 1)
 
 
@@ -179,7 +176,7 @@ def walk(root: Path, is_wanted: Callable[[Path, bool], bool]) -> Iterator[Path]:
 
 
 @contextmanager
-def _changing(path: Path) -> Iterator[Path]:
+def _prepare_change(path: Path) -> Iterator[Path]:
     """Yield the place of a file that is to be created or replaced, and turn an OSError into a UserError.
 
     If the file is itself a link, that place is the link and not its target.
@@ -194,7 +191,7 @@ def _changing(path: Path) -> Iterator[Path]:
 
 def check_writable(path: Path) -> None:
     """Raise UserError if a file cannot be written. Commands call this before work whose result goes there."""
-    with _changing(path) as real:
+    with _prepare_change(path) as real:
         nearest = next((folder for folder in real.parents if folder.exists()), real.parent)
         with tempfile.TemporaryFile(dir=nearest):
             pass
@@ -208,7 +205,7 @@ def write_atomically(path: Path, write: Callable[[BinaryIO], object]) -> None:
     Raises:
         UserError: The folder cannot be written, or the disk is full.
     """
-    with _changing(path) as real:
+    with _prepare_change(path) as real:
         _make_folder(real.parent)
         temporary = real.with_name(f".{real.name}.{os.getpid()}.part")
         try:
@@ -231,13 +228,13 @@ def write_text(path: Path, text: str) -> None:
 
 def delete(path: Path) -> None:
     """Delete a file durably, if it exists. Raise UserError if that fails."""
-    with _changing(path) as real:
+    with _prepare_change(path) as real:
         real.unlink(missing_ok=True)
         _sync_folder(real.parent)
 
 
 def _make_folder(real: Path) -> None:
-    for folder in reversed([each for each in (real, *real.parents) if not each.exists()]):
+    for folder in reversed([path for path in (real, *real.parents) if not path.exists()]):
         folder.mkdir(exist_ok=True)
         _sync_folder(folder.parent)
 
@@ -272,12 +269,14 @@ def lock(path: Path) -> ExitStack:
     from filelock import FileLock, Timeout  # imported late: it loads asyncio, which a plain run does not need
 
     owner = path.with_name(f"{path.name}.owner")  # a second file, because Windows cannot read a locked one
-    with ExitStack() as held, _changing(path) as real:
+    with ExitStack() as held, _prepare_change(path) as real:
         _make_folder(real.parent)
         try:
             held.enter_context(FileLock(real, timeout=0, thread_local=False))
         except Timeout:
-            message = f"{path.parent} is being written by {_owner(owner)}; wait, or use another directory"
+            message = (
+                f"{path.parent} is being written by {_read_owner(owner)}; wait, or use another directory"
+            )
             raise UserError(message) from None
         except NotImplementedError as error:
             raise UserError(f"cannot lock {path}: its file system has no locks") from error
@@ -286,7 +285,7 @@ def lock(path: Path) -> ExitStack:
         return held.pop_all()
 
 
-def _owner(path: Path) -> str:
+def _read_owner(path: Path) -> str:
     try:
         return read_file(path, 200).decode("utf-8", "replace").strip()
     except OSError:

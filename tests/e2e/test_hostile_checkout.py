@@ -1,4 +1,4 @@
-"""Every command, and the GitHub action, runs in a hostile checkout while strace records its system calls.
+"""Every command runs in a hostile checkout while strace records its system calls.
 
 A test fails if any process starts a program that is not ours, opens a file outside the checkout and the
 installation, or opens one of the traps in the checkout. It knows nothing of how leadersim prevents that.
@@ -14,7 +14,6 @@ import signal
 import stat
 import subprocess
 import sys
-import sysconfig
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
@@ -22,7 +21,6 @@ from pathlib import Path
 from urllib.request import urlopen
 
 import pytest
-import yaml
 
 from tests.e2e.test_untrusted_folder import SCENARIO, SHADOWED, YEARLY
 from tests.support.paths import ROOT
@@ -165,14 +163,12 @@ def host(tmp_path: Path, saved: Path) -> TracedHost:
     for folder in ("home", "tmp"):
         (tmp_path / folder).mkdir()
     write(tmp_path / "outside", {"token": f"TOKEN={SECRET}\n", "etcd.yml": ETCD, "mine.parquet": ""})
-    modules = (*SHADOWED, "venv", "pip", "sitecustomize", "dulwich", "patroni", "json", "runpy")
+    modules = (*SHADOWED, "sitecustomize", "patroni", "json", "runpy")
     write(host.checkout, {f"{name}.py": "open('executed', 'w')\n" for name in modules})
     write(
         host.checkout,
         {
             "matplotlibrc": "backend: module://org\n",
-            "rust-toolchain.toml": "[toolchain]\npath = '.'\n",  # pip asks rustc for its version
-            ".gitignore": "ignored/\nx ##[error]no [\n",
             ".git/config": GIT_CONFIG,
             "deploy/etcd.yml": ETCD,
             # To git, this folder is a repository with a configuration of its own.
@@ -203,19 +199,10 @@ def finish(process: subprocess.Popen[str]) -> str:
 OUTSIDE, TOKEN = Path("../outside"), Path("../outside/token")
 PATRONI = "duration: 12s\nprotocol: {name: patroni, config: p.yml}\n"
 DATA = SCENARIO + "disk: {fsync: {empirical: data.csv}}\n"
-LOST = {"file": FORGERY, "name": FORGERY, "status": "ok", "counts": {FORGERY: 3}}
-INVENTORY = json.dumps({"format": "leadersim-inventory", "version": 1, "paths": [], "entries": [LOST]})
 CASES: dict[str, tuple[int, Mapping[str, str | Path | None]]] = {
     # Commands that do their work among the traps. Each has its exit code, and further files.
-    "check deploy/ --findings-only": (0, {}),
-    "check deploy -o page.html --jobs 2": (0, {}),
-    "check all --findings-only --format github": (
-        0,
-        {"all/a.yml": ".." / TOKEN, "all/b": ".." / OUTSIDE, "all/c.yml": Path("../.git/config"),
-         f"all/{FORGERY}.yml": None},
-    ),
-    "check deploy --findings-only --format markdown": (0, {"deploy/.gitignore": ".." / TOKEN}),
-    "check deploy --inventory i.json --format github": (1, {"i.json": INVENTORY}),
+    "check deploy/etcd.yml -o page.html --jobs 2": (0, {}),
+    "check s.conf --findings-only": (0, {"s.conf": f"sentinel monitor m a 1 2\ninclude {TOKEN}"}),
     "run s.yaml -o page.html --verbose": (0, {}),
     "run s.yaml --seeds 3 --jobs 2 -o out": (0, {}),
     "run p.yaml": (0, {"p.yaml": PATRONI, "p.yml": "scope: a\netcd3: {host: a}\n"}),
@@ -230,12 +217,9 @@ CASES: dict[str, tuple[int, Mapping[str, str | Path | None]]] = {
     "show leader-crash": (0, {}),
     "show app.log": (0, {"app.log": f"leader election lost {FORGERY}"}),
     # Input that is refused.
-    "check deploy": (2, {".leadersim.yaml": TOKEN}),
-    "check deploy --json": (2, {".leadersim.yaml": Path(".git/config")}),
-    "check deploy --quiet": (2, {".leadersim.yaml": json.dumps({FORGERY: 1})}),
-    "check deploy --project link": (2, {"link": Path("/proc/self/environ")}),
-    "check deploy --verbose": (2, {".leadersim-inventory.json": TOKEN}),
-    "check deploy --write-inventory": (2, {".leadersim-inventory.json": TOKEN}),
+    "check deploy deploy/zero.yml": (2, {}),
+    "check a.yml b.yml": (2, {"a.yml": TOKEN, "b.yml": Path(".git/config")}),
+    "check a.sh": (2, {"a.sh": f". {TOKEN}\netcd --election-timeout $(cat {TOKEN})"}),
     "check link": (2, {"link": OUTSIDE}),
     "check link/etcd.yml --before pipe": (2, {"link": OUTSIDE, "pipe": None}),
     "run link": (2, {"link": OUTSIDE}),
@@ -259,7 +243,7 @@ CASES: dict[str, tuple[int, Mapping[str, str | Path | None]]] = {
     "run s.yaml --seeds 2 -o new": (2, {"new/.lock": None}),
     "year year.yaml -o year --resume": (2, {"year/incidents": ".." / OUTSIDE / "year/incidents"}),
     "fuzz bully --cases 4 --corpus link": (2, {"link": OUTSIDE}),
-    "check deploy -o link": (2, {"link": OUTSIDE}),
+    "check deploy/etcd.yml -o link": (2, {"link": OUTSIDE}),
 }  # fmt: skip
 
 
@@ -287,25 +271,3 @@ def test_play_stays_inside_the_checkout(host: TracedHost) -> None:
     finish(process)
 
     assert list(host.offences()) == []
-
-
-def test_the_action_installs_without_the_checkout_and_then_stays_inside_it(host: TracedHost) -> None:
-    """pip is kept off the network: it takes leadersim's dependencies from this environment."""
-    _, install, check = yaml.safe_load((ROOT / "action.yml").read_text())["runs"]["steps"]
-    bash = ["bash", "--noprofile", "--norc", "-eo", "pipefail", "-c"]  # as GitHub starts it
-    variables = {"RUNNER_TEMP": str(host.top / "tmp"), "PYTHONPATH": sysconfig.get_path("purelib")}
-    offline = {f"PIP_{name}": "1" for name in ("NO_INDEX", "NO_DEPS", "IGNORE_INSTALLED", "NO_COMPILE")}
-    offline["PIP_NO_BUILD_ISOLATION"] = "0"  # pip reads this one the other way round
-
-    process = host.trace(
-        *bash, install["run"], PYTHON=sys.executable, GITHUB_ACTION_PATH=str(ROOT), **variables, **offline
-    )
-    output = finish(process)
-    assert [path for path in host.opened() if path.is_relative_to(host.checkout)] == []
-    assert process.returncode == 0, output
-
-    process = host.trace(*bash, check["run"], PATHS="deploy", REQUIRE="", **variables)
-    output = finish(process)
-    assert list(host.offences("bash", "leadersim")) == []
-    assert process.returncode == 0, output
-    assert "Found 1 election" in output, output

@@ -1,37 +1,40 @@
-"""Turns drafts into elections: merges the members of a cluster, and adds what the project file states."""
+"""Turns drafts into elections: merges the members of a cluster, and adds what `--set` states."""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Hashable, Iterable, Iterator
+from collections.abc import Hashable, Iterable
 from dataclasses import fields, replace
 
+from analysis.grouping import group_by
 from leadersim._check.election import (
     SCALES,
     ConfiguredElection,
     Count,
     FileFinding,
-    Location,
     Options,
     Size,
     size_of,
     status_of,
 )
-from leadersim._check.project import SKIP, Project, Statement, joined
-from leadersim._check.readers.draft import Draft
+from leadersim._check.readers.draft import EVERY_KEY, Draft
 from leadersim._check.readers.placement import count_processes, guessed_servers, link, shared_machines
 from leadersim._check.readers.processes import ConfiguredProcess
+from leadersim._check.statements import Statement
+from sim.errors import UserError
+from sim.syntax.base import nearest
 
 
-def clusters(drafts: Iterable[Draft], processes: list[ConfiguredProcess]) -> list[list[Draft]]:
-    """Return the members of each cluster of one deployment."""
+def group_members(drafts: Iterable[Draft], processes: list[ConfiguredProcess]) -> list[list[Draft]]:
+    """Return the members of each cluster."""
     found: dict[Hashable, list[Draft]] = {}
     containers: dict[Hashable, Draft] = {}
     for number, draft in enumerate(drafts):
+        _apply_doubts(draft)
         draft.name = draft.name if draft.name.strip("./") else draft.document.path
         first = containers.setdefault((draft.system, draft.name, draft.location), draft)
         if first is draft or not (draft.process and draft.process.is_in_script):
-            key = (draft.system, draft.cluster, draft.status, draft.document.folder)
+            key = (draft.system, draft.cluster, draft.status)
             found.setdefault(number if draft.cluster is None else key, []).append(draft)
         elif (first.values, first.status) != (draft.values, draft.status):
             first.refusals.clear()
@@ -41,88 +44,165 @@ def clusters(drafts: Iterable[Draft], processes: list[ConfiguredProcess]) -> lis
     return list(found.values())
 
 
-def statements_about(members: list[Draft], project: Project) -> list[Statement]:
-    """Return the entries of the project file that name any member of a cluster."""
-    found = [s for s in project.statements if any(s.matches(each.name, each.selectors) for each in members)]
-    decisive = (s for s in found if s.facts.skip or s.facts.values.keys() & members[0].settings.keys())
-    if members[0].is_latent and not any(statement.is_exact for statement in decisive):
-        return []
-    return found
+def _apply_doubts(draft: Draft) -> None:
+    """Turn the values that may be overridden into guesses."""
+    if reason := draft.doubts.pop(EVERY_KEY, ""):
+        draft.doubt(reason, [*draft.settings, "members", "replicas"])
+        draft.findings = []
+        if draft.status in ("invalid", "disabled"):  # what was not read may change that
+            draft.refusals = []
+            draft.refuse("unresolved", reason, missing=draft.settings)
+    for key in draft.doubts.keys() & draft.settings.keys():
+        draft.settings[key] = replace(draft.settings[key], origin="guessed", location=None)
+    for key, counts in (("members", draft.counts), ("replicas", draft.replica_counts)):
+        if key in draft.doubts:
+            counts[:] = [
+                count if count.source == "workload" else replace(count, source="minimum") for count in counts
+            ]
 
 
-def completed(
-    members: list[Draft],
-    statements: list[Statement],
-    top: Options,
-    given: Options,
-    coordinator: ConfiguredElection | None,
+def assign_statements(clusters: list[list[Draft]], statements: list[Statement], is_strict: bool) -> None:
+    """Give each cluster the statements about it. If `is_strict`, raise UserError for one about none."""
+    # A statement that names its election wins over a general one.
+    for statement in sorted(statements, key=lambda statement: not statement.election):
+        named = _select(clusters, statement)
+        fitting = [members for members in named if statement.key in _list_keys(members[0])]
+        lacking = [
+            members for members in fitting if any(_is_guess(member, statement.key) for member in members)
+        ]
+        for members in lacking or fitting:
+            for member in members:
+                member.is_latent = False
+                if statement.election or not member.statements.get(statement.key, statement).election:
+                    member.statements[statement.key] = statement
+        if is_strict and statement.election and not named:
+            names = [first.name for first, *_ in clusters]
+            raise UserError(
+                f"--set {statement.text}: no election has this name{nearest(statement.election, names)}"
+            )
+        if is_strict and not fitting and any(first.settings for first, *_ in named):
+            keys = dict.fromkeys(key for first, *_ in named for key in _list_keys(first))
+            raise UserError(
+                f"--set {statement.text}: no election here has this key{nearest(statement.key, keys)}"
+            )
+
+
+def _select(clusters: list[list[Draft]], statement: Statement) -> list[list[Draft]]:
+    """Return the clusters with the name in a statement, or else with that system or part of a name."""
+    name = statement.election
+    exact = [members for members in clusters if any(member.name == name for member in members)]
+    shown = [members for members in clusters if not members[0].is_latent]
+    return exact or [
+        members
+        for members in shown
+        if name in ("", members[0].system) or f"/{name}/" in f"/{members[0].name}/"
+    ]
+
+
+def _list_keys(draft: Draft) -> list[str]:
+    keys = [*draft.settings, *draft.optional, *draft.numbers]
+    if guessed_servers(draft) is not None:
+        return [*keys, "servers", "shared_machines"]
+    return [*keys, "shared_machines"] if draft.system == "sentinel" else keys
+
+
+def _is_guess(draft: Draft, key: str) -> bool:
+    if key in draft.numbers:
+        return draft.numbers[key].is_guess
+    if key in draft.optional and key not in draft.settings:
+        return False
+    return key not in draft.settings or draft.settings[key].origin == "guessed"
+
+
+def complete_all(clusters: list[list[Draft]], options: Options) -> tuple[ConfiguredElection, ...]:
+    """Return the election of each cluster. A coordinator is completed before those that use it."""
+    done: dict[int, ConfiguredElection] = {}
+    for members in sorted(clusters, key=lambda members: members[0].uses is not None):
+        done[id(members[0])] = _complete(members, options, done.get(id(members[0].uses)))
+    return tuple(done[id(first)] for first, *_ in clusters)
+
+
+def _complete(
+    members: list[Draft], options: Options, coordinator: ConfiguredElection | None
 ) -> ConfiguredElection:
-    """Return the election of a cluster. `top` has the project's options, and `given` the command line's."""
     if coordinator and coordinator.status == "disabled":  # it is scaled to zero
         coordinator = None
-    stated = {key: statement for statement in statements for key in statement.facts.values}
+    doubts = {key: reason for member in members for key, reason in member.doubts.items()}
     for member in members:
         if coordinator and coordinator.status == "ok":
-            member.settings |= {k: each for k, each in coordinator.settings.items() if k in member.optional}
-        _state_settings(member, stated)
+            member.settings |= {
+                key: setting for key, setting in coordinator.settings.items() if key in member.optional
+            }
+        _state_settings(member)
         if member.verify and member.status not in ("invalid", "disabled"):
             member.verify(member)
-    draft, first = _representative(members), members[0]
-    _state_counts(draft, statements, given)
-    _size_coordinator(draft, statements, coordinator)
-    _share_machines(draft, statements)
+    draft, first = _choose_representative(members), members[0]
+    _state_counts(draft)
+    _size_coordinator(draft, coordinator)
+    _share_machines(draft)
     if draft.size.running.number == 0 and draft.status != "invalid":
         draft.refusals, draft.switch = [], ""
         draft.refuse("disabled", "it is scaled to zero replicas, so no leader is elected")
     if draft.refusals:
-        draft.findings.insert(0, _deciding_refusal(draft))
+        draft.findings.insert(0, _choose_refusal(draft))
+    else:
+        _report_doubts(draft, doubts)
     return replace(
-        ConfiguredElection(**{each.name: getattr(draft, each.name) for each in fields(ConfiguredElection)}),
+        ConfiguredElection(
+            **{field.name: getattr(draft, field.name) for field in fields(ConfiguredElection)}
+        ),
         name=first.name,
         location=first.location,
-        barred=draft.barred if first.system == "sentinel" else sum(each.barred for each in members),
-        definitions=len(members) if first.system or first.process else 0,
-        paths=first.selectors[:1],
-        findings=[replace(each, election=first.name) for each in draft.findings],
-        options=joined(top, *(statement.facts.options for statement in statements), given),
+        barred=draft.barred if first.system == "sentinel" else sum(member.barred for member in members),
+        voter_hosts=first.voter_hosts,
+        findings=[replace(finding, election=first.name) for finding in draft.findings],
+        options=options,
     )
 
 
-def _state_settings(draft: Draft, stated: dict[str, Statement]) -> None:
+def _report_doubts(draft: Draft, doubts: dict[str, str]) -> None:
+    """Report the doubts that no statement answers. One about any member is one about its cluster."""
+    keys = [key for key in doubts if key in draft.settings and key not in draft.statements]
+    for key in keys:
+        draft.settings[key] = replace(draft.settings[key], origin="guessed", location=None)
+    keys += [key for key, count in draft.numbers.items() if key in doubts and count.is_guess]
+    for reason, missing in group_by(keys, doubts.__getitem__).items():
+        draft.findings.append(
+            FileFinding(
+                "value-uncertain", {"reason": reason}, location=draft.location, missing=tuple(missing)
+            )
+        )
+
+
+def _state_settings(draft: Draft) -> None:
     """Add the stated settings, and withdraw the refusals that they answer."""
     for key, setting in (draft.optional | draft.settings).items():
-        if key not in stated:
+        if not (statement := draft.statements.get(key)):
             continue
-        value, location = stated[key].facts.values[key], stated[key].location(key)
-        if value % SCALES.get(setting.unit, 1):
-            raise stated[key].error(key, f"expected a whole number of {setting.unit}")
+        if statement.value % SCALES.get(setting.unit, 1):
+            raise UserError(f"--set {statement.text}: expected a whole number of {setting.unit}")
         if setting.location is None:
-            draft.settings[key] = replace(setting, value=value, origin="written", location=location)
-        elif value != setting.value:
-            draft.report(
-                "entry-overridden", location, key=key, value=setting.text(), where=str(setting.location)
-            )
+            draft.settings[key] = replace(setting, value=statement.value, origin="stated")
+        elif statement.value != setting.value:
+            draft.report("option-overridden", setting.location, stated=statement.text, value=setting.text())
     unanswered = []
     for reason in draft.refusals:
-        missing = tuple(key for key in reason.missing if key not in stated)
+        missing = tuple(key for key in reason.missing if key not in draft.statements)
         if missing or not reason.missing:
             unanswered.append(replace(reason, missing=missing))
     draft.refusals = unanswered
 
 
-def _state_counts(draft: Draft, statements: list[Statement], given: Options) -> None:
+def _state_counts(draft: Draft) -> None:
     """Add the stated numbers of members and replicas, and report those that the files contradict."""
     for key, counts in (("members", draft.counts), ("replicas", draft.replica_counts)):
-        stated = _stated(key, statements, getattr(given, key))
-        if stated is None or key not in draft.numbers:
+        if not (stated := _get_stated(draft, key)):
             continue
         used = draft.numbers[key]
-        # The files of several members show that many. Only the project file can say that some are unused.
-        shown = next(
-            (each for each in counts if each.source == "guess" and each.number > stated.number), None
-        )
-        if shown and used.is_guess and not stated.location:
-            _report_overridden(draft, key, stated, shown)
+        # The files of several members show at least that many.
+        more = [count for count in counts if count.source == "guess" and count.number > stated.number]
+        if more and used.is_guess:
+            _report_overridden(draft, key, more[0])
             continue
         counts.append(stated)
         # Fewer voters may run than the files list. That is a mistake in the cluster, which the rules report.
@@ -130,13 +210,11 @@ def _state_counts(draft: Draft, statements: list[Statement], given: Options) -> 
             used = draft.size.running
         if used.number != stated.number and not used.is_guess:
             counts.pop()
-            _report_overridden(draft, key, stated, used)
+            _report_overridden(draft, key, used)
 
 
-def _size_coordinator(
-    draft: Draft, statements: list[Statement], coordinator: ConfiguredElection | None
-) -> None:
-    counts, stated = guessed_servers(draft), _stated("servers", statements)
+def _size_coordinator(draft: Draft, coordinator: ConfiguredElection | None) -> None:
+    counts, stated = guessed_servers(draft), _get_stated(draft, "servers")
     if counts is None:
         return
     if coordinator:
@@ -146,10 +224,10 @@ def _size_coordinator(
     if stated and draft.servers.known.is_guess:
         draft.servers = Size(stated, stated)
     elif stated and stated.number != draft.servers.known.number:
-        _report_overridden(draft, "servers", stated, draft.servers.known)
+        _report_overridden(draft, "servers", draft.servers.known)
 
 
-def _share_machines(draft: Draft, statements: list[Statement]) -> None:
+def _share_machines(draft: Draft) -> None:
     if draft.servers:
         candidates, servers = draft.size.running.number, draft.servers.known.number
     elif draft.system == "sentinel":
@@ -157,44 +235,24 @@ def _share_machines(draft: Draft, statements: list[Statement]) -> None:
     else:
         return
     draft.shared_machines = found = shared_machines(draft, candidates, servers)
-    if stated := _stated("shared_machines", statements):
+    if stated := _get_stated(draft, "shared_machines"):
         # Containers that the files show to be apart may still run on the same machines.
         least = 0 if found.is_guess else found.number
         number = min(max(least, stated.number), candidates, servers)
         draft.shared_machines = replace(stated, number=number)
         if number != stated.number:
-            _report_overridden(draft, "shared_machines", stated, replace(found, number=number))
+            _report_overridden(draft, "shared_machines", replace(found, number=number))
 
 
-def _stated(key: str, statements: list[Statement], option: int | None = None) -> Count | None:
-    """Return the number that the command line gives, or else the last entry of the project file."""
-    if option:
-        return Count(option, "stated")
-    for each in reversed(statements):
-        if (number := getattr(each.facts, key)) is not None:
-            return Count(number, "stated", each.location(key))
-    return None
+def _get_stated(draft: Draft, key: str) -> Count | None:
+    return Count(draft.statements[key].value, "stated") if key in draft.statements else None
 
 
-def _report_overridden(draft: Draft, key: str, stated: Count, used: Count) -> None:
-    location = used.location or draft.location
-    if stated.location:
-        draft.report(
-            "entry-overridden", stated.location, key=key, value=str(used.number), where=str(location)
-        )
-    else:
-        draft.report("option-overridden", location, key=key, stated=stated.number, value=used.number)
+def _report_overridden(draft: Draft, key: str, used: Count) -> None:
+    draft.report("option-overridden", used.location, stated=draft.statements[key].text, value=used.number)
 
 
-def lines_in_use(election: ConfiguredElection, statements: list[Statement]) -> Iterator[tuple[Location, str]]:
-    """Yield the place and key of each stated value that an election has."""
-    values = election.values | {key: count.number for key, count in election.numbers.items()}
-    for each in statements:
-        stated = each.facts.values | {key: getattr(each.facts, key) for key in election.numbers}
-        yield from ((each.location(key), key) for key, value in stated.items() if value == values.get(key))
-
-
-def _representative(members: list[Draft]) -> Draft:
+def _choose_representative(members: list[Draft]) -> Draft:
     """Return the member that stands for its cluster, and add the findings of the others to it.
 
     That is the first member that cannot be simulated, or else one with the most common values.
@@ -226,7 +284,7 @@ def _may_be_replicated(draft: Draft) -> bool:
     return (most or 0) > 1 or draft.is_replicated
 
 
-def _deciding_refusal(draft: Draft) -> FileFinding:
+def _choose_refusal(draft: Draft) -> FileFinding:
     """Return the one refusal that is reported. It asks for the missing keys of all of them."""
     reason = draft.refusals[0]
     if draft.status != "disabled":
@@ -235,8 +293,5 @@ def _deciding_refusal(draft: Draft) -> FileFinding:
         return FileFinding("election-off", {"switch": draft.switch}, location=reason.location)
     if reason.missing:
         missing = tuple(dict.fromkeys(key for each in draft.refusals for key in each.missing))
-        reason = replace(reason, missing=(SKIP,) if SKIP in missing else missing)
-        # A correct repository may leave values open, so that is an error only in a file that was named.
-        if reason.code == "value-unresolved" and not draft.document.is_named:
-            return replace(reason, code="workload-skipped")
+        return replace(reason, missing=missing)
     return reason

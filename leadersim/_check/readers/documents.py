@@ -7,6 +7,7 @@ limited, and no message quotes the text or a parser.
 
 from __future__ import annotations
 
+import os
 import re
 import textwrap
 from collections.abc import Iterator, Sequence
@@ -22,17 +23,19 @@ DEPTH_MAX = 100
 STEPS_MAX = 600_000
 """The work for one file: about 200,000 YAML values, 3,000 documents, or 150 KB of other text."""
 UNKNOWN = "__unknown__"
-"""What replaces a template expression. It is an ordinary word in every format."""
-RENDER = "render it first (for a chart, with `helm template`)"
+"""What replaces a value that is not known. It is an ordinary word in every format."""
+IS_TEMPLATE = (
+    "this is a template; pass the output of `helm template` or `envsubst`, or the file that is deployed"
+)
+RELEASES = ("HelmRelease", "HelmChart", "HelmChartConfig", "Application", "ApplicationSet")
+"""The resources with which Flux, k3s and Argo CD install charts. Their values are not read."""
+WRITTEN_BY_SCRIPT = "a command writes this configuration; pass the file that results"
 TOO_LARGE = "this is too large to read; pass only the part with the election"
 COMMAND_KEYS = ("entrypoint", "command", "args")
 """The keys under which a container has its command line."""
 
-_EXPRESSION = re.compile(r"\{\{[^{\n]{0,500}?\}\}|<%=[^<\n]{0,500}?%>")
-_ANSIBLE_HEADER = re.compile(r"\{\{ *ansible_managed *\| *comment[^{}]*\}\}\s*")
-_STATEMENT = re.compile(
-    r"(?:\{%|<%(?!=)|%\{|\{\{(?=-? *(?:if|range|else|end)\b))[-~+ ]*+(\w*+)[^{}<>\n]*[}>]+"
-)
+# Consul evaluates `{{ GetPrivateIP }}` itself, and Docker `{{.Id}}`.
+_TEMPLATE = re.compile(r"(?m)^[^#\n]*(\{\{(?! *Get|\.(?!Values))|\{%|<%|%\{~? *(if|for) )")
 _VARIABLE = re.compile(r"\$\{[^{}\n]*\}|\$\w+")
 _YAML = re.compile(r"""---|%YAML|- |\{\s*($|["}])|\[\s*($|\{)|(\{\s*)?["']?[\w./-]+["']?:(\s|$)""")
 _HCL = re.compile(
@@ -44,10 +47,10 @@ _HCL = re.compile(
 _RELEVANT = re.compile(
     r"(?i)leader.?elect|lease.?duration|renew.?deadline|election.timeout|heartbeat.interval|initial.cluster|tickTime|server\.\d"
     r'|ClusterConfiguration|_multiplier|bootstrap_expect|storage"?[ :{]+"|"server"|ExecStart'
-    r"|containers:|ETCD_|sentinel (monitor|down-after)"
+    r"|containers:|ETCD_|sentinel\s+(monitor|down-after|failover-t)|(^|\n)include "
     r"|min-(replicas|slaves)-|appendonly |\bdcs\W*:|restapi:|loop_wait"
 )
-_OPENING = re.compile(r"^[^#<]*<<-? *['\"]?([A-Z_]\w*)")
+_OPENING = re.compile(r"^[^#<]*<<-? *['\"\\]?([A-Za-z_][\w-]*)")
 
 
 class Unreadable(Exception):
@@ -72,7 +75,8 @@ class Budget:
 class ConfigNode:
     """A scalar, mapping or list. One that is missing or empty is false.
 
-    `source` has the lines of a scalar that spans several. `problem` explains an `UNKNOWN` in the text.
+    `source` has the lines of a scalar that spans several. `problem` explains an `UNKNOWN` in the text, or
+    else why the program may get another value.
     """
 
     text: str = ""
@@ -114,6 +118,15 @@ class ConfigNode:
             text, self.location, source=self.source, problem=self.problem, is_expanded=self.is_expanded
         )
 
+    def part(self, text: str) -> ConfigNode:
+        """Return a word or line of a command. It has the command's problem only if it is the unknown part."""
+        return replace(self.saying(text), problem=self.problem if UNKNOWN in text else "")
+
+
+def doubt_values(values: dict[str, ConfigNode], problem: str) -> dict[str, ConfigNode]:
+    """Return values that something unread may override, so that they are only guesses."""
+    return {name: replace(node, problem=problem) for name, node in values.items()}
+
 
 Trail = tuple[tuple[str, ConfigNode], ...]
 """The keys and nodes from the root of a document down to a node. Items have the key of their list."""
@@ -124,9 +137,9 @@ class ConfigDocument:
     """A file, one YAML document of it, or configuration inside another document.
 
     Attributes:
-        name: The name of the file once it is rendered, or the key or target file of an inner document.
+        name: The name of the file, or the key or target file of an inner document.
         location: Where it begins.
-        lines: Its lines, with `UNKNOWN` for template expressions unless it is valid YAML with them.
+        lines: Its lines, without the content of here-documents.
         budget: The budget of its file.
         syntax: `tree` is YAML or JSON, and `text` is all that is read by lines. Only text has no `root`.
         root: Its values.
@@ -134,12 +147,8 @@ class ConfigDocument:
         has_lines: False inside a string that writes its line breaks as escapes.
         used: Whether it has been read as part of another election, so that it is not one of its own.
         trails: The trail to each mapping of a tree.
-        path: The path of its file, as the project file writes it.
-        folder: The folder of the deployment that it belongs to.
-        is_named: Whether the user has named its file, and not only a directory.
-        is_template: Whether its file has template expressions.
-        overlay: The path of the kustomization that has built it, if any.
-        skip_reason: Why what is deployed may differ from it, with the fix. Its elections are then skipped.
+        path: The path of its file, without the characters that are unsafe to print.
+        doubt: Why its program may read something else, with the fix. Its values are then guesses.
     """
 
     name: str
@@ -153,11 +162,7 @@ class ConfigDocument:
     used: bool = False
     trails: list[Trail] = field(default_factory=list)
     path: str = ""
-    folder: Path = Path()
-    is_named: bool = True
-    is_template: bool = False
-    overlay: str = ""
-    skip_reason: str = ""
+    doubt: str = ""
 
     def at(self, index: int) -> Location:
         """Return the location of the line with this index."""
@@ -166,6 +171,28 @@ class ConfigDocument:
     def source(self, first: int, last: int) -> list[str]:
         """Return the lines from one index to another, or none if they are not lines of the file."""
         return self.lines[first : last + 1] if self.has_lines else []
+
+    @property
+    def line_nodes(self) -> list[ConfigNode]:
+        """Its lines, each with its location."""
+        return [ConfigNode(line, self.at(index)) for index, line in enumerate(self.lines)]
+
+    @property
+    def is_script(self) -> bool:
+        """Whether its name or its first line shows that it is a script."""
+        return self.name.endswith((".sh", ".bash")) or "".join(self.lines[:1]).startswith("#!")
+
+    def find_file(self, path: str, documents: list[ConfigDocument]) -> ConfigDocument | None:
+        """Return the document that a path in this one refers to, if it is clear which that is.
+
+        An absolute path is that on another machine, so only the name of its file has to match.
+        """
+        named = [other for other in documents if other.name == Path(path).name and other is not self]
+        target = os.path.abspath(Path(self.location.file).parent / path)
+        found = [other for other in named if os.path.abspath(other.location.file) == target]
+        if not found and (path.startswith(("/", UNKNOWN)) or self.outer or not os.path.lexists(target)):
+            found = self.nearest([other for other in named if other.owner == self.owner] or named)
+        return found[0] if len(found) == 1 else None
 
     @property
     def owner(self) -> str:
@@ -204,12 +231,8 @@ def printable(name: str) -> str:
 
 
 def replicas(trail: Trail) -> int | None:
-    """Return the replica count nearest to the end of a trail, as in Helm values, if it is a number."""
-    nodes = [node for _, node in reversed(trail)]
-    if any(key == "sidecars" for key, _ in trail):  # those of a CSI driver run in its controller's pod
-        nodes += [node["controller"] for node in nodes]
-    written = (node[key] for node in nodes for key in ("replicas", "replicaCount"))
-    return next(filter(None, written), ConfigNode()).count
+    """Return the replica count nearest to the end of a trail, as in a custom resource, if it is a number."""
+    return next(filter(None, (node["replicas"] for _, node in reversed(trail))), ConfigNode()).count
 
 
 def parse(document: ConfigDocument, errors: list[Unreadable], depth: int = 0) -> Iterator[ConfigDocument]:
@@ -242,48 +265,44 @@ def _parse_inner(
             yield from parse(child, errors if is_file else [], depth)
 
 
-def with_root(document: ConfigDocument) -> list[ConfigDocument]:
-    """Return a document whose root has been replaced, and the documents that are now inside it."""
-    document = replace(document, trails=[], budget=Budget(document.location.file))
-    return [document, *_parse_inner(_index(document), [], 1)]
-
-
-def _masked(lines: list[str]) -> list[str]:
-    """Replace template expressions, and the values in loops and conditional blocks, with `UNKNOWN`."""
-    masked, depth = list[str](), 0
-    for line in lines:
-        line = "" if _ANSIBLE_HEADER.fullmatch(line) else line
-        words = _STATEMENT.findall(line)
-        line = _EXPRESSION.sub(UNKNOWN, _STATEMENT.sub(UNKNOWN, line))
-        continues_command = masked and masked[-1].rstrip().endswith("\\")  # to which it may add any flag
-        if words and not line.replace(UNKNOWN, "").strip() and not continues_command:
-            line = ""
-        masked.append(re.sub(r"\b(\d+|true|false)", UNKNOWN, line) if depth > 0 else line)
-        depth += sum(word in ("if", "for", "range", "unless") for word in words)
-        depth -= sum(word.startswith("end") for word in words)
-    return masked
-
-
 def _as_text(document: ConfigDocument) -> list[ConfigDocument]:
     """Parse HCL. From other text, cut out the here-documents, and return them."""
-    document.budget.spend(4 * sum(len(line) + 1 for line in document.lines))
-    lines, inner, end = document.lines, list[ConfigDocument](), ""
+    document.budget.spend(3 * sum(len(line) + 1 for line in document.lines))
+    inner = []
+    for index, lines in cut_here_documents(document.lines).items():
+        target = re.search(r"(?:>+|tee(?: -a)?) *(\S+)", document.lines[index])
+        inner.append(
+            replace(
+                document,
+                name=target[1].strip("\"'").rpartition("/")[2] if target else "",
+                location=document.at(index + 1),
+                lines=textwrap.dedent("\n".join(lines)).split("\n"),
+                doubt=WRITTEN_BY_SCRIPT,
+            )
+        )
+    text = "\n".join(document.lines)
+    if _TEMPLATE.search(text):
+        raise Unreadable(document.location, IS_TEMPLATE)
+    if _HCL.search(text):
+        document.lines = [re.sub(r"<<-?\w+$", '""', line) for line in document.lines]
+        document.syntax, document.root = "hcl", _hcl(document)
+    return inner
+
+
+def cut_here_documents(lines: list[str]) -> dict[int, list[str]]:
+    """Blank the here-documents in some lines, and return each by the index of the line that opens it."""
+    contents: dict[int, list[str]] = {}
+    start, end = 0, ""
     for index, line in enumerate(lines):
         if end:
             lines[index] = ""
             if line.strip() == end:
                 end = ""
             else:
-                inner[-1].lines.append(line)
+                contents.setdefault(start, []).append(line)
         elif opening := _OPENING.match(line):
-            end, target = opening[1], re.search(r"(?:>|tee) *(\S+)", line)
-            name = target[1].strip("\"'").rpartition("/")[2] if target else ""
-            inner.append(replace(document, name=name, location=document.at(index + 1), lines=[]))
-    document.lines = _masked(lines)
-    if _HCL.search("\n".join(document.lines)):
-        document.lines = [re.sub(r"<<-?\w+$", '""', line) for line in document.lines]
-        document.syntax, document.root = "hcl", _hcl(document)
-    return [replace(child, lines=textwrap.dedent("\n".join(child.lines)).split("\n")) for child in inner]
+            start, end = index, opening[1]
+    return contents
 
 
 def _as_yaml(document: ConfigDocument) -> list[ConfigDocument]:
@@ -291,18 +310,26 @@ def _as_yaml(document: ConfigDocument) -> list[ConfigDocument]:
     document.syntax = "tree"
     try:
         document.root = _yaml(document)
-    except Unreadable as error:
-        masked = _masked(document.lines)
-        if masked != document.lines:
-            error.args = (Location(document.location.file), f"this is an unrendered template; {RENDER}")
-        if any(line.strip() == UNKNOWN for line in masked):  # such an expression can add any setting
-            raise
-        document.lines = [_VARIABLE.sub(UNKNOWN, line) for line in masked]
-        try:
-            document.root = _yaml(document)
-        except Unreadable:
-            raise error from None
-    return _index(document)
+    except Unreadable:
+        text = "\n".join(document.lines)
+        if _TEMPLATE.search(text) or ("${" in text and text.startswith("{")):
+            raise Unreadable(document.location, IS_TEMPLATE) from None
+        raise
+    inner = _index(document)
+    if document.outer or _is_deployment(document.root):
+        return inner
+    # A program's own file has its settings at the top. What a chart or a role makes of others is not known.
+    document.trails = [
+        trail for trail in document.trails if len(trail) == 1 or trail[1][0] == "leaderElection"
+    ]
+    return []
+
+
+def _is_deployment(root: ConfigNode) -> bool:
+    """Return whether a document is for Kubernetes, Compose, RKE, cloud-init or Talos."""
+    return any(
+        node["kind"] or node.keys.keys() & {"services", "write_files", "machine"} for node in root.each
+    )
 
 
 def _index(document: ConfigDocument) -> list[ConfigDocument]:
@@ -321,8 +348,7 @@ def _index(document: ConfigDocument) -> list[ConfigDocument]:
             child = replace(
                 document, name=name, location=location, lines=text.split("\n"), has_lines=is_block
             )
-            if parent["enabled"].text != "false":
-                inner.append(replace(child, syntax="text", root=ConfigNode(), outer=document.outer + trail))
+            inner.append(replace(child, syntax="text", root=ConfigNode(), outer=document.outer + trail))
     return inner
 
 
@@ -333,7 +359,7 @@ def _walk(trail: Trail, seen: set[ConfigNode]) -> Iterator[Trail]:
         return
     seen.add(node)
     yield trail
-    if node["kind"].text != "Secret":
+    if node["kind"].text not in ("Secret", *RELEASES):
         for child in [*node.keys.items(), *((key, item) for item in node.items)]:
             if child[0] not in ("annotations", "managedFields", "status", "_example"):
                 yield from _walk((*trail, child), seen)
@@ -413,7 +439,7 @@ def _hcl(document: ConfigDocument) -> ConfigNode:
         for key in tokens:
             _hcl_attribute(root, key, tokens, document)
     except (ValueError, StopIteration, IndexError, RecursionError):
-        fix = RENDER if UNKNOWN in "".join(document.lines) else "correct this line"
+        fix = "replace its variables" if "${" in "".join(document.lines) else "correct this line"
         line = lexer.lex.lineno if lexer.lex.lineno < len(document.lines) else line  # not past the end
         raise Unreadable(document.at(line - 1), f"this is not valid HCL; {fix}") from None
     return root
@@ -425,7 +451,7 @@ def _hcl_attribute(block: ConfigNode, key: Any, tokens: Iterator[Any], document:
     if key.type not in ("IDENTIFIER", "STRING"):
         raise ValueError
     if token.type in ("IDENTIFIER", "STRING"):
-        if token.lineno != key.lineno:  # a template expression on a line of its own can add any setting
+        if token.lineno != key.lineno:  # a variable on a line of its own can add any setting
             raise ValueError
         _hcl_attribute(child := ConfigNode(location=document.at(key.lineno - 1)), token, tokens, document)
     else:

@@ -23,10 +23,13 @@ from leadersim._check.election import (
     status_of,
     translated,
 )
-from leadersim._check.project import SKIP
-from leadersim._check.readers.documents import RENDER, ConfigDocument, ConfigNode, printable
+from leadersim._check.readers.documents import ConfigDocument, ConfigNode, printable
 from leadersim._check.readers.processes import ConfigEntry, ConfiguredProcess
+from leadersim._check.statements import Statement
 from protocols.api import MS, SECOND
+
+EVERY_KEY = "*"
+"""In `Draft.doubts`, all settings and the list of members."""
 
 _GO_UNITS = {"ns": 1, "us": 1000, "µs": 1000, "ms": MS, "s": SECOND, "m": 60 * SECOND, "h": 3600 * SECOND}
 _GO_PART = rf"([0-9]{{1,12}}(?:\.[0-9]{{0,9}})?|\.[0-9]{{1,9}})({'|'.join(_GO_UNITS)})"
@@ -50,7 +53,7 @@ def value_of(entry: ConfigEntry, unit: Unit) -> int | None:
     if unit == "flag":
         return 1 if entry.is_bare else _FLAGS.get(text.lower())
     if unit != "duration":
-        return int(text) * SCALES[unit] if re.fullmatch("[0-9]{1,12}", text) else None
+        return int(text) * SCALES[unit] if re.fullmatch("0|[1-9][0-9]{0,11}", text) else None
     if not re.fullmatch(f"(?:{_GO_PART}){{1,7}}", text):
         return None
     return int(sum(Fraction(number) * _GO_UNITS[name] for number, name in re.findall(_GO_PART, text)))
@@ -84,18 +87,21 @@ class Draft(ConfiguredElection):
         source: The document or process that it is read from.
         cluster: Drafts with the same value, unless it is None, are the members of one election.
         optional: The settings that it has only if they are written.
-        refusals: Why it cannot be simulated. The project file answers one by stating its missing keys.
-        verify: Applies the program's rules, once the project file has completed the settings.
+        refusals: Why it cannot be simulated. `--set` answers one by stating its missing keys.
+        verify: Applies the program's rules, once `--set` has completed the settings.
         site: The datacenter or region of its cluster, if that is written.
         member_name: The name that tells this member from the others, if it is written.
         processes: The processes that run the members of its cluster.
         addresses: The hosts of the members, or for Sentinel of the Redis servers, as far as they are written.
+        listens_on: The host and the port of a sentinel, if its file names a particular machine.
         peers: The host of each voter that it lists, or tries to join.
         endpoints: The hosts at which it reaches its coordinator.
         uses: A member of its coordinator, if the same deployment describes that.
         switch: The setting that turns the election on, if several replicas need it.
-        is_latent: Whether it is a container that shows no election, and counts only if the project file
-            states its timers.
+        is_latent: Whether it is a container that shows no election, and counts only if `--set` states
+            one of its timers.
+        doubts: Why the program may get other values than were read, by the key of each.
+        statements: What `--set` says about it, by key.
     """
 
     source: ConfigDocument | ConfiguredProcess
@@ -107,11 +113,14 @@ class Draft(ConfiguredElection):
     member_name: str = ""
     processes: list[ConfiguredProcess] = field(default_factory=list)
     addresses: list[str] = field(default_factory=list)
+    listens_on: tuple[str, str] | None = None
     peers: list[str] = field(default_factory=list)
     endpoints: list[str] = field(default_factory=list)
     uses: Draft | None = None
     switch: str = ""
     is_latent: bool = False
+    doubts: dict[str, str] = field(default_factory=dict)
+    statements: dict[str, Statement] = field(default_factory=dict)
 
     @classmethod
     def of(
@@ -124,7 +133,11 @@ class Draft(ConfiguredElection):
         """Return an empty draft, by default with the name and the location of its source."""
         if name is None:
             name = source.name if isinstance(source, ConfiguredProcess) else source.label()
-        return cls(system, name, at or source.location, source=source)
+        draft = cls(system, name, at or source.location, source=source)
+        draft.doubt(draft.document.doubt)
+        for document in draft.process.environment_files if draft.process else ():
+            draft.use(document)
+        return draft
 
     @property
     def process(self) -> ConfiguredProcess | None:
@@ -137,11 +150,6 @@ class Draft(ConfiguredElection):
         return self.source.document if isinstance(self.source, ConfiguredProcess) else self.source
 
     @property
-    def selectors(self) -> list[str]:
-        """The paths by which the project file can tell it from another of its name."""
-        return [path for path in (self.document.overlay, self.document.path) if path]
-
-    @property
     def status(self) -> Status:
         """The status so far, which is that of the first refusal."""
         return status_of(self.refusals)
@@ -151,30 +159,43 @@ class Draft(ConfiguredElection):
         if number is not None:
             self.counts.append(Count(number, source, at or self.location))
 
+    def doubt(self, reason: str, keys: Iterable[str] = (EVERY_KEY,)) -> None:
+        """Record why some values are only guesses, unless the reason is empty."""
+        if reason:
+            self.doubts = dict.fromkeys(keys, reason) | self.doubts
+
+    def use(self, document: ConfigDocument) -> None:
+        """Record that another document is part of this configuration."""
+        document.used = True
+        self.doubt(document.doubt)
+
     def refuse(
-        self, status: Status, reason: str, at: Location | None = None, missing: Iterable[str] = (SKIP,)
+        self, status: Status, reason: str, at: Location | None = None, missing: Iterable[str] = ()
     ) -> Draft:
-        """Record why it cannot be simulated, and the keys of the project file that would answer that."""
+        """Record why it cannot be simulated, and the keys of `--set` that would answer that."""
         keys = () if status in ("invalid", "disabled") else tuple(missing)
         self.refusals.append(
             FileFinding(CODES[status][0], {"reason": reason}, location=at or self.location, missing=keys)
         )
         return self
 
-    def parsed(
+    def parse(
         self, entry: ConfigEntry, unit: Unit, keys: Iterable[str], may_be_zero: bool = False
     ) -> int | None:
         """Return a written value, or None after recording why it cannot be used.
 
-        `keys` are the keys of the project file that can replace a value that is not known.
+        `keys` are the keys of `--set` that can replace a value that is not known.
         """
         value = value_of(entry, unit)
         if value or (value is not None and (unit == "flag" or may_be_zero)):
             return value
         name, node = printable(entry.name), (entry.node.each or [entry.node])[-1]
         if is_placeholder(node):
-            problem = node.problem or f"is a template or an undefined variable; write it out, or {RENDER}"
+            problem = node.problem or "is a template or an undefined variable; write it out"
             self.refuse("unresolved", f"{name} {problem}", entry.location, keys)
+        elif re.fullmatch(r"(\+|0[xob]?|[0-9]+[_e])[0-9a-f_]+", node.text):  # to Go, 0100 is 64
+            reason = f"programs differ in how they read a number like that of {name}; write a plain decimal"
+            self.refuse("unresolved", reason, entry.location, keys)
         elif "#" in node.text:
             reason = f"the comment after {name} is read as part of its value; move it to a line of its own"
             self.refuse("invalid", reason, entry.location)
@@ -199,7 +220,7 @@ class Draft(ConfiguredElection):
             self.refuse("unresolved", f"{default.name} {elsewhere}", missing=[key])
         elif entry is None:
             self.settings[key] = default
-        elif (value := self.parsed(entry, default.unit, [key], may_be_zero)) is not None:
+        elif (value := self.parse(entry, default.unit, [key], may_be_zero)) is not None:
             self.choose(key, entry, default, value)
         else:
             self.settings[key] = replace(
@@ -208,6 +229,8 @@ class Draft(ConfiguredElection):
 
     def choose(self, key: str, entry: ConfigEntry, default: FileSetting, value: int) -> None:
         """Add a written setting whose value has been parsed."""
+        if entry.node.problem:
+            self.doubt(f"{printable(entry.name)} {entry.node.problem}", [key])
         self.settings[key] = FileSetting(
             printable(entry.name),
             value,
@@ -241,9 +264,7 @@ class Draft(ConfiguredElection):
         guessed = [key for key in timers if self.settings[key].origin == "guessed"]
         if fitting := self._fitting([key for key in guessed if self.settings[key].unit != "count"], check):
             self.settings |= {key: replace(self.settings[key], value=value) for key, value in fitting.items()}
-            reason = (
-                "the usual values of the timers that are not written do not fit the others; write them out"
-            )
+            reason = "the program would reject the timers as they are guessed; give the real ones"
             self.refuse("unresolved", reason, missing=guessed)
             return
         culprits = [self.settings[key] for key in [k for k in timers if self._fitting([k], check)] or timers]

@@ -1,4 +1,4 @@
-"""etcd: its flags, variables and configuration file, Ansible variables, and its Prometheus metrics."""
+"""etcd: its flags, variables and configuration file, and its Prometheus metrics."""
 
 from __future__ import annotations
 
@@ -22,8 +22,7 @@ INSTALLERS = {
     "rke": (500 * MS, 5000 * MS),  # rancher/rke: cluster/defaults.go
 }
 """The heartbeat interval and the election timeout that each installer sets."""
-KUBESPRAY = (250 * MS, 5000 * MS)  # roles/etcd_defaults/defaults/main.yml
-"""The guess for Ansible variables, whose role may be another."""
+_KEYS = [name.replace("-", "_") for name in UNITS]
 _FILE_KEYS = {*NAMES, "listen-peer-urls", "listen-client-urls", "advertise-client-urls"}
 
 
@@ -35,14 +34,12 @@ def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) ->
         # A member without settings of its own is read from the file that it mounts.
         if _is_member(process) and (has_settings or not any(map(process.hosts, files))):
             yield _of_process(process, files)
+        elif _is_member(process):
+            for document in filter(process.hosts, files):
+                document.doubt = "etcd reads this file only with --config-file, which its command lacks"
     for document in files:
         if not document.used:
             yield _of_file(Draft.of("etcd", document), document)
-    for document in documents:
-        for trail in document.trails:
-            if entries := _ansible(trail[-1][1].keys):
-                draft = Draft.of("etcd", document, at=trail[-1][1].location)
-                yield _read(draft, entries, "etcd_{}", KEYED, is_ansible=True)
 
 
 def _is_member(process: ConfiguredProcess) -> bool:
@@ -50,11 +47,6 @@ def _is_member(process: ConfiguredProcess) -> bool:
         return not process.flag("version", "help", "h")
     is_configured = any(process.variable(_variable(name)) for name in (*NAMES[:-1], "listen-peer-urls"))
     return bool(is_configured or process.flag("election-timeout")) and not process.executable
-
-
-def _ansible(keys: dict[str, ConfigNode]) -> dict[str, ConfigEntry]:
-    spelled = {name: f"etcd_{name.replace('-', '_')}" for name in UNITS}
-    return {name: ConfigEntry(key, keys[key], KEYED) for name, key in spelled.items() if keys.get(key)}
 
 
 def _of_file(draft: Draft, document: ConfigDocument) -> Draft:
@@ -74,26 +66,28 @@ def _of_process(process: ConfiguredProcess, files: list[ConfigDocument]) -> Draf
     flags = {name: entry for name in names if (entry := process.flag(name))}
     variables = {name: entry for name in names if (entry := process.variable(_variable(name)))}
     proxy = process.flag("proxy") or process.variable("ETCD_PROXY")
-    if proxy and proxy.node.text in ("on", "readonly"):
+    if process.subcommand in ("gateway", "grpc-proxy") or (proxy and proxy.node.text in ("on", "readonly")):
         return draft.refuse("disabled", "this etcd is a proxy; pass the configuration of a member")
+    if process.executable == "etcd" and (process.subcommand or "--" in process.arguments):
+        reason = "etcd accepts only flags, but gets another argument; check the quotes and the line ends"
+        draft.refuse("unresolved", reason, missing=_KEYS)
     if config := process.flag("config-file") or process.variable("ETCD_CONFIG_FILE"):
         for name, entry in [*flags.items(), *variables.items()]:
             if name in UNITS:
                 draft.ignore(entry, "etcd reads only its configuration file if it has one")
-        if passed := process.files(files, config.node.text):
-            passed[0].used = True
+        if len(passed := process.files(files, config.node.text)) == 1:
+            draft.use(passed[0])
+            draft.doubt(config.node.problem and f"{config.name} {config.node.problem}")
             return _of_file(draft, passed[0])
         return _read(draft, {}, "{}", KEYED, in_file(config))
     for name in (name for name in NAMES if name in flags and name in variables):
         both = " and ".join(f"{e.name} (line {e.location.line})" for e in (flags[name], variables[name]))
-        # Units for older releases have `--initial-cluster=${ETCD_INITIAL_CLUSTER}`, and
-        # a script may not export its variables.
+        # Units for older releases have `--initial-cluster=${ETCD_INITIAL_CLUSTER}`.
         is_certain = process.version >= (3, 4) if process.version else name in UNITS
-        if is_certain and not process.is_in_script:
+        if is_certain and not variables[name].node.problem:
             draft.refuse("invalid", f"both {both} are set; remove one", flags[name].location)
         else:
             draft.notes.append(f"etcd 3.4 and later do not start with both {both}")
-    draft.notes += process.notes
     prefix, template = process.flag_style
     pattern = f"{prefix}{{}}"
     if not flags.keys() & UNITS.keys() and (
@@ -101,6 +95,7 @@ def _of_process(process: ConfiguredProcess, files: list[ConfigDocument]) -> Draf
     ):
         pattern, template = "ETCD_{}", process.variable_template
     elsewhere = process.more_flags or process.more_variables
+    draft.doubt(elsewhere and f"a configuration file, which overrides all flags, {elsewhere}", _KEYS)
     return _read(draft, variables | flags, pattern, template, elsewhere)
 
 
@@ -110,7 +105,6 @@ def _read(
     pattern: str,
     template: str,
     elsewhere: str = "",
-    is_ansible: bool = False,
 ) -> Draft:
     """Read the entries. `pattern` and `template` say how the file would write a setting that it lacks."""
     process = draft.process
@@ -118,7 +112,7 @@ def _read(
     releases = [preset for preset in SPEC.presets if _release(preset.name) <= (version or (3, 5))]
     preset = (releases or SPEC.presets[:1])[-1]
     stock = ClusterParameters(**preset.values())
-    timers = KUBESPRAY if is_ansible else (stock.heartbeat_interval, stock.election_timeout)
+    timers = (stock.heartbeat_interval, stock.election_timeout)
     if process:
         timers = INSTALLERS.get(process.installer, timers)
     draft.variant = preset.name
@@ -131,7 +125,7 @@ def _read(
         if unit == "flag":  # the default of pre-vote depends on the release
             draft.take(key, entries.get(name), default.as_guess(not version or bool(elsewhere)))
         else:
-            draft.take(key, entries.get(name), default.as_guess(is_ansible), elsewhere)
+            draft.take(key, entries.get(name), default, elsewhere)
     if version and not releases:
         draft.notes.append("etcd {}.{} is simulated as {}".format(*version, preset.name))
     _count_members(draft, entries)
@@ -167,6 +161,8 @@ def _count_members(draft: Draft, entries: dict[str, ConfigEntry]) -> None:
         is_service = process and process.image and not process.workload  # each Compose file is a cluster
         draft.cluster = frozenset(pairs), draft.location.file if is_service else draft.document.namespace
     if names and is_plain:
+        if problem := entries["initial-cluster"].node.problem:
+            draft.doubt("" if UNKNOWN in listed else f"the list of members {problem}", ["members"])
         has_joined = state == "existing" or is_static_pod
         draft.count(len(names), "minimum" if has_joined else "peers", entries["initial-cluster"].location)
         draft.peers = hosts_in(*{name: ConfigNode(url) for name, _, url in pairs}.values())

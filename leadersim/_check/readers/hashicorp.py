@@ -7,9 +7,9 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from leadersim._check.election import FileSetting, Unit
-from leadersim._check.readers.documents import UNKNOWN, ConfigDocument, ConfigNode, replicas
+from leadersim._check.readers.documents import ConfigDocument, ConfigNode, replicas
 from leadersim._check.readers.draft import Draft, hosts_in, is_placeholder, value_of
-from leadersim._check.readers.processes import KEYED, ConfigEntry, ConfiguredProcess, basename, in_file
+from leadersim._check.readers.processes import KEYED, ConfigEntry, ConfiguredProcess, in_file
 from protocols.lease import consul as lock
 from protocols.raft.hashicorp import CONSUL, NOMAD, VAULT
 
@@ -51,17 +51,10 @@ def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) ->
         if len(trail) > 1 or not _is_json(document)
         if (node := trail[-1][1]).all("storage", "raft") or node.all("performance", "raft_multiplier")
     ]
-    charts = {
-        document.location.file
-        for document in files
-        if document.outer and document.root.all("storage", "raft")
-    }
+    files.sort(key=lambda document: document.name)  # the order in which an agent merges those of a folder
     for document in files:
-        # Vault's chart has a configuration for each mode, and uses that of Raft if it is enabled.
-        if document.location.file not in charts or document.root.all("storage", "raft"):
-            yield from _vault(document)
-        if any(block["enabled"] or block["raft_multiplier"] for block in document.root.all("server")):
-            yield _nomad(document)
+        yield from _vault(document)
+    yield from _nomad(files)
     yield from _consul(files, processes)
 
 
@@ -82,6 +75,8 @@ def _template(document: ConfigDocument) -> str:
 
 
 def _read(draft: Draft, documents: list[ConfigDocument], *block: str, elsewhere: str = "") -> Draft:
+    for document in documents:
+        draft.use(document)
     spec = SPECS[draft.system]
     key = "performance_multiplier" if draft.system == "vault" else "raft_multiplier"
     entry = _last(documents, *block, key)
@@ -110,7 +105,7 @@ def _read(draft: Draft, documents: list[ConfigDocument], *block: str, elsewhere:
     draft.member_name = named.node.text if named and not is_placeholder(named.node) else ""
     is_service = draft.process and not draft.process.workload  # often only the first has bootstrap_expect
     is_one_pod = draft.process and draft.process.workload and draft.process.replicas == 1
-    place = draft.location.file if draft.process else _folder(draft.document)
+    place = draft.location.file if draft.process else _place(draft.document)
     if is_one_pod and (draft.members or 0) > 1:  # each server may have a workload in a file of its own
         place = draft.document.namespace
     draft.site = site.node.text if site else ""
@@ -124,9 +119,19 @@ def _read(draft: Draft, documents: list[ConfigDocument], *block: str, elsewhere:
     return draft
 
 
-def _folder(document: ConfigDocument) -> str:
+def _place(document: ConfigDocument) -> str:
     """Return what the files of one cluster have in common."""
-    return f"{document.location.file} {document.namespace}" if document.outer else str(document.folder)
+    return f"{document.location.file} {document.namespace}" if document.outer else ""
+
+
+def _merge(
+    main: ConfigDocument, mains: list[ConfigDocument], files: list[ConfigDocument]
+) -> list[ConfigDocument]:
+    """Return the files of one agent: its main file, and those that are nearer to no other main file."""
+    parts = [file for file in files if file not in mains and file.owner == main.owner]
+    return [
+        file for file in files if file is main or (file in parts and main in file.nearest(mains or [main]))
+    ]
 
 
 def _vault(document: ConfigDocument) -> Iterator[Draft]:
@@ -161,7 +166,7 @@ def _vault_on_consul(draft: Draft, document: ConfigDocument, key: str) -> Draft:
     draft.variant, draft.endpoints = "vault", hosts_in(*document.root.all(key, "consul", "address"))
     draft.addresses = hosts_in(*(document.root.all("cluster_addr") or document.root.all("api_addr")))
     draft.member_name = "".join(draft.addresses)
-    draft.cluster = draft.members, key, document.owner, _folder(document)
+    draft.cluster = draft.members, key, document.owner, _place(document)
     usual, template = lock.ConsulLockParameters(), _template(document)
     for name in ("session_ttl", "lock_wait_time"):
         entry = _last([document], key, "consul", name)
@@ -178,13 +183,18 @@ def _vault_on_consul(draft: Draft, document: ConfigDocument, key: str) -> Draft:
     return draft
 
 
-def _nomad(document: ConfigDocument) -> Draft:
-    expected, enabled = (_last([document], "server", key) for key in ("bootstrap_expect", "enabled"))
-    draft = Draft.of("nomad", document)
-    _count(draft, expected, document.root.all("server", "server_join", "retry_join"))
-    if enabled and enabled.node.text == "false":
-        return draft.refuse("disabled", _CLIENT)
-    return _read(draft, [document], "server")
+def _nomad(files: list[ConfigDocument]) -> Iterator[Draft]:
+    keys = ("enabled", "raft_multiplier", "bootstrap_expect")
+    files = [file for file in files if any(_last([file], "server", key) for key in keys)]
+    mains = [file for file in files if _last([file], "server", "enabled")] or files[:1]
+    for main in mains:
+        documents, draft = _merge(main, mains, files), Draft.of("nomad", main)
+        expected, enabled = (_last(documents, "server", key) for key in ("bootstrap_expect", "enabled"))
+        _count(draft, expected, main.root.all("server", "server_join", "retry_join"))
+        if enabled and enabled.node.text == "false":
+            yield draft.refuse("disabled", _CLIENT)
+        else:
+            yield _read(draft, documents, "server")
 
 
 def _consul(files: list[ConfigDocument], processes: list[ConfiguredProcess]) -> Iterator[Draft]:
@@ -198,54 +208,66 @@ def _consul(files: list[ConfigDocument], processes: list[ConfiguredProcess]) -> 
         if document in own
         or (not document.root.all("server") and any(_last([document], *path) for path in _OPTIONAL["consul"]))
     ]
-    parts = [document for document in files if not _last([document], "server")]
+    mains = [document for document in files if _last([document], "server")]
     for process in processes:
         is_agent = process.runs("consul") and process.subcommand in ("", "agent", "consul")
         if is_agent or (process.executable == "agent" and "consul" in process.image):
-            yield from _consul_process(process, files)
-    for document in sorted(own, key=parts.__contains__):
+            yield from _consul_process(process, files, mains)
+    for document in sorted(own, key=lambda document: document not in mains):
         draft = Draft.of("consul", document)
         role = _last([document], "server")
         if role and role.node.text == "false":
-            if document.is_named and not document.used:
+            if not document.used:
                 yield draft.refuse("disabled", _CLIENT)
         elif not document.used:
             if not role:
                 draft.notes.append("the file does not say `server = true`; it is read as a server's")
-            beside = [d for d in files if d is document or (d in parts and _folder(d) == _folder(document))]
-            yield _consul_server(draft, beside)
+            yield _consul_server(draft, _merge(document, mains, files))
 
 
-def _consul_process(process: ConfiguredProcess, files: list[ConfigDocument]) -> Iterator[Draft]:
-    config = process.flag("config-file", "config-dir")
-    mounted = (name for name in process.mounts if re.search(r"\.(json|hcl)$|^config$", name))
-    path = config.node.text if config else next(mounted, "")
+def _consul_process(
+    process: ConfiguredProcess, files: list[ConfigDocument], mains: list[ConfigDocument]
+) -> Iterator[Draft]:
+    draft, elsewhere = Draft.of("consul", process), process.more_flags
+    configs = [flag for flag in process.flags if flag.name.lstrip("-") in ("config-file", "config-dir")]
+    mounted = [name for name in process.mounts if re.search(r"\.(json|hcl)$|^config$", name)]
     places = [node.location for node in process.variables.values()]
     inline = [file for file in files if any(node.location in places for _, node in file.outer[-1:])]
-    is_folder = path and not path.endswith((".json", ".hcl"))  # a file with another name is another agent's
-    beside = [
-        file
-        for file in files
-        if is_folder and file.folder == process.document.folder and not file.outer and not process.volumes
-    ]
-    documents = process.files(files, path) + inline or beside
-    role, expected = _last(documents, "server"), process.flag("bootstrap-expect")
-    # A file of a ConfigMap that has no setting of the election is not a document.
-    content = process.workload.file(basename(path)).text if process.workload else ""
-    is_passed = documents or (content and not re.search(rf"{UNKNOWN}|\{{[{{%]|multiplier", content))
-    elsewhere = in_file(config or path) if path and not is_passed else ""
+    # The entry point of the image writes its variable into the folder that it passes first.
+    documents = sorted(
+        inline if configs else inline + process.files(files),
+        key=lambda file: "local.json" if file in inline else file.name,
+    )
+    for source in configs or mounted:
+        path = source if isinstance(source, str) else source.node.text
+        is_folder, found = not path.endswith((".json", ".hcl")), process.files(files, path)
+        if is_folder and not (found or process.volumes or process.workload):
+            found = process.document.nearest([file for file in files if not file.outer])
+            if sum(file in mains for file in found) > 1:
+                return  # one unit serves several agents, each of which is read from its own files
+        documents += found if configs else []
+        if is_folder and not (process.workload and process.workload.has_all_files):
+            if not _last(found, "performance", "raft_multiplier"):
+                draft.doubt(
+                    "the agent reads a whole folder, in which another file may set the multiplier",
+                    ["raft_multiplier"],
+                )
+        elif not is_folder and not process.has_file(files, path):
+            draft.doubt(f"other values {in_file(source)}", ["raft_multiplier"])
+        if not documents and draft.doubts:
+            elsewhere = in_file(source)
     if any(flag.name.endswith("-hcl") and "raft_multiplier" in flag.node.text for flag in process.flags):
         elsewhere = "is set by -hcl; pass that text as a file"
+    draft.doubt(process.doubt or (elsewhere and f"raft_multiplier {elsewhere}"), ["raft_multiplier"])
+    role, expected = _last(documents, "server"), process.flag("bootstrap-expect")
     is_server = process.flag("server") or expected or (role and role.node.text != "false")
     if is_server or (elsewhere and not process.image):
-        yield _consul_server(Draft.of("consul", process), documents, expected, elsewhere)
+        yield _consul_server(draft, documents, expected, elsewhere)
 
 
 def _consul_server(
     draft: Draft, documents: list[ConfigDocument], expected: ConfigEntry | None = None, elsewhere: str = ""
 ) -> Draft:
-    for document in documents:
-        document.used = True
     expected = expected or _last(documents, "bootstrap_expect")
     flags = draft.process.flags if draft.process else []
     joined = [flag.node for flag in flags if flag.name.lstrip("-") == "retry-join"]

@@ -15,13 +15,12 @@ from leadersim._check.readers.documents import (
     printable,
     replicas,
 )
-from leadersim._check.readers.draft import Draft, letters, value_of
+from leadersim._check.readers.draft import Draft, is_placeholder, letters, value_of
 from leadersim._check.readers.processes import (
     KEYED,
     ConfigEntry,
     ConfiguredProcess,
     basename,
-    image_of,
     in_file,
     version_of,
 )
@@ -31,7 +30,7 @@ from protocols.lease.kubernetes import KubernetesParameters, check
 
 TIMERS = ("lease_duration", "renew_deadline", "retry_period")
 
-Blocks = dict[ConfigDocument, list[tuple[Trail, str, list[ConfigEntry]]]]
+Blocks = dict[ConfigDocument, list[tuple[Trail, list[ConfigEntry]]]]
 
 # Authors name these freely, so the patterns apply to names in lower case and without separators.
 _START = r"(.*(leader|elect|election)|vip)?"
@@ -46,7 +45,7 @@ _NAMES = {
     "off": r"(disable|no)leaderelect(ion)?|leaderelect(ion)?disabled?",
 }
 _FIELDS = ("leaseDuration", "renewDeadline", "retryPeriod")
-_READ_AS_PROCESSES = ("extraArgs", "extra_args", "args", "environment", "env", "extraEnv", "containers")
+_READ_AS_PROCESSES = ("extraArgs", "extra_args", "args", "environment", "env", "containers")
 _SWITCHES_OF_BLOCKS = ("enable", "enabled", "disable", "disabled")
 _ABOUT_ELECTION = re.compile("leaderelect|renewdeadline")
 _BLOCK = re.compile("leaderelect(ion)?(config|configuration)?")
@@ -69,21 +68,17 @@ def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) ->
     variables = {node for process in processes for node in process.variables.values()}
     for document, found in blocks.items():
         unread = found[1:] if document.used else found  # a process reads only the first block
-        for trail, prefix, entries in unread:
-            # Kubebuilder used to generate a ConfigMap without timers, which by default nothing mounts.
-            is_scaffold = document.root["kind"].text == "ControllerManagerConfig" and not document.is_named
-            if is_scaffold and not any(_timers(entries).values()):
-                continue
-            if variables.isdisjoint(entry.node for entry in entries):
-                draft = _of_block(document, trail, prefix, entries)
-                if not _completes(draft, drafts):
-                    yield draft
+        for trail, entries in unread:
+            # Without a kind or a program that reads it, a block may be a value for a chart.
+            is_configuration = document.outer or document.root["kind"]
+            if is_configuration and variables.isdisjoint(entry.node for entry in entries):
+                yield _of_block(document, trail, entries)
     for document in documents:
         yield from _leases(document)
 
 
 def other_workloads(processes: list[ConfiguredProcess], drafts: list[Draft]) -> list[Draft]:
-    """Return a draft for each container that shows no election, for the project file to complete.
+    """Return a draft for each container that shows no election, for `--set` to complete.
 
     The first container of a workload that may write Leases is reported as skipped.
     """
@@ -94,31 +89,17 @@ def other_workloads(processes: list[ConfiguredProcess], drafts: list[Draft]) -> 
         if process.workload and not process.workload.is_job and process.location not in places:
             draft = _draft(process)
             draft.is_latent = process.workload in accounted or not process.workload.may_write_leases
-            reason = "it may hold a Lease, but shows no election; state its timers, or skip it"
+            reason = "it may hold a Lease, but shows no election; give its timers with --set"
             found.append(_read(draft.refuse("skipped", reason, missing=TIMERS), known(""), []))
             places.add(process.location)
             accounted.add(process.workload)
     return found
 
 
-def _of_block(document: ConfigDocument, trail: Trail, prefix: str, entries: list[ConfigEntry]) -> Draft:
-    image = next(filter(None, (image_of(node) for _, node in reversed(trail))), "")
-    program = known(image, version=_version(image), block=f"{prefix} {_kind(document)} {_map(trail)}")
-    name = f"{document.label(trail)}:{printable(prefix)}".removesuffix(":")
-    draft = Draft.of("kubernetes", document, name, trail[-1][1].location)
+def _of_block(document: ConfigDocument, trail: Trail, entries: list[ConfigEntry]) -> Draft:
+    draft = Draft.of("kubernetes", document, document.label(trail), trail[-1][1].location)
     draft.count(replicas(document.outer + trail), "workload")
-    return _read(draft, program, entries, _version(image), has_block=not prefix)
-
-
-def _completes(block: Draft, drafts: list[Draft]) -> bool:
-    """Apply a named file that has nothing but timers to the only controller whose timers are all guesses."""
-    guessed = [each for each in drafts if {each.settings[key].origin for key in TIMERS} == {"guessed"}]
-    is_bare = block.document.is_named and list(block.document.root.keys) == ["leaderElection"]
-    if not is_bare or block.document.outer or block.refusals or len(guessed) != 1 or guessed[0].refusals:
-        return False
-    guessed[0].settings |= {key: each for key, each in block.settings.items() if each.location}
-    block.document.used = True
-    return True
+    return _read(draft, known("", block=f"{_kind(document)} {_map(trail)}"), entries, has_block=True)
 
 
 def _kind(document: ConfigDocument) -> str:
@@ -131,8 +112,8 @@ def _map(trail: Trail) -> str:
     return f"{metadata['name'].text} {metadata['namespace'].text}"
 
 
-def _blocks(document: ConfigDocument) -> Iterator[tuple[Trail, str, list[ConfigEntry]]]:
-    """Yield the mappings with settings. Ansible variables are grouped by what precedes `leader_elect`."""
+def _blocks(document: ConfigDocument) -> Iterator[tuple[Trail, list[ConfigEntry]]]:
+    """Yield the mappings with settings."""
     has_block = False
     for trail in document.trails:
         key, node = trail[-1]
@@ -141,20 +122,16 @@ def _blocks(document: ConfigDocument) -> Iterator[tuple[Trail, str, list[ConfigE
         if any(name in _READ_AS_PROCESSES for name, _ in trail):
             continue
         is_block = bool(_BLOCK.fullmatch(letters(key)) or "leader-election" in _map(trail))
-        groups: dict[str, list[ConfigEntry]] = {}
-        for entry in _entries(node, is_block):
-            prefix = entry.name.partition("_leader_elect")[0] if "_leader_elect" in entry.name else ""
-            groups.setdefault(prefix, []).append(entry)
-        for prefix, entries in groups.items():
-            timers, switch = [e for e in entries if _is_like_a_timer(e)], _switch(entries)
-            if (
-                (is_block and (timers or switch or node["resourceName"] or node["namespace"]))
-                or (switch and (timers or re.search(rf"\$|{{{{|{UNKNOWN}", switch.node.text)))
-                or any(_ABOUT_ELECTION.search(letters(timer.name)) for timer in timers)
-                or (is_block and known("", block=_map(trail)).name)
-            ):
-                has_block = True
-                yield trail, prefix, entries
+        entries = list(_entries(node, is_block))
+        timers, switch = list(filter(_is_like_a_timer, entries)), _switch(entries)
+        if (
+            (is_block and (timers or switch or node["resourceName"] or node["namespace"]))
+            or (switch and (timers or is_placeholder(switch.node)))
+            or any(_ABOUT_ELECTION.search(letters(timer.name)) for timer in timers)
+            or (is_block and known("", block=_map(trail)).name)
+        ):
+            has_block = True
+            yield trail, entries
     root = document.root
     has_block |= any("leaderElect" in key and root[key].text for key in root.keys)
     if (
@@ -162,7 +139,7 @@ def _blocks(document: ConfigDocument) -> Iterator[tuple[Trail, str, list[ConfigE
         and not has_block
         and known("", block=_kind(document)).name
     ):
-        yield (("", root),), "", []
+        yield (("", root),), []
 
 
 def _entries(node: ConfigNode, is_block: bool) -> Iterator[ConfigEntry]:
@@ -213,12 +190,12 @@ def _switch(entries: list[ConfigEntry]) -> ConfigEntry | None:
 def _program(process: ConfiguredProcess) -> KnownProgram:
     """Return the program of a process.
 
-    In a job, a chart or a script, a known image counts only if a flag shows that the process elects.
+    In a job or a script, a known image counts only if a flag shows that the process elects.
     """
     is_helper = process.is_in_script and not basename(process.image).startswith(f"{process.executable}:")
     is_job = process.workload and process.workload.is_job
     is_shown = any("elect" in flag.name.lower().replace("select", "") for flag in process.flags)
-    if (is_job or process.installer == "chart") and not is_shown:
+    if is_job and not is_shown:
         return known("")
     program = known(process.executable, process.subcommand, _version(process.image))
     if not program.name and (is_shown or not is_helper):
@@ -228,8 +205,8 @@ def _program(process: ConfiguredProcess) -> KnownProgram:
 
 def _draft(process: ConfiguredProcess) -> Draft:
     draft = Draft.of("kubernetes", process)
-    draft.notes = list(process.notes)
-    draft.may_write_leases = bool(process.workload and process.workload.may_write_leases)
+    if process.runs_unread_script:
+        draft.doubt(f"the timers {process.more_flags}", TIMERS)
     is_default = process.workload and not process.workload.written_replicas
     draft.count(process.replicas, "initial" if is_default else "workload")
     return draft
@@ -241,9 +218,8 @@ def _of_process(process: ConfiguredProcess, blocks: Blocks, documents: list[Conf
     if config or program.has_config_file or not (program.name or process.is_in_script):
         files = process.files(list(blocks), config.node.text if config else "")
     for document in files:
-        document.used = True
         program = program if program.name else known("", block=_kind(document))
-    entries = [entry for document in files for entry in blocks[document][0][2]] + _arguments(process, program)
+    entries = [entry for document in files for entry in blocks[document][0][1]] + _arguments(process, program)
     is_shown = (
         files or _switch(entries) or any(_ABOUT_ELECTION.search(letters(each.name)) for each in entries)
     )
@@ -252,6 +228,8 @@ def _of_process(process: ConfiguredProcess, blocks: Blocks, documents: list[Conf
     ):
         return None
     draft = _draft(process)
+    for document in files:
+        draft.use(document)
     # The pods of one ReplicaSet have the same name here.
     draft.cluster = (
         process.name,
@@ -260,8 +238,10 @@ def _of_process(process: ConfiguredProcess, blocks: Blocks, documents: list[Conf
         process.image,
         *(each.node.text for each in entries),
     )
+    if config and not files:
+        draft.doubt(process.doubt, TIMERS)
     elsewhere = _elsewhere(process, program, None if files else config, documents)
-    is_complete = process.installer != "chart" and not (elsewhere or config or files)
+    is_complete = not (elsewhere or config or files)
     if is_complete and not program.elects_by_default and not _switch(entries):
         _turn_off(draft, program, ConfigEntry(program.switch[0], ConfigNode(location=process.location)))
     _read(draft, program, entries, _version(process.image), bool(files), elsewhere)
@@ -291,11 +271,12 @@ def _elsewhere(
     documents: list[ConfigDocument],
 ) -> str:
     """Return where a process may have settings that cannot be seen, with the fix."""
-    if config and (program.has_config_file or not program.name):
-        # A file without timers may have been passed. In a ConfigMap, it is not a document.
-        passed = (name for found in documents for name in (found.name, found.root["metadata"]["name"].text))
-        if {basename(config.node.text), *process.mounts}.isdisjoint(filter(None, passed)):
-            return in_file(config)
+    if (
+        config
+        and (program.has_config_file or not program.name)
+        and not process.has_file(documents, config.node.text)
+    ):
+        return in_file(config)
     return process.more_flags or (process.more_variables if program.variables or not program.name else "")
 
 
@@ -328,12 +309,13 @@ def _read(
     draft.variant, draft.only_timer = program.preset, program.scales_with
     if program.name:
         draft.is_lease_fixed = not ("lease_duration" in program.names or program.has_config_file or has_block)
-    if program.has_config_file and draft.document.root["kind"]:  # the values of a chart have their own names
+    if program.has_config_file and draft.document.root["kind"]:
         misspelled = draft.ignore_misspelled((each for each in entries if each.template == KEYED), _FIELDS)
         entries = [each for each in entries if each not in misspelled]
     switch = _switch(entries)
-    if switch and draft.parsed(switch, "flag", TIMERS) == bool(_last([switch], "off")):
+    if switch and draft.parse(switch, "flag", TIMERS) == bool(_last([switch], "off")):
         _turn_off(draft, program, switch)
+        draft.doubt(switch.node.problem and f"{printable(switch.name)} {switch.node.problem}")
     written = _timers(entries) | {"release_on_cancel": _last(entries, "release_on_cancel")}
     for key, entry in written.items():
         default = _default(draft, program, key, has_block).as_guess(not program.covers(version))
@@ -388,7 +370,7 @@ def _verify(draft: Draft, program: KnownProgram, elsewhere: str) -> None:
         draft.notes.append(f"the timers {elsewhere}")
     if leading := draft.settings.get(program.scales_with):
         for key in TIMERS:
-            if draft.settings[key].origin != "written":
+            if not draft.settings[key].is_chosen:
                 value = program.values[key] * leading.value // program.values[program.scales_with]
                 draft.settings[key] = replace(draft.settings[key], value=value)
         draft.notes.append(f"{program.name} has only {leading.name}; the other timers are proportional to it")

@@ -1,4 +1,4 @@
-"""Patroni: `patroni.yml`, `patronictl show-config`, the resources of operators, and Ansible variables.
+"""Patroni: `patroni.yml`, `patronictl show-config`, and the resources of operators.
 
 Sources: `config.py`, `global_config.py` and `watchdog/base.py` of Patroni 4.1; `pkg/cluster/k8sres.go` of
 zalando/postgres-operator and `configure_spilo.py` of its image; `internal/patroni/config.go` of
@@ -14,7 +14,6 @@ from dataclasses import replace
 from typing import Any
 
 from leadersim._check.election import FileFinding, FileSetting
-from leadersim._check.project import SKIP
 from leadersim._check.readers.documents import (
     UNKNOWN,
     ConfigDocument,
@@ -59,10 +58,9 @@ def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) ->
     scopes = {trail[-1][1]["scope"].text for form, _, trail in forms if form == "member"}
     shown = [document for form, document, trail in forms if form == "dynamic" and len(trail) == 1]
     # The output of `patronictl show-config` completes the files of its cluster, if it is clear which that is.
-    live, completed = None, []
-    if len(shown) == len(scopes) == 1 and shown[0].is_named:
+    live = None
+    if len(shown) == len(scopes) == 1:
         shown[0].used, live = True, shown[0].root
-        completed = shown[0].nearest([document for form, document, _ in forms if form == "member"])
     variables = {name for process in processes for name in process.variables if name.startswith("PATRONI_")}
     store = next((name for name in STORES if any(f"PATRONI_{name.upper()}_" in v for v in variables)), "")
     for form, document, trail in forms:
@@ -72,13 +70,12 @@ def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) ->
         if form not in ("zalando", "crunchy"):
             draft.count(replicas(document.outer + trail), "workload")
         if form == "member":
-            own = live if document in completed else None
-            yield _of_member(draft, node, own, _strictly(draft, document) if len(trail) == 1 else {})
+            yield _of_member(draft, node, live, _parse_strictly(draft, document) if len(trail) == 1 else {})
         elif form != "dynamic":
-            yield {"zalando": _of_zalando, "crunchy": _of_crunchy, "ansible": _of_ansible}[form](draft, node)
+            yield {"zalando": _of_zalando, "crunchy": _of_crunchy}[form](draft, node)
         elif node is not live:
             _watchdog(draft, ConfigNode(), is_known=False)
-            yield _completed(draft, node, _entries(node), DEFAULTS if len(trail) == 1 else _GUESSES)
+            yield _complete(draft, node, _entries(node), DEFAULTS if len(trail) == 1 else _GUESSES)
     if forms:
         return
     for process in processes:
@@ -92,7 +89,7 @@ def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) ->
                 "unresolved", f"Patroni's timers are not in this file; {_SHOW_CONFIG}", missing=_TIMERS
             )
             _watchdog(draft, ConfigNode(), is_known=False)
-            yield _completed(draft, ConfigNode(), {}, _GUESSES)
+            yield _complete(draft, ConfigNode(), {}, _GUESSES)
 
 
 def _forms(document: ConfigDocument) -> Iterator[tuple[str, ConfigDocument, Trail]]:
@@ -112,10 +109,8 @@ def _form(key: str, node: ConfigNode) -> str:
         return "crunchy"
     if "dcs" in node["bootstrap"].keys or (node["restapi"].keys and keys & {"scope", "postgresql"}):
         return "member"
-    if any(f"patroni_{name}" in keys for name in DEFAULTS):
-        return "ansible"
-    if node["patroni"].keys.keys() & {*_CRUNCHY_TIMERS.values(), "dynamicConfiguration"}:
-        return "crunchy"
+    if any(name.startswith("patroni_") for name in keys):  # variables of Ansible
+        return ""
     is_dynamic = keys & {"loop_wait", "maximum_lag_on_failover", "failsafe_mode", "synchronous_mode_strict"}
     is_named = key in ("", "patroni", "dcs") and (
         keys >= {"ttl", "retry_timeout"} or "synchronous_mode" in keys
@@ -123,17 +118,17 @@ def _form(key: str, node: ConfigNode) -> str:
     return "dynamic" if is_dynamic or is_named or (key == "patroni" and "ttl" in keys) else ""
 
 
-def _entries(node: ConfigNode, prefix: str = "") -> dict[str, ConfigEntry]:
+def _entries(node: ConfigNode) -> dict[str, ConfigEntry]:
     names = {"primary_start_timeout": "master_start_timeout"}, {name: name for name in DEFAULTS}
     return {
-        key: ConfigEntry(prefix + name, node[prefix + name], KEYED)
+        key: ConfigEntry(name, node[name], KEYED)
         for spelling in names
         for key, name in spelling.items()
-        if node[prefix + name]
+        if node[name]
     }
 
 
-def _strictly(draft: Draft, document: ConfigDocument) -> Mapping[str, Any]:
+def _parse_strictly(draft: Draft, document: ConfigDocument) -> Mapping[str, Any]:
     """Return a member's file as Patroni parses it, which is less tolerant. A template gives nothing."""
     from leadersim._hosted.patroni.config import parse  # imported late: few files need it
 
@@ -151,7 +146,7 @@ def _of_member(draft: Draft, node: ConfigNode, live: ConfigNode | None, parsed: 
     dynamic, scope = node["bootstrap"]["dcs"], node["scope"].text
     if not draft.document.owner:
         draft.name = printable(scope).strip(".") or draft.name
-    draft.variant = next((name for name in STORES if name in node.keys), draft.variant)
+    draft.variant = next((name for name in STORES if name in (*node.keys, draft.variant)), "")
     draft.endpoints = hosts_in(*(node[draft.variant][key] for key in ("hosts", "host", "url")))
     # One scope in two DCS is two clusters. A member may have an endpoint of its own, though.
     is_shared = len(draft.endpoints) > 1 and not {"localhost", "127.0.0.1"} & set(draft.endpoints)
@@ -168,7 +163,7 @@ def _of_member(draft: Draft, node: ConfigNode, live: ConfigNode | None, parsed: 
             f"bootstrap.dcs counts only when a cluster is created; for a running one, also {_SHOW_CONFIG}"
         )
     _watchdog(draft, node["watchdog"]["mode"])
-    return _completed(draft, live or dynamic, _entries(live or dynamic), DEFAULTS, node, parsed.get("tags"))
+    return _complete(draft, live or dynamic, _entries(live or dynamic), DEFAULTS, node, parsed.get("tags"))
 
 
 def _of_zalando(draft: Draft, node: ConfigNode) -> Draft:
@@ -179,13 +174,13 @@ def _of_zalando(draft: Draft, node: ConfigNode) -> Draft:
     postgresql = ConfigNode(keys={"parameters": spec["postgresql"]["parameters"]})
     standby = _STANDBY if spec["standby"] else ConfigNode()
     dynamic = ConfigNode(keys=written | {"postgresql": postgresql, "standby_cluster": standby})
-    return _completed(draft, dynamic, _entries(dynamic), DEFAULTS | {lag.name: lag})
+    return _complete(draft, dynamic, _entries(dynamic), DEFAULTS | {lag.name: lag})
 
 
 def _of_crunchy(draft: Draft, node: ConfigNode) -> Draft:
-    spec = node["spec"] or node  # the values of the chart are the spec
+    spec = node["spec"]
     counts = [each["replicas"].count if each["replicas"] else 1 for each in spec["instances"].items]
-    total = sum(filter(None, counts)) or spec["instanceReplicas"].count
+    total = sum(filter(None, counts)) or None
     draft.variant = "kubernetes"
     draft.count(None if None in counts else total, "workload")
     written = dict(spec["patroni"]["dynamicConfiguration"].keys)
@@ -199,24 +194,11 @@ def _of_crunchy(draft: Draft, node: ConfigNode) -> Draft:
         if spec["patroni"][name]:
             entries[key] = ConfigEntry(name, spec["patroni"][name], KEYED)
         defaults[key] = replace(DEFAULTS[key], name=name)
-    return _completed(draft, ConfigNode(keys=written), entries, defaults)
+    return _complete(draft, ConfigNode(keys=written), entries, defaults)
 
 
-def _of_ansible(draft: Draft, node: ConfigNode) -> Draft:
-    """Read variables such as `patroni_ttl`. The role is not known, and neither are its defaults."""
-    bare = {key: entry for key, entry in _entries(node).items() if "_mode" in key or "synchronous" in key}
-    store = (node["dcs_type"] or node["patroni_dcs"]).text
-    draft.variant = store if store in STORES and store != "etcd" else ""  # which may mean either API
-    _watchdog(draft, node["patroni_watchdog_mode"], is_known=False, name="patroni_watchdog_mode")
-    entries = bare | _entries(node, "patroni_")
-    defaults = {key: replace(usual, name=f"patroni_{key}") for key, usual in _GUESSES.items()}
-    return _completed(
-        draft, ConfigNode(keys={key: entry.node for key, entry in entries.items()}), entries, defaults
-    )
-
-
-def _watchdog(draft: Draft, mode: ConfigNode, is_known: bool = True, name: str = WATCHDOG.name) -> None:
-    usual = replace(WATCHDOG, name=name).as_guess(not is_known)
+def _watchdog(draft: Draft, mode: ConfigNode, is_known: bool = True) -> None:
+    name, usual = WATCHDOG.name, WATCHDOG.as_guess(not is_known)
     if mode and not _is_template(mode):
         draft.choose(
             "watchdog", ConfigEntry(name, mode, KEYED), usual, _WATCHDOG_WORDS.get(mode.text.lower(), 0)
@@ -229,7 +211,7 @@ def _is_template(node: ConfigNode) -> bool:
     return is_placeholder(node.saying(node.text.lower() if node.text.isalpha() else node.text))
 
 
-def _completed(
+def _complete(
     draft: Draft,
     dynamic: ConfigNode,
     entries: dict[str, ConfigEntry],
@@ -252,9 +234,7 @@ def _completed(
     if any(_is_template(node) for node in dynamic["standby_cluster"].keys.values()):
         draft.refuse("unsupported", "a standby cluster is not simulated")
     if _WORDS.get(dynamic["pause"].text.lower()):
-        draft.refusals.append(
-            FileFinding("cluster-paused", location=dynamic["pause"].location, missing=(SKIP,))
-        )
+        draft.refusals.append(FileFinding("cluster-paused", location=dynamic["pause"].location))
     watchdog, draft.settings = draft.settings, {}
     for key, usual in defaults.items():
         _setting(draft, key, entries.get(key), usual)

@@ -1,7 +1,7 @@
 """Where the members of an election run, and which coordinator they use.
 
 Hosts are compared as they are written; no name is resolved. Two pods or Compose services count as two
-machines. A host "" is one that a template or a variable hides.
+machines. A host "" is one that a variable hides.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ def count_processes(clusters: list[list[Draft]], processes: list[ConfiguredProce
         first = members[0]
         first.counts = [count for member in members for count in member.counts]
         first.addresses = [host for member in members for host in member.addresses]
-        first.peers = max((member.peers for member in members), key=lambda peers: len(_remote(peers)))
+        first.peers = max((member.peers for member in members), key=lambda peers: len(drop_local(peers)))
         hosts = [each for each in processes if any(each.hosts(member.source) for member in members)]
         # The file may be built into the image. The hosts that it names then still lead to the containers.
         named = first.addresses if first.system == "patroni" else first.peers
@@ -68,11 +68,25 @@ def _count(members: list[Draft], drafts: list[Draft]) -> None:
     is_counted = any(count.source == "workload" for count in first.counts)
     if number is not None and not is_counted and not _may_run_elsewhere(first, number, drafts):
         first.count(number, "workload", hosts[0].location)
+    _place_voters(members)
     for member in members[1:]:
         member.counts, member.processes = list(first.counts), hosts
         member.addresses, member.peers = first.addresses, first.peers
     _report_one_machine(first)
     _report_duplicates(first)
+
+
+def _place_voters(members: list[Draft]) -> None:
+    """Record the machine of each voter. Sentinels need not list each other, so their files are the list."""
+    first = members[0]
+    if _is_in_compose(first) or any(process.workload for process in first.processes):
+        return
+    own = dict.fromkeys(member.listens_on for member in members if member.listens_on)
+    if len(own) == len(members) >= max(2, len(first.peers)):
+        first.peers = [host for host, _ in own]
+        first.count(len(own), "initial")
+    if first.system in ("etcd", "zookeeper", "sentinel") and "members" not in first.doubts:
+        first.voter_hosts = [host for host in first.peers if drop_local([host])]
 
 
 def _of_one_scope(hosts: list[ConfiguredProcess]) -> list[ConfiguredProcess]:
@@ -105,7 +119,7 @@ def _may_run_elsewhere(draft: Draft, number: int, drafts: list[Draft]) -> bool:
     if not 0 < number < (draft.members or 0):
         return False
     listed = [] if draft.system == "sentinel" else draft.peers  # which records addresses that change
-    remote, reached = _remote(listed), _reached(draft.processes, listed)
+    remote, reached = drop_local(listed), _reached(draft.processes, listed)
     is_set = any(each.workload and each.workload.kind == "StatefulSet" for each in draft.processes)
     # Peers that find each other by the names of their containers are all in this deployment.
     if listed and not reached and (remote or not is_set):
@@ -136,7 +150,7 @@ def _is_on_one_machine(draft: Draft) -> bool:
     if (draft.system, draft.variant) in _COORDINATORS or _is_in_compose(draft) or (draft.members or 0) < 2:
         return False
     if len(draft.peers) == draft.members and len(set(draft.peers)) == 1:
-        return bool(_remote(draft.peers))
+        return bool(drop_local(draft.peers))
     pods = [each.workload.pod for each in draft.processes if each.workload]
     nodes = {(pod["nodeName"] or pod["nodeSelector"]["kubernetes.io/hostname"]).text for pod in pods}
     is_plain = len(nodes) == 1 and all(re.fullmatch(r"[a-z0-9.-]+", node) for node in nodes)
@@ -157,9 +171,9 @@ def link(clusters: list[list[Draft]], processes: list[ConfiguredProcess]) -> Non
             first.endpoints = max(lists, key=len, default=[]) or first.endpoints
         for member in members:
             member.endpoints = first.endpoints
-        candidates, remote = _candidates(first, clusters), _remote(first.endpoints)
+        candidates, remote = _candidates(first, clusters), drop_local(first.endpoints)
         found = [each for each in candidates if _hosts_of(each, remote)]
-        if not found and (first.variant or first.endpoints or first.document.is_named):
+        if not found:
             # An endpoint that names another process of the deployment is an agent or a proxy.
             is_outside = remote != _reached(processes, remote)
             found = [each for each in candidates if not (is_outside and _has_known_hosts(each))]
@@ -175,21 +189,6 @@ def _is_one_server(cluster: Draft, hosts: set[str]) -> bool:
     return (cluster.members or 0) > 1 and (is_service or bool(hosts & {*cluster.addresses}))
 
 
-def link_across_folders(clusters: list[list[Draft]]) -> None:
-    """Find the coordinators that are kept in other folders. Only an endpoint can show that they are meant."""
-    for members in clusters:
-        first, remote = members[0], _remote(members[0].endpoints)
-        if first.uses or not remote:
-            continue
-        # Many Compose files have a service `etcd`, so such a name counts only for the folders below.
-        visible = (
-            each
-            for each in _candidates(first, clusters)
-            if not _is_in_compose(each) or first.document.folder.is_relative_to(each.document.folder)
-        )
-        _use_the_only(members, [each for each in visible if _hosts_of(each, remote)])
-
-
 def _candidates(draft: Draft, clusters: list[list[Draft]]) -> list[Draft]:
     kinds = _COORDINATORS.get((draft.system, draft.variant), ())
     return [first for first, *_ in clusters if first.system in kinds and first.status != "disabled"]
@@ -201,12 +200,14 @@ def _hosts_of(draft: Draft, hosts: set[str]) -> set[str]:
 
 
 def _has_known_hosts(draft: Draft) -> bool:
-    return bool(_remote(draft.peers + draft.addresses) or any(any(_names(each)) for each in draft.processes))
+    return bool(
+        drop_local(draft.peers + draft.addresses) or any(any(_names(each)) for each in draft.processes)
+    )
 
 
 def _use_the_only(members: list[Draft], found: list[Draft]) -> None:
     """Make the nearest of some clusters the coordinator, unless there are several or it is too small."""
-    first, remote = members[0], _remote(members[0].endpoints)
+    first, remote = members[0], drop_local(members[0].endpoints)
     near = first.document.nearest([each.document for each in found])
     if len(found) > 1 or not any(_hosts_of(each, remote) for each in found):
         found = [each for each in found if each.document in near]
@@ -237,9 +238,9 @@ def shared_machines(draft: Draft, candidates: int, servers: int) -> Count:
         return Count(min(found.number, most), found.source)
     # The endpoint of Consul is an agent, which every machine has.
     endpoints = [] if draft.variant in ("consul", "vault") else draft.endpoints
-    own, theirs = _remote(draft.addresses), _remote([*draft.peers, *endpoints])
+    own, theirs = drop_local(draft.addresses), drop_local([*draft.peers, *endpoints])
     if used and not own & theirs:
-        theirs = _remote(used.peers) or _remote(used.addresses) or theirs
+        theirs = drop_local(used.peers) or drop_local(used.addresses) or theirs
     both = own & theirs
     if len(theirs) >= servers:
         most = min(most, candidates - len(own - theirs))
@@ -260,14 +261,14 @@ def shared_pods(ones: list[ConfiguredProcess], others: list[ConfiguredProcess]) 
     return None if number is None else Count(number, "workload")
 
 
-def _remote(hosts: Iterable[str]) -> set[str]:
+def drop_local(hosts: Iterable[str]) -> set[str]:
     """Return the hosts that name a particular machine."""
     return {host for host in hosts if host and not _LOCAL.fullmatch(host)}
 
 
 def _reached(processes: list[ConfiguredProcess], hosts: Iterable[str]) -> set[str]:
     """Return those of some hosts that lead to one of the processes."""
-    remote = _remote(hosts)
+    remote = drop_local(hosts)
     pattern = "|".join(name for each in processes for name in _names(each)) if remote else ""
     return {host for host in remote if re.fullmatch(pattern, host, re.IGNORECASE)}
 

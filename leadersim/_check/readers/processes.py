@@ -2,8 +2,7 @@
 
 That is a pod, a Compose service, a systemd unit, a script, an environment file, or the extra arguments in the
 configuration of an installer. Only variables that the files define are expanded. A file that another refers
-to is never opened: it counts only if it is among the documents. Of a shell script, only plain commands and
-assignments are read; any value that depends on more is unknown.
+to is never opened: it counts only if it is among the documents.
 """
 
 from __future__ import annotations
@@ -12,9 +11,10 @@ import io
 import os
 import re
 import shlex
+from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
-from itertools import dropwhile
+from pathlib import Path
 from typing import NamedTuple
 
 from leadersim._check.election import Location
@@ -25,28 +25,42 @@ from leadersim._check.readers.documents import (
     ConfigNode,
     Trail,
     Unreadable,
+    cut_here_documents,
+    doubt_values,
     printable,
     replicas,
 )
+from leadersim._check.readers.shell import ASSIGNMENT, Shell
 from leadersim._check.readers.workloads import KubernetesWorkload, Objects
+from sim.untrusted.files import entries, is_folder
 
 ASSIGNED, KEYED = "{name}={value}", "{name}: {value}"
 QUOTED, LISTED = '{name}: "{value}"', '{{name: {name}, value: "{value}"}}'
 
 _SHELL_VARIABLE = re.compile(r"\$\{(\w+)(?::?[-=?][^{}]*)?\}|\$(\w+)")
-_POD_VARIABLE = re.compile(r"\$\((\w+)\)")
-_WHOLE_VARIABLE = re.compile(rf"\$\{{.*\}}|\$\(?[\w@*]+\)?|{UNKNOWN}\w*")
+_POD_VARIABLE = re.compile(r"(?<!\$)\$\((\w+)\)")
+_WHOLE_VARIABLE = re.compile(rf"\$\{{.*\}}|\{{[{{%].*|\$\(?[\w@*]+\)?|{UNKNOWN}\w*")
 _MANY_FLAGS = re.compile(r"(?i)OPTS|ARGS|OPTIONS|FLAGS|PARAMS|EXTRA|[@*]")
 _SWITCH = re.compile(r"-+((enable|disable)-.*|.*(elect|election|pre-vote|-auth|auto-tls)|debug|server|ui)")
-_ASSIGNMENT = re.compile(r"([A-Za-z_]\w*)(\+?)=(.*)", re.DOTALL)
-_STATEMENT = re.compile(r"""(?:"[^"]*"|'[^']*'|\$\([^()]*\)|`[^`]*`|(?<!\S)#.*|\\.|[^;])+|;;""")
-_WRAPPER = re.compile(
-    r"exec|env|ENV|export|local|readonly|sudo|nohup|then|else|do|\$|--|dumb-init|tini|.*go-runner|hyperkube"
-)
-_NOT_PLAIN = re.compile(r"\s*((if|case|for|while|until|function)\s|\w+ *\(\)|[({])|.*(&&|\|\|) *[({]")
-_SETS_VARIABLES = (".", "source", "eval", "read", "unset", "declare", "let", "for")
-_IN_SCRIPT = "depends on the logic of a script; write the value out"
-_IN_TEMPLATE = "may be set by a template; render it first"
+_UNIT_VARIABLE = re.compile(r"(?<!\$)\$\{(\w+)\}")
+_WRAPPER = re.compile(r"exec|env|nohup|setsid|\$|--|dumb-init|tini|.*go-runner|hyperkube")
+_WRAPPER_WITH_OPTIONS = re.compile(r"-.*|sudo|gosu|su-exec|runuser|chroot|nice|ionice|taskset|timeout")
+_SHELL = re.compile(r"(ba|a|da)?sh")
+_SERVERS = {
+    "etcd": "etcd",
+    "zookeeper": r"zkServer\.sh|zookeeper-server-start(\.sh)?",
+    "consul": "consul",
+    "nomad": "nomad",
+    "vault": "vault|bao",
+    "patroni": "patroni",
+    "sentinel": "(redis|valkey)-(server|sentinel)",
+}
+"""The executables of each system."""
+_PROGRAM = re.compile("|".join([*_SERVERS.values(), _SHELL.pattern, "kube-.*|docker|podman"]))
+_IN_VARIABLE = "may be set by a variable; write the flags out"
+_IN_UNIT = "may be set in another file of the unit; pass the output of `systemctl cat`"
+_NOT_INTERPRETED = {"EnvironmentFile": r"^export\s|\s#|\$", "--env-file": r"""^export\s|\s#|[$"']"""}
+"""What Compose and a shell interpret in an environment file, but systemd and `docker run` do not."""
 _OPTIONS = re.compile(r"(\w+?)_(?:EXTRA_)?(?:OPTS|ARGS|OPTIONS|FLAGS)")
 _COMPONENTS = {
     "etcd": ("etcd", "etcd-arg"),
@@ -88,13 +102,20 @@ class ConfiguredProcess:
         replicas: How many of it run, if the file says.
         mounts: The names of the ConfigMaps and files that it mounts.
         installer: `kubeadm`, `k3s`, `rke` or `talos`, if that starts it. It is `environment` if only
-            an environment file is known, and `chart` if only the values of a chart are.
+            an environment file is known.
         is_in_script: Whether it is one command of a script, which may be a mere helper.
         flag_style: The prefix and template of a flag in this file.
         variable_template: The template of a variable in this file.
         more_flags: If it may have flags that cannot be seen, where they are, and the fix.
         more_variables: If it may have variables that cannot be seen, where they are, and the fix.
-        notes: What makes the values that can be seen uncertain.
+        doubt: Why the files that it reads may have been changed, with the fix.
+        environment_files: The documents from which it has variables.
+        arguments: All words after the executable.
+        outputs: The files to which a script redirects its output.
+        sources: For each file that is mounted under another name, its own name.
+        is_preparation: Whether it ends before the program starts, like an init container.
+        is_editor: Whether it may change one of the documents.
+        is_optional: Whether it is not known how many of a Compose service run, if any.
         subcommand: The first argument that is neither a flag nor the value of one.
         workload: The Kubernetes object that runs it, if any.
         volumes: For a Compose service, the absolute paths that it mounts or is built from.
@@ -115,7 +136,14 @@ class ConfiguredProcess:
     variable_template: str = ASSIGNED
     more_flags: str = ""
     more_variables: str = ""
-    notes: tuple[str, ...] = ()
+    doubt: str = ""
+    environment_files: tuple[ConfigDocument, ...] = ()
+    arguments: list[str] = field(default_factory=list)
+    outputs: list[str] = field(default_factory=list)
+    sources: dict[str, str] = field(default_factory=dict)
+    is_preparation: bool = False
+    is_editor: bool = False
+    is_optional: bool = False
     subcommand: str = ""
     workload: KubernetesWorkload | None = None
     volumes: tuple[str, ...] = ()
@@ -124,6 +152,24 @@ class ConfiguredProcess:
     def version(self) -> tuple[int, int] | None:
         """The major and minor version in the tag of the image."""
         return version_of(self.image)
+
+    @property
+    def system(self) -> str:
+        """The system whose server the executable is, if any."""
+        return next(
+            (name for name, pattern in _SERVERS.items() if re.fullmatch(pattern, self.executable)), ""
+        )
+
+    @property
+    def may_be_server(self) -> bool:
+        """Whether its flags are its own, and it may stay to take part in an election."""
+        return not self.is_preparation and self.executable not in ("echo", "printf", ":")
+
+    @property
+    def runs_unread_script(self) -> bool:
+        """Whether a container starts a script other than the entry point of the official images."""
+        is_usual = self.executable == "docker-entrypoint.sh" and self.executable not in self.mounts
+        return bool(self.image) and self.executable.endswith(".sh") and not (is_usual or self.system)
 
     def runs(self, program: str) -> bool:
         """Return whether it is this program, and not another one from the same image."""
@@ -140,12 +186,25 @@ class ConfiguredProcess:
         return ConfigEntry(name, node, self.variable_template) if (node := self.variables.get(name)) else None
 
     def files(self, documents: list[ConfigDocument], path: str = "") -> list[ConfigDocument]:
-        """Return the documents that it mounts, or else those with the name of this path."""
-        if exact := [found for found in documents if self.volumes and self.hosts(found)]:
-            return [found for found in exact if found.name == basename(path)] or exact
-        mounted = [found for found in documents if _volume(found) in self.mounts]
-        named = [found for found in documents if path and found.name == basename(path) and not found.owner]
-        return self.document.nearest(mounted or named)
+        """Return the documents at the path of a file. For a folder or no path, return all that it mounts."""
+        name = self.sources.get(basename(path), basename(path))
+        if self.volumes:
+            mounted = list(filter(self.hosts, documents))
+        else:
+            mounted = [found for found in documents if _volume(found) in self.mounts or self.hosts(found)]
+        if named := [found for found in mounted if found.name == name]:
+            return self.document.nearest(named)
+        if mounted and Path(name).suffix in ("", ".d"):
+            return self.document.nearest(mounted)
+        if name in map(basename, self.volumes):  # a file of this name in another folder is not the same
+            return []
+        found = self.document.find_file(path, [document for document in documents if not document.owner])
+        return [found] if found and path else []
+
+    def has_file(self, documents: list[ConfigDocument], path: str) -> bool:
+        """Return whether a file was passed. In a ConfigMap, one without any setting is not a document."""
+        name = self.sources.get(basename(path), basename(path))
+        return bool(self.files(documents, path) or (self.workload and self.workload.file(name)))
 
     def hosts(self, source: ConfigDocument | ConfiguredProcess) -> bool:
         """Return whether a draft's source is this process, or a document that its container has."""
@@ -155,7 +214,7 @@ class ConfiguredProcess:
             return True
         if self.workload and source.owner in self.workload.config_maps:
             found = self.workload.objects.get("ConfigMap", source.owner, self.workload.owner)
-            return bool(source.overlay) or any(node is found for _, node in source.outer)
+            return any(node is found for _, node in source.outer)
         path = os.path.abspath(source.location.file)
         return not source.outer and (path in self.volumes or os.path.dirname(path) in self.volumes)
 
@@ -172,7 +231,11 @@ def running(processes: list[ConfiguredProcess]) -> int | None:
     pods = {each.workload: each.replicas for each in processes if each.workload and not each.workload.is_job}
     if pods:
         return None if None in pods.values() else sum(filter(None, pods.values()))
-    services = {each.name: each.replicas or 1 for each in processes if each.image or each.volumes}
+    if any(process.is_optional for process in processes):
+        return None
+    services = {
+        process.name: process.replicas or 1 for process in processes if process.image or process.volumes
+    }
     is_one_file = len({each.location.file for each in processes}) == 1
     count = sum(services.values())
     return count if count > 1 and is_one_file else None  # one service may be scaled, or run on many hosts
@@ -197,7 +260,7 @@ def in_file(path: str | ConfigEntry) -> str:
     return f"may be set in {shown}; pass that file too, under the same name"
 
 
-def processes(
+def find_processes(
     documents: list[ConfigDocument], errors: dict[str, list[Unreadable]]
 ) -> list[ConfiguredProcess]:
     """Return the processes that the documents start. A file that is too complex adds to its `errors`."""
@@ -219,33 +282,28 @@ def processes(
     return [process for process in found if not process.document.used]
 
 
-def _of_text(base: ConfiguredProcess, documents: list[ConfigDocument]) -> Iterator[ConfiguredProcess]:
-    if base.document.is_template and not (base.document.is_named or base.document.outer):
-        base.more_flags = _IN_TEMPLATE
-    if any(line.strip() == "[Service]" or line.startswith("ExecStart=") for line in base.document.lines):
-        return _unit(base, documents)
-    if all(line.strip()[:2] in ("--", "") for line in base.document.lines):  # flags alone
-        words = [word for line in _logical_lines(base.document) for word in _words(line)]
-        return iter([_with_flags(base, words)])
-    if (variables := _dotenv(base.document)) is not None:
-        return _environment(replace(base, variables=variables))
-    if base.document.outer and base.document.outer[0][1].items:  # a string in a list of Ansible tasks
-        return iter(())
-    return _script(base, _logical_lines(base.document), documents, is_file=True)
+def _of_text(base: ConfiguredProcess, documents: list[ConfigDocument]) -> list[ConfiguredProcess]:
+    document = base.document
+    if _is_unit(document):
+        return list(_unit(base, documents))
+    if all(line.strip()[:2] in ("--", "") for line in document.lines):  # flags alone
+        return [_with_flags(base, [word for line in _join_lines(document) for word in _split(line)])]
+    if commands := list(_script(base, document.line_nodes, documents, is_file=True)):
+        return commands
+    return list(_environment(replace(base, variables=_dotenv(document) or {})))
 
 
 def _of_tree(
     base: ConfiguredProcess, documents: list[ConfigDocument], objects: Objects
 ) -> Iterator[ConfiguredProcess]:
-    # A list of flags alone, or the JSON patch with which Kustomize adds them.
-    listed = [word for item in base.document.root.items for word in (item["value"] or item).each]
+    listed = base.document.root.items  # flags alone
     if any(word.text.startswith("--") for word in listed):
         yield _with_flags(replace(base), listed)
     commands = base.document.root.keys
     if all(node.text for node in commands.values()):  # a Procfile
         for name, node in (each for each in commands.items() if re.match(r"\S+ +-", each[1].text)):
             here = replace(base, name=printable(name), location=node.location)
-            yield from _script(here, iter([node]), documents)
+            yield from _script(here, [node], documents)
     done: set[ConfigNode] = set()
     for trail in base.document.trails:
         if any(node in done for _, node in trail):
@@ -263,14 +321,12 @@ def _of_tree(
                 done.add(service)
                 here = replace(base, name=printable(name), location=service.location)
                 yield from _service(here, service, documents)
-        else:
-            yield from _helm_values(here, trail)
 
 
 # Commands ---------------------------------------------------------------------------------------
 
 
-def _expanded(
+def _expand(
     node: ConfigNode,
     variables: dict[str, ConfigNode],
     budget: Budget,
@@ -283,98 +339,50 @@ def _expanded(
         budget.spend(len(found.text))  # variables that refer to each other grow exponentially
         result.problem = found.problem or result.problem
         result.is_expanded = True
-        return UNKNOWN + name if found.text == UNKNOWN else found.text  # the name says if it holds flags
+        return (
+            UNKNOWN + name if found.problem or found.text == UNKNOWN else found.text
+        )  # the name says if it holds flags
 
     result.text = pattern.sub(value, node.text)
     return result
 
 
-def _words(node: ConfigNode) -> list[ConfigNode]:
-    """Split a command into words and the operators between commands. Prose with a lone quote has none."""
-    # The shell starts a comment only at the start of a word, and shlex anywhere.
-    text = re.sub(r"""("[^"]*"|'[^']*')|(?<!\S)#.*""", lambda match: match[1] or "", node.text)
-    text = re.sub(r"\$\(\([^()]*\)\)|\$\([^()]*\)|`[^`]*`", UNKNOWN, text)
-    lexer = shlex.shlex(text, posix=True, punctuation_chars=";&|")
-    lexer.whitespace_split, lexer.commenters = True, ""
+def _split(node: ConfigNode) -> list[ConfigNode]:
+    """Split a command that no shell runs, as systemd and Compose do."""
     try:
-        return [node.saying(word) for word in lexer]
-    except ValueError:
-        return []
+        return [node.part(word) for word in shlex.split(node.text)]
+    except ValueError:  # a quote is not closed
+        return [node.saying(UNKNOWN)]
 
 
-def _logical_lines(source: ConfigDocument | ConfigNode) -> Iterator[ConfigNode]:
-    """Yield the lines of a script or unit, without comment lines, and with continued lines joined."""
-    lines = source.lines if isinstance(source, ConfigDocument) else source.text.split("\n")
-    start, parts = 0, []
-    for index, line in enumerate([*lines, ""]):
-        if not line.lstrip().startswith(("#", ";")):
-            parts.append(line.strip().rstrip("\\"))
-        if parts and not line.rstrip().endswith("\\") and not line.lstrip().startswith(("#", ";")):
-            if isinstance(source, ConfigDocument):
-                yield ConfigNode(" ".join(parts), source.at(start), source=source.source(start, index))
-            else:
-                yield source.saying(" ".join(parts))
+def _join_lines(document: ConfigDocument) -> Iterator[ConfigNode]:
+    """Yield the lines of a unit. Unlike in a shell, a continued line goes on after a comment."""
+    start, parts = 0, list[str]()
+    for index, line in enumerate([*document.lines, ""]):
+        if line.lstrip().startswith(("#", ";")):
+            continue
+        start = start if parts else index
+        parts.append(line.strip().rstrip("\\"))
+        if not line.endswith("\\"):
+            yield ConfigNode(" ".join(parts), document.at(start), source=document.source(start, index))
             parts = []
-        start = start if parts else index + 1
 
 
 def _script(
-    base: ConfiguredProcess,
-    lines: Iterator[ConfigNode],
-    documents: list[ConfigDocument],
-    is_file: bool = False,
+    base: ConfiguredProcess, lines: list[ConfigNode], documents: list[ConfigDocument], is_file: bool = False
 ) -> Iterator[ConfiguredProcess]:
-    """Yield the commands of a shell script. Every assignment is taken to be exported."""
-    base, has_etcd = replace(base, variables=dict(base.variables), is_in_script=True), False
-    for command in _commands(lines, base.variables, base.document.budget):
-        if command[0].text in _SETS_VARIABLES:
-            _forget(base, command)
-            continue
-        here = replace(base, location=command[0].location if is_file else base.location)
-        for process in _command(replace(here, variables=dict(base.variables)), command, documents):
-            has_etcd |= process.runs("etcd")
-            has_flags = process.flags or process.more_flags != base.more_flags
-            is_prose = is_file and len(command) > 1 and not (has_flags or process.image)
-            if not is_prose:
-                yield process
-    if is_file and not has_etcd:
-        yield from _environment(base)
-
-
-def _commands(
-    lines: Iterator[ConfigNode], variables: dict[str, ConfigNode], budget: Budget
-) -> Iterator[list[ConfigNode]]:
-    """Yield the words of each command. Assigned values are known only up to the first compound command."""
-    is_plain = True
-    for statement in (line.saying(text) for line in lines for text in _STATEMENT.findall(line.text)):
-        is_plain = is_plain and not _NOT_PLAIN.match(statement.text)
-        command, is_certain = list[ConfigNode](), is_plain
-        for word in [*_words(_expanded(statement, variables, budget)), ConfigNode(";")]:
-            if word.text and not word.text.strip(";&|"):
-                if command and not command[0].text.startswith("-"):  # which continues an array
-                    yield command
-                command, is_certain = [], False
-            elif (assignment := _ASSIGNMENT.fullmatch(word.text)) and not command:
-                name, plus, value = assignment.groups()
-                is_known = is_certain and not plus and not value.startswith("(")
-                variables[name] = word.saying(value) if is_known else _unknown(word)
-            elif not is_plain and word.text.endswith((")", "{")):  # a pattern of `case`, or a function
-                command = []
-            elif command or not _WRAPPER.fullmatch(basename(word.text)):
-                command.append(word)
-
-
-def _unknown(node: ConfigNode) -> ConfigNode:
-    return replace(node, text=UNKNOWN, problem=_IN_SCRIPT)
-
-
-def _forget(process: ConfiguredProcess, command: list[ConfigNode]) -> None:
-    """Make the variables unknown that a command such as `source` or `read` may set."""
-    names = [word.text.partition("=")[0] for word in command[1:]]
-    if command[0].text in (".", "source", "eval"):
-        names = list(process.variables)
-        process.more_variables = "may be set by a script; write the value out"
-    process.variables.update(dict.fromkeys(names, _unknown(command[0])))
+    """Yield the commands of a shell script."""
+    for command in Shell(base.document, documents, base.variables).run(lines):
+        process = replace(
+            base,
+            location=command.words[0].location if is_file else base.location,
+            variables=command.variables,
+            more_variables=command.more_variables or base.more_variables,
+            outputs=command.outputs,
+            is_in_script=True,
+        )
+        if not command.words[0].text.startswith("-"):  # flags that were cut off from their command
+            yield from _command(process, command.words, documents)
 
 
 def _command(
@@ -382,61 +390,117 @@ def _command(
 ) -> Iterator[ConfiguredProcess]:
     """Yield the process of a command line, or those of the script or container that it runs."""
     base.document.budget.spend(100 + len(base.variables) + sum(1 + len(word.text) // 2 for word in words))
-    words = list(dropwhile(lambda word: _WRAPPER.fullmatch(basename(word.text)), words))
+    words = _unwrap(base, words)
     texts = [word.text for word in words]
     executable = basename(texts[0]) if texts and not texts[0].startswith("-") else ""
     option = next((n for n, text in enumerate(texts[:-1]) if re.fullmatch(r"-[a-z]*c[a-z]*", text)), None)
-    if option is not None and re.fullmatch(r"(ba|a|da)?sh|", executable):
-        base.document.budget.spend(2 * len(words[option + 1].text))
-        yield from _script(base, _logical_lines(words[option + 1]), documents)
+    if option is not None and _SHELL.fullmatch(executable or "sh"):
+        lines = texts[option + 1].split("\n")
+        cut_here_documents(lines)
+        commands = list(_script(base, [words[option + 1].part(line) for line in lines], documents))
+        if not commands and base.image and re.search("(?i)elect", texts[option + 1]):
+            raise Unreadable(base.location, "this script is not understood; pass the command that it runs")
+        yield from commands or [replace(base, executable="sh")]
     elif executable in ("docker", "podman") and "run" in texts:
         yield from _container(base, words[texts.index("run") + 1 :], documents)
     else:
-        yield _with_flags(replace(base, executable=executable), words[1:] if executable else words)
+        process = _with_flags(replace(base, executable=executable), words[1:] if executable else words)
+        if _SHELL.fullmatch(executable):
+            process.executable = f"{Path(process.subcommand).stem}.sh"
+        if process.runs_unread_script:
+            process.more_flags = "may be set by the script of the container; pass the command that it runs"
+        yield process
+
+
+def _unwrap(process: ConfiguredProcess, words: list[ConfigNode]) -> list[ConfigNode]:
+    """Return a command without those that only start it, such as `exec`, and apply their variables."""
+    for index, word in enumerate(words):
+        if index and (assignment := ASSIGNMENT.fullmatch(word.text)):
+            process.variables = process.variables | {assignment[1]: word.saying(assignment[3])}
+        elif not _WRAPPER.fullmatch(basename(word.text)):
+            break
+    else:
+        return words
+    name = basename(word.text)
+    if not _WRAPPER_WITH_OPTIONS.fullmatch(name) or (index == 0 and word.text.startswith("-")):
+        return words[index:]
+    # Options are not interpreted, and some clear the environment. In `gosu etcd etcd`, the first is a user.
+    for start in range(index + 1, len(words)):
+        program, *following = (basename(word.text) for word in words[start : start + 2])
+        if _PROGRAM.fullmatch(program) and not any(map(_PROGRAM.fullmatch, following)):
+            assigned = _pairs(ConfigNode(items=[word for word in words[:start] if "=" in word.text]))
+            problem = "may be changed by the command that starts the program; use a flag"
+            process.variables = doubt_values(process.variables | assigned, problem)
+            return words[start:]
+    return words
 
 
 def _container(
     base: ConfiguredProcess, words: list[ConfigNode], documents: list[ConfigDocument]
 ) -> Iterator[ConfiguredProcess]:
     """Yield the process of `docker run`."""
-    base, rest = replace(base, variables={}, more_variables="", notes=()), iter(words)
+    base, rest = replace(base, variables={}, more_variables=""), iter(words)
+    explicit: dict[str, ConfigNode] = {}  # they override those of files, wherever they stand
     for word in rest:
         option, has_value, value = word.text.partition("=")
         if not option.startswith("-"):
-            yield from _command(replace(base, image=word.text), list(rest), documents)
+            yield from _command(
+                replace(base, image=word.text, variables=base.variables | explicit), list(rest), documents
+            )
         elif not has_value and not re.fullmatch(r"-[ditP]+|--(rm|detach|privileged|init|tty)", option):
-            value = next(rest, word).text
+            word = next(rest, word)
+            value = word.text
         if option in ("-e", "--env"):
-            base.variables |= _pairs(ConfigNode(items=[word.saying(value)]))
+            explicit |= _pairs(ConfigNode(items=[word.saying(value)]))
+        elif option in ("-v", "--volume"):
+            base.mounts += tuple(Path(path).name for path in value.split(":")[:2])
         elif option == "--env-file":
             _include(base, ConfigEntry(option, word.saying(value)), documents)
 
 
 def _with_flags(process: ConfiguredProcess, words: list[ConfigNode]) -> ConfiguredProcess:
-    process.flags, is_value = [], False
+    process.flags, process.arguments, is_value = [], [word.text for word in words], False
     for word, following in zip(words, [*words[1:], ConfigNode()], strict=False):
         name, equals, value = word.text.partition("=")
-        if name.startswith(f"--{UNKNOWN}"):
-            process.more_flags = _IN_TEMPLATE
+        if name.startswith("-") and UNKNOWN in name:
+            _hide_flags(process, _IN_VARIABLE)
         elif name.startswith("-"):
             node = word.saying(value if equals else following.text)
-            if not equals:
+            if not equals and not _SWITCH.fullmatch(name):
                 node.problem, node.is_expanded = following.problem, following.is_expanded
             process.flags.append(ConfigEntry(name, node, process.flag_style[1], is_bare=not equals))
+            if word.problem and UNKNOWN not in word.text:  # it comes from a variable that may hold others
+                _hide_flags(process, word.problem)
         elif _WHOLE_VARIABLE.fullmatch(word.text) and (not is_value or _MANY_FLAGS.search(word.text)):
-            fix = process.more_variables or "may be set by a variable; write the flags out"
-            process.more_flags = re.sub("^comes from", "may be set in", word.problem) or fix
+            problem = re.sub("^comes from", "may be set in", word.problem)
+            _hide_flags(process, problem or process.more_variables or _IN_VARIABLE)
         elif not is_value:
             process.subcommand = process.subcommand or word.text
         is_value = name.startswith("-") and name != "-" and not equals and not _SWITCH.fullmatch(name)
     return process
 
 
+def _hide_flags(process: ConfiguredProcess, problem: str) -> None:
+    """Record that flags which cannot be seen follow, and so may override those so far."""
+    process.document.budget.spend(5 * len(process.flags))
+    process.more_flags = problem
+    process.flags = [flag._replace(node=replace(flag.node, problem=problem)) for flag in process.flags]
+
+
+def _hide_variables(process: ConfiguredProcess, problem: str) -> None:
+    """Record that variables which cannot be seen follow, and so may override those so far."""
+    process.document.budget.spend(5 * len(process.variables))
+    process.variables, process.more_variables = doubt_values(process.variables, problem), problem
+
+
 # Environment files and systemd ------------------------------------------------------------------
 
 
-def _dotenv(document: ConfigDocument) -> dict[str, ConfigNode] | None:
-    """Return the variables of an environment file, or None if it has anything else."""
+def _dotenv(document: ConfigDocument, key: str = "") -> dict[str, ConfigNode] | None:
+    """Return the variables of an environment file, or None if it has anything else.
+
+    `key` is the setting that names the file, and so tells which program reads it.
+    """
     from dotenv.parser import parse_stream  # imported late: few files need it
 
     variables: dict[str, ConfigNode] = {}
@@ -451,7 +515,10 @@ def _dotenv(document: ConfigDocument) -> dict[str, ConfigNode] | None:
             node = ConfigNode(
                 text, location, source=written.strip().split("\n") if document.has_lines else ()
             )
-            variables[binding.key] = _expanded(node, variables, document.budget)
+            variables[binding.key] = _expand(node, variables, document.budget)
+            if key in _NOT_INTERPRETED and re.search(_NOT_INTERPRETED[key], written.strip()):
+                problem = f"uses syntax of the shell, which {key} lacks; write only NAME=value"
+                variables[binding.key] = replace(node, text=UNKNOWN, problem=problem)
     return variables
 
 
@@ -460,7 +527,7 @@ def _environment(base: ConfiguredProcess) -> Iterator[ConfiguredProcess]:
     options: dict[str, list[ConfigNode]] = {}
     for name, node in base.variables.items():
         if match := _OPTIONS.fullmatch(name):
-            options.setdefault(match[1].lower().replace("_", "-"), []).extend(_words(node))
+            options.setdefault(match[1].lower().replace("_", "-"), []).extend(_split(node))
         elif re.match("ETCD_(DATA_DIR|LISTEN_|INITIAL_|HEARTBEAT_|ELECTION_|PRE_VOTE)", name):
             options.setdefault("etcd", [])
     for executable, words in options.items():
@@ -469,35 +536,79 @@ def _environment(base: ConfiguredProcess) -> Iterator[ConfiguredProcess]:
 
 def _include(process: ConfiguredProcess, path: ConfigEntry, documents: list[ConfigDocument]) -> None:
     """Add the variables of an environment file, if it is among the documents."""
-    for document in process.document.nearest([d for d in documents if d.name == basename(path.node.text)]):
-        if (variables := _dotenv(document)) is not None:
-            process.variables |= variables
-            document.used = True
-            return
-    process.more_variables = process.more_variables or in_file(path)
-    if process.variables:
-        process.notes += (f"other values for the variables {in_file(path)}",)
+    document = process.document.find_file(path.node.text, documents)
+    if document and (variables := _dotenv(document, path.name)) is not None:
+        process.variables |= variables
+        process.environment_files += (document,)
+        document.used = True
+    else:
+        _hide_variables(process, in_file(path))
+
+
+def _is_unit(document: ConfigDocument) -> bool:
+    has_service = any(line.strip() == "[Service]" or line.startswith("ExecStart=") for line in document.lines)
+    return has_service and document.syntax == "text"
+
+
+def _find_drop_ins(unit: ConfigDocument, documents: list[ConfigDocument]) -> list[ConfigDocument]:
+    """Return the drop-ins of a unit in their order. One outside a folder `NAME.d` is for the nearest unit."""
+    parts = [document for document in documents if _is_unit(document)]
+    units = [part for part in parts if not part.name.endswith(".conf")]
+    found = []
+    for part in (part for part in parts if part not in units):
+        folder = Path(part.location.file).parent
+        if folder.suffix == ".d":
+            is_own = part.find_file(f"../{folder.stem}", units) is unit
+        else:
+            is_own = part.nearest(units) == [unit]
+        if is_own:
+            part.used = True
+            found.append(part)
+    return sorted(found, key=lambda part: part.name)
+
+
+def _read_service(parts: list[ConfigDocument]) -> defaultdict[str, list[ConfigNode]]:
+    """Return the values of each key in the section `[Service]`. An empty value clears those before it."""
+    values: defaultdict[str, list[ConfigNode]] = defaultdict(list)
+    section = "[Service]"
+    for line in (line for part in parts for line in _join_lines(part)):
+        key, _, value = map(str.strip, line.text.partition("="))
+        if key.startswith("["):
+            section = key
+        elif section == "[Service]":
+            values[key] = [*values[key], line.saying(value.lstrip("-@+!:"))] if value else []
+    return values
 
 
 def _unit(base: ConfiguredProcess, documents: list[ConfigDocument]) -> Iterator[ConfiguredProcess]:
-    base.variable_template, command, paths = "Environment={name}={value}", ConfigNode(), []
-    for line in _logical_lines(base.document):
-        key, _, value = (part.strip() for part in line.text.partition("="))
-        if key == "Environment":
-            base.variables |= _pairs(ConfigNode(items=_words(line.saying(value))))
-        elif key == "EnvironmentFile" and value:
-            paths.append(ConfigEntry(key, ConfigNode(value.lstrip("-"))))
-        elif key == "ExecStart":
-            command = line.saying(value.lstrip("-@+!:"))
-    for path in paths:  # they override Environment, wherever they stand
-        _include(base, path, documents)
-    if command:
-        base.location = command.location
-        yield from _command(base, _words(_expanded(command, base.variables, base.document.budget)), documents)
-    else:  # a drop-in
-        yield from _environment(
-            replace(base, more_flags="may be set in the unit; pass the output of `systemctl cat`")
-        )
+    """Yield the commands of a unit. Source: systemd.exec(5) and systemd.service(5)."""
+    unit, base.variable_template = base.document, "Environment={name}={value}"
+    drop_ins = _find_drop_ins(unit, documents)
+    service, folder = _read_service([unit, *drop_ins]), Path(f"{unit.location.file}.d")
+    present = {path.name for path in entries(folder, "*.conf")} if is_folder(folder) else set()
+    if unit.name.endswith(".conf") or present - {part.name for part in drop_ins}:
+        unit.doubt = f"other values {_IN_UNIT}"
+    for line in service["Environment"]:
+        base.variables |= _pairs(ConfigNode(items=_split(line)))
+    for path in service["EnvironmentFile"]:  # they override Environment, wherever they stand
+        _include(base, ConfigEntry("EnvironmentFile", path), documents)
+    if service["UnsetEnvironment"] or service["PassEnvironment"]:
+        _hide_variables(base, "may be changed by UnsetEnvironment or PassEnvironment; remove that")
+    for line in service["ExecStartPre"] + service["ExecStart"]:
+        process = replace(base, location=line.location, is_preparation=line in service["ExecStartPre"])
+        yield from _command(process, list(_expand_unit_command(line, base)), documents)
+    if not service["ExecStart"]:
+        yield from _environment(replace(base, more_flags=_IN_UNIT))
+
+
+def _expand_unit_command(line: ConfigNode, process: ConfiguredProcess) -> Iterator[ConfigNode]:
+    """Yield the words of a command. `$NAME` is split and must be a word of its own, unlike `${NAME}`."""
+    for word in _split(line):
+        if not re.fullmatch(r"\$\w+", word.text):
+            expanded = _expand(word, process.variables, process.document.budget, _UNIT_VARIABLE)
+            yield expanded.saying(expanded.text.replace("$$", "$"))
+        elif word.text[1:] in process.variables or process.more_variables:
+            yield from _split(_expand(word, process.variables, process.document.budget))
 
 
 # Kubernetes, Compose and installers -------------------------------------------------------------
@@ -534,7 +645,11 @@ def _pod(
         metadata = owner
     base.workload = workload = KubernetesWorkload(owner, spec, objects)
     volumes = {volume["name"].text: volume["configMap"]["name"].text for volume in spec["volumes"].items}
-    for container in spec["containers"].items:
+    projections = spec.all("volumes", "configMap", "items")
+    keys = {basename(projection["path"].text): projection["key"].text for projection in projections}
+    sidecars = [container for container in spec["initContainers"].items if container["restartPolicy"]]
+    running_containers = spec["containers"].items + sidecars
+    for container in dict.fromkeys(running_containers + workload.preparing_containers):
         names = metadata["namespace"], metadata["generateName"] or metadata["name"], container["name"]
         process = replace(base, location=container.location, image=container["image"].text, variables={})
         process.name = "/".join(dict.fromkeys(printable(name.text.rstrip("-")) for name in names if name))
@@ -543,11 +658,17 @@ def _pod(
         if is_whole and not workload.written_replicas:
             process.replicas = 1
         mounts = (volumes.get(mount["name"].text) for mount in container["volumeMounts"].items)
-        process.mounts = tuple(filter(None, mounts))
+        targets = {
+            basename(mount["mountPath"].text.rstrip("/")): mount["subPath"].text
+            for mount in container["volumeMounts"].items
+        }
+        process.mounts = tuple(filter(None, (*mounts, *targets)))
+        process.sources = keys | {name: keys.get(path, path) for name, path in targets.items() if path}
+        process.is_preparation = container not in running_containers
         _pod_variables(process, container, workload)
         command = container["command"].each or [ConfigNode("-")]
         words = [
-            _expanded(word, process.variables, base.document.budget, _POD_VARIABLE)
+            _expand(word, process.variables, base.document.budget, _POD_VARIABLE)
             for word in command + container["args"].each
         ]
         if not container["command"] and words[1:] and re.search(r"/|^(etcd|kube-.*|sh|bash)$", words[1].text):
@@ -556,7 +677,7 @@ def _pod(
 
 
 def _pod_variables(process: ConfiguredProcess, container: ConfigNode, workload: KubernetesWorkload) -> None:
-    def referenced(source: ConfigNode, suffix: str) -> tuple[dict[str, ConfigNode] | None, str]:
+    def look_up(source: ConfigNode, suffix: str) -> tuple[dict[str, ConfigNode] | None, str]:
         """Return the data of the ConfigMap or Secret, and the fix if a value is not there."""
         if name := source[f"configMap{suffix}"]["name"].text:
             found = workload.objects.get("ConfigMap", name, workload.owner)
@@ -570,15 +691,15 @@ def _pod_variables(process: ConfiguredProcess, container: ConfigNode, workload: 
         return None, "a field of the pod; write it out"
 
     for source in container["envFrom"].items:
-        data, where = referenced(source, "Ref")
+        data, where = look_up(source, "Ref")
         process.document.budget.spend(len(data or ()) + 1)
         process.variables |= {source["prefix"].text + key: node for key, node in (data or {}).items()}
         if data is None:
-            process.more_variables = f"may be set in {where}"
+            _hide_variables(process, f"may be set in {where}")
     for variable in container["env"].items:
-        node = _expanded(variable["value"], process.variables, process.document.budget, _POD_VARIABLE)
+        node = _expand(variable["value"], process.variables, process.document.budget, _POD_VARIABLE)
         if source := variable["valueFrom"]:
-            data, where = referenced(source, "KeyRef")
+            data, where = look_up(source, "KeyRef")
             reference = source["configMapKeyRef"] or source["secretKeyRef"]
             key = reference["key"].text
             if data is not None and key not in data and reference["optional"].text == "true":
@@ -592,43 +713,43 @@ def _services(node: ConfigNode) -> dict[str, ConfigNode]:
         name: each
         for name, each in node.keys.items()
         if each["image"].text or each["build"] or each["environment"]
+        if (each["deploy"]["replicas"] or each["scale"]).count != 0
     }
 
 
 def _service(
     process: ConfiguredProcess, service: ConfigNode, documents: list[ConfigDocument]
 ) -> Iterator[ConfiguredProcess]:
-    def interpolated(node: ConfigNode) -> ConfigNode:
+    def interpolate(node: ConfigNode) -> ConfigNode:
         """Compose takes `$NAME` from the caller's environment, and leaves `$$NAME` to the container."""
         pattern = r"\$(?:(\$)|\{(\w*+)[^{}]*\}|(\w+))"
         text = re.sub(pattern, lambda match: match[1] or UNKNOWN + (match[2] or match[3] or ""), node.text)
         problem = "depends on a variable; pass the output of `docker compose config`"
-        return replace(node, text=text, problem=problem if "$" in node.text else "")
+        return replace(node, text=text, problem=problem if UNKNOWN in text else "")
 
     def words(node: ConfigNode) -> list[ConfigNode]:
         one_line = node.saying(node.text.replace("\\\n", ""))
-        return list(map(interpolated, node.items)) or _words(interpolated(one_line))
+        return list(map(interpolate, node.items)) or _split(interpolate(one_line))
 
     process.image, process.variables = service["image"].text, {}
-    process.replicas = service["deploy"]["replicas"].count
-    volumes = (volume.text or volume["target"].text for volume in service["volumes"].items)
-    process.mounts = tuple(
-        basename(path) for volume in volumes for path in volume.split(":")[:2] if basename(path)
-    )
-    process.volumes = tuple(volumes_of(service))
+    scale = service["deploy"]["replicas"] or service["scale"]
+    process.replicas = scale.count
+    process.is_optional = bool(service["profiles"] or (scale and scale.count is None))
+    for volume in service["volumes"].items + service["configs"].items:
+        paths = volume.text.split(":")[:2] if volume.text else [volume["source"].text, volume["target"].text]
+        process.sources = process.sources | {Path(paths[-1]).name: Path(paths[0]).name}
+    process.mounts = tuple(filter(None, (*process.sources, *process.sources.values())))
+    process.volumes = tuple(_list_volumes(service))
     process.variable_template = KEYED if service["environment"].keys else ASSIGNED
     for file in service["env_file"].each:
         _include(process, ConfigEntry("env_file", file["path"] or file), documents)
-    if service["extends"]:
-        process.more_flags = "may be set in the extended service; pass the output of `docker compose config`"
     for name, node in _pairs(service["environment"]).items():
-        line = process.document.lines[node.location.line - process.document.location.line :][:1]
-        is_null = not node and not re.search("''|\"\"", "".join(line))  # it is taken from the caller
-        process.variables[name] = node.saying(UNKNOWN) if is_null else interpolated(node)
+        # A variable without a value is taken from the caller.
+        process.variables[name] = node.saying(UNKNOWN) if node.is_null else interpolate(node)
     yield from _command(process, words(service["entrypoint"]) + words(service["command"]), documents)
 
 
-def volumes_of(service: ConfigNode) -> Iterator[str]:
+def _list_volumes(service: ConfigNode) -> Iterator[str]:
     """Yield the absolute paths that a Compose service mounts, reads variables from, or is built from."""
     folder = os.path.dirname(service.location.file)
     for node in (*service["volumes"].items, *service["env_file"].each, *service["build"].each):
@@ -679,30 +800,10 @@ def _control_plane(base: ConfiguredProcess, node: ConfigNode) -> Iterator[Config
             yield _with_arguments(process, block)
 
 
-def _helm_values(process: ConfiguredProcess, trail: Trail) -> Iterator[ConfiguredProcess]:
-    """Yield the program whose flags or variables are in this mapping."""
-    node = trail[-1][1]
-    arguments = node["extraArgs"] or node["args"]
-    variables = node["extraEnvVars"] or node["extraEnv"] or node["env"]
-    if (arguments or variables) and node["enabled"].text != "false":
-        process.name, process.installer = process.document.label(trail), "chart"
-        process.replicas, process.image = replicas(trail), image_of(node)
-        process.variables, process.variable_template = _pairs(variables), QUOTED if variables.keys else LISTED
-        yield _with_arguments(process, arguments)
-
-
-def image_of(values: ConfigNode) -> str:
-    """Return the image in Helm values, which is one string or has parts."""
-    image = values["image"]
-    return image.text or (
-        f"{(image['repository'] or image['name']).text}:{image['tag'].text}" if image else ""
-    )
-
-
 def _with_arguments(process: ConfiguredProcess, arguments: ConfigNode) -> ConfiguredProcess:
     first = (arguments.each or [arguments])[0]
     if first.text.startswith("-"):
-        return _with_flags(process, arguments.items or _words(arguments))
+        return _with_flags(process, arguments.items or _split(arguments))
     if arguments.keys:
         process.flag_style = ("", QUOTED)
     elif arguments:
@@ -711,5 +812,5 @@ def _with_arguments(process: ConfiguredProcess, arguments: ConfigNode) -> Config
         ConfigEntry(name, node, process.flag_style[1]) for name, node in _pairs(arguments).items()
     ]
     if any(re.search(rf"{UNKNOWN}|[${{]", flag.name) for flag in process.flags):
-        process.more_flags = _IN_TEMPLATE
+        process.more_flags = _IN_VARIABLE
     return process

@@ -9,7 +9,7 @@ from pathlib import Path
 from pydantic import Field, TypeAdapter
 
 from leadersim._check.election import Unit
-from leadersim._check.project import Settings
+from leadersim._check.statements import Settings
 from sim.syntax import yaml_document
 
 Version = tuple[int, int]

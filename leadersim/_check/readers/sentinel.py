@@ -1,7 +1,7 @@
-"""Redis Sentinel: `sentinel.conf` with `redis.conf`, the commands that write them, and the values of charts.
+"""Redis Sentinel: `sentinel.conf` with `redis.conf`, the commands that write them, and RedisFailover.
 
-Sources: `sentinel.c` and `config.c` of Redis 7.0. The defaults of each chart, image and operator are those of
-the project that `DISTRIBUTIONS` names. Valkey's files are the same.
+Sources: `sentinel.c` and `config.c` of Redis 7.0. The other defaults are those of bitnami/containers and
+spotahome/redis-operator. Valkey's files are the same.
 """
 
 from __future__ import annotations
@@ -13,19 +13,19 @@ from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
 
-from leadersim._check.election import Count, FileSetting
+from leadersim._check.election import Count, FileSetting, Location
 from leadersim._check.readers.documents import (
     COMMAND_KEYS,
-    RENDER,
     UNKNOWN,
+    WRITTEN_BY_SCRIPT,
     ConfigDocument,
     ConfigNode,
     Trail,
     printable,
 )
-from leadersim._check.readers.draft import Draft, hosts_in, is_placeholder
-from leadersim._check.readers.placement import shared_pods
-from leadersim._check.readers.processes import KEYED, ConfigEntry, ConfiguredProcess, running
+from leadersim._check.readers.draft import EVERY_KEY, Draft, hosts_in, is_placeholder
+from leadersim._check.readers.placement import drop_local, shared_pods
+from leadersim._check.readers.processes import ConfigEntry, ConfiguredProcess, running
 from protocols.api import SECOND
 
 SPACED = "{name} {value}"
@@ -47,46 +47,45 @@ PERSISTENCE = FileSetting(
     words=("no", 'no, save ""', "yes", "yes, appendfsync always"),
 )
 """The words stand for the protocol's values rdb, none, aof-everysec and aof-always, in this order."""
-DISTRIBUTIONS = {
-    "bitnami/charts": {"down_after_milliseconds": 60 * SECOND, "persistence": 2},
-    "bitnami/containers": {"down_after_milliseconds": 60 * SECOND},
-    "DandyDeveloper/charts": {
-        "down_after_milliseconds": 10 * SECOND,
-        "parallel_syncs": 5,
-        "min_replicas_to_write": 1,
-        "min_replicas_max_lag": 5 * SECOND,
-    },
-    "spotahome/redis-operator": {
-        "down_after_milliseconds": SECOND,
-        "failover_timeout": 3 * SECOND,
-        "parallel_syncs": 2,
-    },
-}
+_OF_BITNAMI = {"down_after_milliseconds": 60 * SECOND}
+_OF_OPERATOR = {"down_after_milliseconds": SECOND, "failover_timeout": 3 * SECOND, "parallel_syncs": 2}
 
 Directives = dict[str, ConfigEntry]
 """The last of each directive, by its name in lower case and with `replica` for `slave`."""
 
 _SENTINEL = re.compile(
-    r"""(?:^|["']|--|\\n)\s*(sentinel +(?:monitor|down-after-milliseconds|failover-timeout|parallel-syncs"""
-    r"|known-(?:sentinel|replica|slave)) )",
+    r"""(?:^|["']|--|\\n)\s*(sentinel\s+(?:monitor|down-after-milliseconds|failover-timeout|parallel-syncs"""
+    r"|known-(?:sentinel|replica|slave))\s)",
     re.IGNORECASE,
 )
 _END_OF_ARGUMENTS = re.compile(r"""["';>&|\n]|\\n| --""")
-_SERVER = re.compile(r"min-replicas-.*|appendonly|replicaof|masterauth|dbfilename|maxmemory.*|repl-\w+-?\w*")
+_SERVER = re.compile(
+    r"min-replicas-.*|append(only|fsync)|save|include|replica(of|-priority)|masterauth|dbfilename|maxmemory.*|repl-\w+-?\w*"
+)
 _NAMES = {key: usual.name for key, usual in OF_SENTINEL.items()}
 _DECISIVE = ("quorum", "down_after_milliseconds", "failover_timeout")
+_INCLUDES_MAX = 3
+_DIRECTIVES_OF_SERVER = {
+    "min_replicas_to_write": {"min-replicas-to-write": "0"},
+    "min_replicas_max_lag": {"min-replicas-max-lag": "10"},
+    "persistence": {"appendonly": "no", "appendfsync": "everysec"},
+}
+"""The directives behind each setting of a Redis server, with their defaults."""
 _NOT_SIMULATED = {"replica-priority": "100", "repl-timeout": "60", "repl-ping-replica-period": "10"}
 
 
 def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) -> Iterator[Draft]:
     """Yield a draft for each master that a sentinel monitors. Its members are the sentinels."""
-    statements = {document: list(_statements(document)) for document in documents}
+    texts = {
+        document: list(_include(document, documents)) for document in documents if document.syntax == "text"
+    }
+    documents = [document for document in documents if not document.used]  # as one that another includes is
+    statements = {document: list(_statements(document, texts.get(document, []))) for document in documents}
     files = {
         document: found
         for document in documents
-        if document.syntax == "text"
-        and not statements[document]
-        and any(map(_SERVER.fullmatch, found := _directives(_lines(document))))
+        if not statements[document]
+        and any(map(_SERVER.fullmatch, found := _directives(texts.get(document, []))))
     }
     sentinels = [p for p in processes if p.runs("(redis|valkey)-sentinel") or p.flag("sentinel")]
     places = [process.location for process in sentinels]
@@ -96,18 +95,19 @@ def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) ->
     for document, lines in statements.items():
         if lines:
             own = {d: found for d, found in files.items() if document in d.nearest(monitors)}
-            drafts += _of_statements(document, lines, _of_servers(document, own, servers))
-        drafts += filter(None, (_of_values(document, trail, files) for trail in document.trails))
-    # A start script that edits a sentinel.conf is not a second election.
-    whole = [draft for draft in drafts if draft.status == "ok"]
-    drafts = [draft for draft in drafts if not any(_edits(draft, other) for other in whole)]
+            drafts += _of_statements(
+                document, lines, _directives(texts.get(document, [])), _of_servers(document, own, servers)
+            )
+        resources = (trail for trail in document.trails if trail[-1][1]["kind"].text == "RedisFailover")
+        drafts += (_of_resource(document, trail) for trail in resources)
+    drafts = _drop_edits(drafts)
     if not drafts:
         drafts = [_of_container(each, _of_servers(each.document, files, servers)) for each in sentinels]
     for draft in drafts:
         _count(draft, drafts, sentinels, servers)
     for document, directives in files.items():
         document.used = document.used or bool(drafts)
-        if document.is_named and not drafts and (not document.outer or "min-replicas-to-write" in directives):
+        if not drafts and (not document.outer or "min-replicas-to-write" in directives):
             draft = Draft.of("sentinel", document)
             draft.cluster = "redis.conf"
             drafts.append(draft.refuse("unresolved", "Redis elects no master itself; pass sentinel.conf too"))
@@ -127,19 +127,47 @@ def _of_servers(
     # In a bundle of several installations, each sentinel has the redis.conf of its own ConfigMap.
     near = [each for each in near if each.owner == document.owner] or near
     servers, found = _near(document, servers), list[Directives]()
-    for each in near:  # the flags of a server override the file that it mounts
-        found += [files[each] | _flags(server) for server in servers if server.hosts(each)] or [files[each]]
-    return found + [_flags(server) for server in servers if not any(map(server.hosts, near))]
+    for file in near:  # the flags of a server override the file that it reads
+        directives = files[file] | _mark_unread(file.location) if file.doubt else files[file]
+        found += [directives | _flags(server) for server in servers if _is_read_by(server, file)] or [
+            directives
+        ]
+    for server in servers:
+        if not any(_is_read_by(server, file) for file in near):
+            has_more = server.subcommand or server.more_flags or server.doubt
+            found.append(_flags(server) | _mark_unread(server.location) if has_more else _flags(server))
+    return found
+
+
+def _is_read_by(server: ConfiguredProcess, file: ConfigDocument) -> bool:
+    return bool(server.files([file], server.subcommand))
+
+
+def _mark_unread(location: Location) -> Directives:
+    """Return what stands for directives that cannot be seen."""
+    return {"include": ConfigEntry("include", ConfigNode(UNKNOWN, location))}
 
 
 def _flags(server: ConfiguredProcess) -> Directives:
     return {_normal(flag.name): flag._replace(template=SPACED) for flag in server.flags}
 
 
-def _edits(draft: Draft, other: Draft) -> bool:
-    is_script = draft.document.syntax == "tree" or draft.document.name.endswith(".sh")
-    is_same_master = draft.name in ("", other.name) and draft.document is not other.document
-    return is_script and is_same_master and draft.status == "unresolved"
+def _drop_edits(drafts: list[Draft]) -> list[Draft]:
+    """Leave out the commands that edit a sentinel.conf. They are no election, but make its values guesses."""
+    files = [draft for draft in drafts if not _is_command(draft.document)]
+    kept = []
+    for draft in drafts:
+        edited = [file for file in files if _is_command(draft.document) and draft.name in ("", file.name)]
+        for file in edited:
+            file.doubt(f"a command at {draft.location} changes the configuration; pass the file that results")
+            draft.document.used = True
+        if not edited:
+            kept.append(draft)
+    return kept
+
+
+def _is_command(document: ConfigDocument) -> bool:
+    return document.syntax == "tree" or document.is_script or "[Service]" in document.lines
 
 
 def _count(
@@ -174,8 +202,19 @@ def _normal(name: str) -> str:
     return name.lstrip("-").lower().replace("slave", "replica")
 
 
-def _lines(document: ConfigDocument) -> Iterator[ConfigNode]:
-    return (ConfigNode(line.strip(), document.at(index)) for index, line in enumerate(document.lines))
+def _include(document: ConfigDocument, others: list[ConfigDocument], depth: int = 0) -> Iterator[ConfigNode]:
+    """Yield the lines of a file with those of the files that it includes. An unread `include` remains."""
+    others = [other for other in others if other is not document]
+    for line in document.line_nodes:
+        line.text = line.text.strip()
+        words = _words(line) if re.match(r"(?i)include\s", line.text) else []
+        included = document.find_file(words[-1].text, others) if words and depth < _INCLUDES_MAX else None
+        if included:
+            others.remove(included)  # so that the work is limited
+            included.used, document.doubt = True, document.doubt or included.doubt
+            yield from _include(included, others, depth + 1)
+        else:
+            yield line
 
 
 def _words(line: ConfigNode) -> list[ConfigNode]:
@@ -206,16 +245,16 @@ def _command_lines(container: ConfigNode) -> Iterator[ConfigNode]:
                 yield ConfigNode(text.strip(), word.location.below(index))
 
 
-def _statements(document: ConfigDocument) -> Iterator[list[ConfigNode]]:
+def _statements(document: ConfigDocument, lines: list[ConfigNode]) -> Iterator[list[ConfigNode]]:
     """Yield the words after `sentinel` of each directive, in a file or in a command that writes one."""
-    lines = list(_lines(document)) if document.syntax == "text" else []
-    lines += [line for trail in document.trails for line in _command_lines(trail[-1][1])]
+    lines = lines + [line for trail in document.trails for line in _command_lines(trail[-1][1])]
     for line in (each for each in lines if not each.text.startswith("#")):
         for match in _SENTINEL.finditer(line.text):
             rest = re.sub(r"\$+\([^()]*\)", UNKNOWN, line.text[match.start(1) :])
             is_whole_line = match.start(1) == 0 and document.syntax == "text"
             words = _words(line.saying(rest if is_whole_line else _END_OF_ARGUMENTS.split(rest)[0]))
             if len(words) > 2:
+                words[-1].problem = "" if is_whole_line else "is set by a command; pass the file that results"
                 yield words[1:]
 
 
@@ -234,30 +273,17 @@ def _by_master(
 
 
 def _of_statements(
-    document: ConfigDocument, statements: list[list[ConfigNode]], servers: list[Directives]
+    document: ConfigDocument,
+    statements: list[list[ConfigNode]],
+    directives: Directives,
+    servers: list[Directives],
 ) -> Iterator[Draft]:
     masters, strays = _by_master(statements)
     for master, lines in masters.items():
         name = printable(master).strip(".")
         draft = Draft.of("sentinel", document, name, lines[0][0].location)
-        is_embedded = document.outer or document.syntax == "tree"
-        draft.cluster = (master, document.owner, document.namespace, document.path) if is_embedded else master
-        draft.member_name = "" if is_embedded else document.path
-        entries: dict[str, ConfigEntry] = {}
-        for option, _, *arguments in lines:
-            word = _normal(option.text)
-            if word.startswith("known-"):
-                continue
-            if len(arguments) != (3 if word == "monitor" else 1) and not any(map(is_placeholder, arguments)):
-                why = "it has the wrong number of arguments, and a comment needs a line of its own"
-                draft.refuse(
-                    "invalid",
-                    f'Sentinel rejects this line ("Unrecognized sentinel configuration statement"): {why}',
-                    option.location,
-                )
-            elif arguments:
-                key = "quorum" if word == "monitor" else word.replace("-", "_")
-                entries[key] = ConfigEntry(word, arguments[-1])
+        _identify(draft, master, lines, directives)
+        entries = _read_options(draft, lines)
         if strays:
             why = 'Sentinel rejects this line ("No such master with specified name")'
             fix = f"replace {printable(strays[0].text)} with a name that is monitored, such as {name}"
@@ -268,14 +294,50 @@ def _of_statements(
                 "no `sentinel monitor` is here; pass the file of a running sentinel",
                 missing=["quorum"],
             )
-        elif (
-            any(re.match(rf"\s*(sentinel {UNKNOWN}|{UNKNOWN}\s*$)", line) for line in document.lines)
-            and len(entries) < 3
-        ):
-            draft.refuse("unresolved", f"the timers may be set by a template; {RENDER}", missing=_DECISIVE)
+        elif sum(words[0].text.lower() == "monitor" for words in lines) > 1 and not _is_command(document):
+            draft.refuse("invalid", 'Sentinel rejects a second `sentinel monitor` ("Duplicate master name")')
+        if include := directives.get("include"):
+            keys = [EVERY_KEY] if draft.refusals else [*OF_SENTINEL, "members", "replicas"]
+            draft.doubt(f"{include.location} includes {printable(include.node.text)}; pass that too", keys)
         _count_known(draft, lines)
         names = {key: f"sentinel {usual.name} {name or 'NAME'}" for key, usual in OF_SENTINEL.items()}
         yield _read(draft, entries, names | {"quorum": "quorum"}, SPACED, servers)
+
+
+def _read_options(draft: Draft, lines: list[list[ConfigNode]]) -> dict[str, ConfigEntry]:
+    entries: dict[str, ConfigEntry] = {}
+    for option, _, *arguments in lines:
+        word = _normal(option.text)
+        if word.startswith("known-"):
+            continue
+        if len(arguments) != (3 if word == "monitor" else 1) and not any(map(is_placeholder, arguments)):
+            why = "it has the wrong number of arguments, and a comment needs a line of its own"
+            draft.refuse(
+                "invalid",
+                f'Sentinel rejects this line ("Unrecognized sentinel configuration statement"): {why}',
+                option.location,
+            )
+        elif arguments:
+            key = "quorum" if word == "monitor" else word.replace("-", "_")
+            entries[key] = ConfigEntry(word, arguments[-1])
+    return entries
+
+
+def _identify(draft: Draft, master: str, lines: list[list[ConfigNode]], directives: Directives) -> None:
+    """Record which sentinel of which cluster a file configures, and whether it says all about it."""
+    document = draft.document
+    if _is_command(document) or any(line.startswith("$") for line in document.lines):
+        draft.doubt(WRITTEN_BY_SCRIPT)
+    if document.outer or document.syntax == "tree":
+        draft.cluster = master, document.owner, document.namespace, document.path
+        return
+    # Sentinels find each other through their master, so the same name for another server is another cluster.
+    monitor = next((words[2:4] for words in lines if words[0].text.lower() == "monitor"), [])
+    draft.cluster, draft.member_name = (master, *(word.text for word in monitor)), document.path
+    for directive in (r"bind", r"sentinel\s+announce-ip"):
+        addresses = re.findall(rf"(?im)^[ \t]*{directive}\s(.*)", "\n".join(document.lines))
+        if hosts := drop_local(hosts_in(*map(ConfigNode, addresses[-1:]))):
+            draft.listens_on = min(hosts), directives["port"].node.text if "port" in directives else "26379"
 
 
 def _count_known(draft: Draft, lines: list[list[ConfigNode]]) -> None:
@@ -287,76 +349,46 @@ def _count_known(draft: Draft, lines: list[list[ConfigNode]]) -> None:
     draft.peers = hosts_in(*known["known-sentinel"].values())
     draft.addresses = hosts_in(*known["monitor"].values(), *known["known-replica"].values())
     if others := list(known["known-sentinel"].values()):
+        draft.peers += draft.listens_on[:1] if draft.listens_on else ()
         draft.count(len(others) + 1, "peers", others[0].location)
     if replicas := list(known["known-replica"].values()):
         draft.replica_counts.append(Count(len(replicas), "peers", replicas[0].location))
 
 
-def _of_values(
-    document: ConfigDocument, trail: Trail, files: Mapping[ConfigDocument, Directives]
-) -> Draft | None:
-    """Read the values of a chart, or the resource of an operator, from the mapping that has `sentinel`."""
-    node = trail[-1][1]
-    sentinel, redis = node["sentinel"], node["redis"]
-    if not sentinel and trail[0][1]["kind"].text != "RedisFailover":
-        return None
-    draft = Draft.of("sentinel", document, document.label(trail), sentinel.location)
-    inner = [found for d, found in files.items() if any(each is node for _, each in d.outer)]
-    inner = [{key: entry for found in inner for key, entry in found.items()}] if inner else []
-    names = _NAMES
-    if trail[0][1]["kind"].text == "RedisFailover" and trail[-1][0] == "spec":
-        draft.location, sentinels = node.location, sentinel["replicas"].count or 3
-        draft.shared_machines = Count(0, "workload")
-        written = _directives(sentinel["customConfig"].items)
-        entries = {key: written[name] for key, name in names.items() if name in written}
-        defaults = DISTRIBUTIONS["spotahome/redis-operator"] | {"quorum": sentinels // 2 + 1}
-        if not is_placeholder(sentinel["replicas"]):
-            draft.count(sentinels, "workload")
-        if not is_placeholder(redis["replicas"]):
-            _count_replicas(draft, redis["replicas"].count or 3)
-        if not sentinel["customConfig"]:  # the operator then supplies its own
-            defaults |= {"down_after_milliseconds": 5 * SECOND, "failover_timeout": 10 * SECOND}
-        return _read(draft, entries, names, SPACED, [_directives(redis["customConfig"].items)], defaults)
-    if sentinel["enabled"].text == "false" or sentinel["customConfig"].text:
-        return None
-    if sentinel["config"].keys.keys() & set(names.values()) or (sentinel["quorum"] and redis["config"].keys):
-        source, servers = sentinel["config"], node["replicas"]
-        defaults = DISTRIBUTIONS["DandyDeveloper/charts"]
-        inner = inner or [
-            {_normal(name): ConfigEntry(name, value, KEYED) for name, value in redis["config"].keys.items()}
-        ]
-    elif sentinel.keys.keys() & {"downAfterMilliseconds", "failoverTimeout", "masterSet", "primarySet"} or (
-        sentinel["enabled"].text == "true" and (sentinel["quorum"] or node["architecture"] or node["replica"])
-    ):
-        names = {key: re.sub("-(.)", lambda match: match[1].upper(), name) for key, name in names.items()}
-        source, servers, defaults = sentinel, node["replica"]["replicaCount"], DISTRIBUTIONS["bitnami/charts"]
-        # Values for `commonConfiguration` replace the chart's own, which turn the append-only file on.
-        defaults = defaults | {"persistence": 0} if node["commonConfiguration"] else defaults
-    else:
-        return None
-    pods = servers.count if servers else 3  # each has a server and a sentinel
-    draft.count(pods, "workload")
-    _count_replicas(draft, pods)
-    draft.shared_machines = Count(pods, "workload") if pods else Count(3, "guess")
-    written_nodes = {key: (sentinel if key == "quorum" else source)[name] for key, name in names.items()}
-    entries = {key: ConfigEntry(names[key], value) for key, value in written_nodes.items() if value}
-    return _read(draft, entries, names, KEYED, inner or [{}], defaults)
+def _of_resource(document: ConfigDocument, trail: Trail) -> Draft:
+    """Read a RedisFailover."""
+    spec = trail[-1][1]["spec"]
+    sentinel, redis = spec["sentinel"], spec["redis"]
+    draft = Draft.of("sentinel", document, document.label(trail), trail[-1][1].location)
+    draft.shared_machines = Count(0, "workload")
+    written, sentinels = _directives(sentinel["customConfig"].items), sentinel["replicas"].count or 3
+    entries = {key: written[name] for key, name in _NAMES.items() if name in written}
+    defaults = _OF_OPERATOR | {"quorum": sentinels // 2 + 1}
+    if not is_placeholder(sentinel["replicas"]):
+        draft.count(sentinels, "workload")
+    if not is_placeholder(redis["replicas"]):
+        _count_replicas(draft, redis["replicas"].count or 3)
+    if not sentinel["customConfig"]:  # the operator then supplies its own
+        defaults |= {"down_after_milliseconds": 5 * SECOND, "failover_timeout": 10 * SECOND}
+    return _read(draft, entries, _NAMES, SPACED, [_directives(redis["customConfig"].items)], defaults)
 
 
 def _of_container(process: ConfiguredProcess, servers: list[Directives]) -> Draft:
     draft = Draft.of("sentinel", process)
     draft.cluster = process.location.file
-    if not re.search(r"bitnami\w*/redis-sentinel", process.image) or "sentinel.conf" in process.mounts:
+    draft.doubt(process.doubt)
+    if not re.search(r"bitnami\w*/redis-sentinel", process.image) or {
+        "sentinel.conf",
+        "mounted-etc",
+    }.intersection(process.mounts):
         reason = "the sentinel's settings are not in this file; pass sentinel.conf too"
         draft.refuse("unresolved", reason, missing=_DECISIVE)
         return _read(draft, {}, _NAMES, SPACED, servers)
     names = {key: f"REDIS_SENTINEL_{key.upper()}" for key in OF_SENTINEL}
     entries = {key: entry for key, name in names.items() if (entry := process.variable(name))}
-    if process.more_variables and len(entries) < 3:
+    if process.more_variables and not entries.keys() >= set(_DECISIVE):
         draft.refuse("unresolved", f"the timers {process.more_variables}", missing=_DECISIVE)
-    return _read(
-        draft, entries, names, process.variable_template, servers, DISTRIBUTIONS["bitnami/containers"]
-    )
+    return _read(draft, entries, names, process.variable_template, servers, _OF_BITNAMI)
 
 
 def _read(
@@ -376,25 +408,27 @@ def _read(
             entry = entry._replace(node=entry.node.saying(number[1]))
         draft.take(key, entry, usual)
         draft.settings[key] = replace(draft.settings[key], name=usual.name, template=template)
+    _read_servers(draft, servers)
+    return draft
+
+
+def _read_servers(draft: Draft, servers: list[Directives]) -> None:
     server = {name: entry for found in reversed(servers) for name, entry in found.items()}
     for key, usual in OF_SERVER.items():
-        usual = replace(usual, value=defaults.get(key, usual.value)).as_guess(not servers)
-        draft.take(key, server.get(usual.name), usual, may_be_zero=True)
-        for entry in (found[usual.name] for found in servers if usual.name in found):
-            if entry.node.count is not None and entry.node.text != server[usual.name].node.text:
-                setting = f"{usual.name} {entry.node.count}"
-                draft.report(
-                    "members-differ", entry.location, setting=setting, usual=draft.settings[key].text()
-                )
-    _persistence(
-        draft, server, replace(PERSISTENCE, value=defaults.get("persistence", 0)).as_guess(not servers)
-    )
+        draft.take(key, server.get(usual.name), usual.as_guess(not servers), may_be_zero=True)
+    _persistence(draft, server, PERSISTENCE.as_guess(not servers))
+    if "include" in server:
+        reason = f"{server['include'].location} may give Redis other values; pass all files that it reads"
+        draft.doubt(reason, _DIRECTIVES_OF_SERVER)
+    for key, defaults_of_key in _DIRECTIVES_OF_SERVER.items():
+        for name, stock in defaults_of_key.items():
+            if len({found[name].node.text.lower() if name in found else stock for found in servers}) > 1:
+                draft.doubt(f"the Redis servers differ in {name}; give all the same value", [key])
     priority = server.get("replica-priority")
     draft.barred = 1 if priority and priority.node.text == "0" else 0
     for name, stock in _NOT_SIMULATED.items():
         if name in server and server[name].node.text != stock:
             draft.report("setting-not-simulated", server[name].location, setting=name, value=stock)
-    return draft
 
 
 def _persistence(draft: Draft, server: Directives, usual: FileSetting) -> None:

@@ -84,6 +84,28 @@ class KubernetesWorkload:
         volumes = self.pod.all("volumes") + self.pod.all("volumes", "projected", "sources")
         return [name for volume in volumes if (name := volume["configMap"]["name"].text)]
 
+    @property
+    def has_all_files(self) -> bool:
+        """Whether it mounts ConfigMaps, all of which are among the objects."""
+        return bool(self.config_maps) and all(
+            self.objects.get("ConfigMap", name, self.owner) for name in self.config_maps
+        )
+
+    @property
+    def preparing_containers(self) -> list[ConfigNode]:
+        """The init containers that can leave files for the others."""
+        read_only = {
+            volume["name"].text
+            for volume in self.pod["volumes"].items
+            if volume["configMap"] or volume["secret"]
+        }
+        shared = {name.text for name in self.pod.all("containers", "volumeMounts", "name")} - read_only
+        return [
+            container
+            for container in self.pod["initContainers"].items
+            if any(name.text in shared for name in container.all("volumeMounts", "name"))
+        ]
+
     def file(self, name: str) -> ConfigNode:
         """Return the content of a file in one of its ConfigMaps."""
         found = (self.objects.get("ConfigMap", each, self.owner)["data"][name] for each in self.config_maps)

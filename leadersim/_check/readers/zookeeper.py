@@ -25,7 +25,6 @@ from leadersim._check.readers.processes import (
     KEYED,
     ConfigEntry,
     ConfiguredProcess,
-    basename,
     in_file,
 )
 from protocols.api import MS
@@ -75,32 +74,35 @@ def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) ->
         found, draft = files[document], Draft.of("zookeeper", document)
         servers = _servers(found)
         if path := found.get("dynamicConfigFile"):
-            near = document.nearest(dynamic)
-            named = [d for d in near if d.name == basename(path.text) or len(near) == 1]
-            if named:
-                named[0].used, found = True, found | files[named[0]]
+            if listing := document.find_file(path.text, dynamic):
+                draft.use(listing)
+                found = found | files[listing]
                 servers = _servers(found)
             else:
                 servers = [UNKNOWN]
-                draft.notes.append(f"the servers are listed in {printable(path.text)}; pass that file too")
+                draft.doubt(
+                    f"the servers are listed in {printable(path.text)}; pass that file too", ["members"]
+                )
+        if document.is_script or any(node.text.endswith("\\") for node in found.values()):
+            draft.doubt("continued lines and scripts are not read; write one property on each line")
         if any(re.match(r"(group|weight)\.", key) for key in found):
             draft.refuse("unsupported", "quorums of groups or weights are not simulated; only majorities are")
         entries = {key: ConfigEntry(name, found[name]) for key, name in _PROPERTIES.items() if name in found}
         draft.ignore_misspelled((ConfigEntry(*each) for each in found.items()), _PROPERTIES.values())
-        inserted = [f"{key}=" for key in found if key.startswith((UNKNOWN, "${"))]  # whole lines
-        elsewhere = "may be set by a template; render it first" if inserted else ""
+        inserted = [f"{key}=" for key in found if key.startswith("$")]  # whole lines
+        elsewhere = "may be set by a variable; pass the file that results" if inserted else ""
         yield _read(draft, entries, servers + inserted, _PROPERTIES, ASSIGNED, {}, elsewhere=elsewhere)
     for document in dynamic:
-        if document.is_named and not document.used:
+        if not document.used:
             draft = Draft.of("zookeeper", document)
             _count(draft, _servers(files[document]))
             yield draft.refuse("unresolved", "this file lists only the servers; pass zoo.cfg too")
     for process in processes:
         is_server = process.runs(r"(cp-|start-)?zookeeper") or "ZOO_MY_ID" in process.variables
-        if is_server and not process.files(static):
+        if is_server and not any(map(process.hosts, static)) and not process.files(static):
             yield _of_container(process)
     yield from filter(
-        None, (_of_values(document, trail) for document in documents for trail in document.trails)
+        None, (_of_resource(document, trail) for document in documents for trail in document.trails)
     )
 
 
@@ -114,13 +116,13 @@ def _servers(properties: dict[str, ConfigNode]) -> list[str]:
     return [f"{key}={node.text}" for key, node in properties.items() if re.match(r"server\.[\d$_{%]", key)]
 
 
-def _of_values(document: ConfigDocument, trail: Trail) -> Draft | None:
-    """Read the same keys in YAML, as charts and operators take them. Their defaults are not known."""
+def _of_resource(document: ConfigDocument, trail: Trail) -> Draft | None:
+    """Read the same keys in YAML, as operators take them. Their defaults are not known."""
     node = trail[-1][1]
     entries = {
         key: ConfigEntry(name, node[name], KEYED) for key, name in _PROPERTIES.items() if node[name].text
     }
-    if not entries.keys() & {"tick_time", "init_limit", "sync_limit"}:
+    if not document.root["kind"] or not entries.keys() & {"tick_time", "init_limit", "sync_limit"}:
         return None
     draft = Draft.of("zookeeper", document, document.label(trail), node.location)
     draft.count(replicas(trail), "workload")
@@ -129,6 +131,7 @@ def _of_values(document: ConfigDocument, trail: Trail) -> Draft | None:
 
 def _of_container(process: ConfiguredProcess) -> Draft:
     draft = Draft.of("zookeeper", process)
+    draft.doubt(process.doubt)
     image = next(
         (found for pattern, found in IMAGES.items() if re.search(pattern, process.image[:500])), None
     )
@@ -150,7 +153,8 @@ def _of_container(process: ConfiguredProcess) -> Draft:
     if size := process.flag("servers"):  # from which `start-zookeeper` writes the list
         draft.count(size.node.count or None, "peers", size.location)
     elsewhere = process.more_variables
-    if "zoo.cfg" in process.mounts or not (image or entries):
+    draft.doubt(elsewhere and f"{prefix}CFG_EXTRA, which overrides other variables, {elsewhere}")
+    if {"zoo.cfg", "conf"}.intersection(process.mounts) or not (image or entries):
         entries, servers, elsewhere = {}, [UNKNOWN], in_file("zoo.cfg")
     return _read(draft, entries, servers, names, process.variable_template, defaults, bool(image), elsewhere)
 
@@ -203,9 +207,9 @@ def _session_bounds(parameters: ZooKeeperParameters) -> dict[str, int]:
 
 def _verify(draft: Draft, defaults: dict[str, int]) -> None:
     tick = draft.settings["tick_time"]
-    # The project file may have stated another tick since the bounds were derived.
+    # `--set` may have stated another tick since the bounds were derived.
     for key, bound in _session_bounds(ZooKeeperParameters(tick_time=tick.value)).items():
-        if draft.settings[key].origin != "written" and key not in defaults:
+        if not draft.settings[key].is_chosen and key not in draft.doubts and key not in defaults:
             draft.settings[key] = replace(draft.settings[key], value=bound)
     if any(check_ensemble(ZooKeeperParameters(**draft.values))):  # limits of the model, and not of ZooKeeper
         draft.refuse("unsupported", f"{tick.name} is too short to be simulated; raise it", tick.location)

@@ -1,4 +1,4 @@
-"""`leadersim check`: a linter for the configuration files of a real system."""
+"""`leadersim check`: a calculator for the configuration files of a real system."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import sys
 from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import click
 
@@ -26,7 +26,6 @@ from sim.errors import UserError
 from sim.untrusted.files import check_writable, write_text
 
 if TYPE_CHECKING:
-    from leadersim._check.election import FileFinding
     from leadersim._check.results import Check
 
 
@@ -37,19 +36,16 @@ def _duration(text: str) -> int:
 
 
 @click.command()
-@click.argument("files", metavar="PATH...", nargs=-1, required=True)
+@click.argument("files", metavar="FILE...", nargs=-1, required=True)
 @click.option(
     "--require", metavar="CONDITION", multiple=True,
     help="Fail unless this holds, and recommend timers: 'failover_time.p99 < 20s', 'survives.pause >= 5s' or "
     "'lost_writes.partition <= 0'. May be repeated.",
 )  # fmt: skip
-@click.option("--project", metavar="FILE", help="What the files do not say. Default: .leadersim.yaml.")
 @click.option(
-    "--write-inventory", is_flag=True,
-    help="Record the elections and accept their findings. Later checks fail only if an election disappears, "
-    "shrinks, becomes unreadable or gains a finding.",
+    "--set", "settings", metavar="[ELECTION.]KEY=VALUE", multiple=True,
+    help="Give a value that the files do not, such as lease_duration=60s or etcd.members=5. May be repeated.",
 )  # fmt: skip
-@click.option("--inventory", metavar="FILE", help="The inventory. Default: .leadersim-inventory.json.")
 @click.option("--findings-only", is_flag=True, help="Show no figures, and simulate only for requirements.")
 @click.option("--full", is_flag=True, help="Measure every fault, and other settings.")
 @click.option(
@@ -59,7 +55,7 @@ def _duration(text: str) -> int:
     "--members",
     type=click.IntRange(1, 1000),
     metavar="N",
-    help="Number of replicas or voting servers that run, if the files do not say.",
+    help="Number of replicas or voting servers that run. Short for --set members=N.",
 )
 @click.option("--rtt", type=_duration, metavar="TIME", help="Round-trip time between nodes. Default: 1ms.")
 @click.option("--fsync", type=_duration, metavar="TIME", help="99th percentile of fsync times. Default: 8ms.")
@@ -68,7 +64,10 @@ def _duration(text: str) -> int:
     help="Check the election among ZooKeeper's clients, which request this session timeout.",
 )  # fmt: skip
 @click.option(
-    "--replicas", type=click.IntRange(1, 1000), metavar="N", help="Number of Redis replicas. Default: 2."
+    "--replicas",
+    type=click.IntRange(1, 1000),
+    metavar="N",
+    help="Number of Redis replicas. Short for --set replicas=N.",
 )
 @click.option(
     "--health-check", type=_duration, metavar="TIME",
@@ -78,15 +77,8 @@ def _duration(text: str) -> int:
     "--out", "-o", metavar="PATH", type=click.Path(path_type=Path),
     help="Write a report (.html or .md), or scenarios that replay the figures (a directory).",
 )  # fmt: skip
-@click.option(
-    "--format", "form", type=click.Choice(["text", "markdown", "json", "sarif", "github"]), metavar="FORMAT",
-    help="Print text, markdown, json, sarif, or github (annotations for GitHub Actions).",
-)  # fmt: skip
-@click.option("--json", "as_json", is_flag=True, help="Print JSON, like --format json.")
-@click.option(
-    "--verbose", "-v", is_flag=True,
-    help="Also show guesses, lines for the project file, and what an inventory hides.",
-)  # fmt: skip
+@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@click.option("--verbose", "-v", is_flag=True, help="Also list every guess, with its key for --set.")
 @click.option("--quiet", "-q", is_flag=True, help="Show no progress.")
 @click.option(
     "--jobs", type=click.IntRange(1, 1000), metavar="N", help="Number of processes. Default: one per core."
@@ -94,41 +86,39 @@ def _duration(text: str) -> int:
 @color_option
 def check(
     files: tuple[str, ...],
-    project: str | None,
-    write_inventory: bool,
-    inventory: str | None,
+    require: tuple[str, ...],
+    settings: tuple[str, ...],
+    members: int | None,
+    replicas: int | None,
     findings_only: bool,
     full: bool,
     before: tuple[str, ...],
     out: Path | None,
-    form: str | None,
     as_json: bool,
     verbose: bool,
     quiet: bool,
     jobs: int | None,
-    **options: Any,
+    **durations_ns: int | None,
 ) -> Exit:
     """Find mistakes in the configuration of your elections, and measure their failover time.
 
     \b
-    leadersim check deploy/
-    leadersim check . --write-inventory
+    leadersim check deploy.yaml --set lease_duration=60s
     leadersim check etcd.conf.yml metrics.txt
     helm template . | leadersim check - --require 'failover_time.p99 < 20s'
 
-    PATH is a directory, or a manifest or configuration of a Kubernetes controller, etcd, ZooKeeper, Consul,
-    Vault, Nomad, Patroni or Redis Sentinel, or a scrape of etcd's /metrics. The exit code is 1 for an error,
-    an unmet requirement or a loss since the inventory, 2 if input cannot be read, and 3 if a requirement
-    finds no election, or rests on a guess or on a workload that was skipped.
+    The files describe one deployment. Each is a manifest or configuration of a Kubernetes controller, etcd,
+    ZooKeeper, Consul, Vault, Nomad, Patroni or Redis Sentinel, or a scrape of etcd's /metrics. The exit code
+    is 1 for an error or an unmet requirement, 2 if input cannot be read, and 3 if something was not checked
+    or a requirement rests on a guess.
     """
     from leadersim._check import formats
     from leadersim._check.assessment import Detail
     from leadersim._check.election import Options
     from leadersim._check.results import Check
     from leadersim._check.runner import ExperimentRunner
+    from leadersim._check.statements import join_settings
 
-    if as_json and form not in (None, "json"):
-        raise UserError(f"--json and --format {form} exclude each other")
     if full and findings_only:
         raise UserError("--full and --findings-only exclude each other")
     if "-" in files and "-" in before:
@@ -136,18 +126,11 @@ def check(
     check_out(out)
     if out and not is_document(out):
         check_writable(out / "year.yaml")
-    form = "json" if as_json else form or "text"
     detail: Detail = "full" if full else "summary"
-    if findings_only or (form in ("sarif", "github") and not (full or out)):
-        detail = "findings"
-
-    result = Check._of(files, before, Options(**options), project, detail)
-    if write_inventory:
-        say(f"Wrote {result.write_inventory(inventory)}. Review it, and commit it.")
-    result = replace(result._compared(inventory), _is_verbose=verbose)
-    if result._changes.is_compared and not (verbose or full or before or out):
-        result = replace(result, _detail="findings")
-    shown = result._shown if form == "text" else []
+    options = Options(join_settings(settings, members, replicas), require=require, **durations_ns)
+    result = Check._of(files, before, options, "findings" if findings_only else detail)
+    result = replace(result, _is_verbose=verbose)
+    shown = [] if as_json else result._shown
     sys.stdout.write(formats.lines(shown, current_look()))
     sys.stdout.flush()
     runner = ExperimentRunner(jobs)
@@ -157,26 +140,15 @@ def check(
 
     with closing(runner), Line(progress, quiet):
         result._simulate(runner)
-    sys.stdout.write(_text(result, form, [each for each in result._shown if each not in shown]))
+    if as_json:
+        sys.stdout.write(json_of(result.as_dict()))
+    else:
+        unseen = [finding for finding in result._shown if finding not in shown]
+        sys.stdout.write(formats.lines(unseen, current_look()) + result._after_findings(current_look()))
     sys.stdout.flush()
     if out:
         _write(result, out)
     return OF_VERDICT.get(result.status, Exit.BAD_INPUT)
-
-
-def _text(result: Check, form: str, unseen: list[FileFinding]) -> str:
-    from leadersim._check import formats
-
-    match form:
-        case "json":
-            return json_of(result.as_dict())
-        case "sarif":
-            return json_of(result.as_sarif())
-        case "markdown":
-            return result.as_markdown()
-        case "github":
-            return "".join(map(formats.github, result._shown)) + result._after_findings()
-    return formats.lines(unseen, current_look()) + result._after_findings(current_look())
 
 
 def _write(result: Check, out: Path) -> None:

@@ -1,5 +1,4 @@
-# The Secret cannot be read, so the timers are guesses. Those of a project file, or of timers.yaml if it is
-# named too, apply to this controller.
+# The Secret cannot be read, so the timers are guesses.
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: shop}

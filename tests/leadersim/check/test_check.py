@@ -105,7 +105,7 @@ def test_each_row_replays_and_no_output_has_a_secret(run: Run) -> None:
     assert Playground(Path("out/pause.yaml")).start()
     assert all(fault.rate for fault in leadersim.load("out/year.yaml").faults)
     saved = [path.read_text() for path in Path("out").iterdir()]
-    assert "hunter2" not in "".join([text, errors, *saved, *run("a.yaml", "--format=markdown")[1:]])
+    assert "hunter2" not in "".join([text, errors, *saved, leadersim.check("a.yaml").as_markdown()])
 
 
 @pytest.mark.slow
@@ -121,7 +121,8 @@ def test_the_recommended_values_meet_the_requirements(run: Run) -> None:
         "--leader-elect-renew-deadline=15s",
     ]
     Path("b.yaml").write_text(deployment("shop", "20s", "15s"))
-    code, text, _ = run("b.yaml", *wanted, "--before", "a.yaml", "--format=markdown")
+    code, _, _ = run("b.yaml", *wanted, "--before", "a.yaml", "--out", "a.md")
+    text = Path("a.md").read_text()
     assert code == 0
     assert "| survives.coordinator_latency | 4.9 s | 7.4 s | better |" in text
     assert any(
@@ -172,14 +173,15 @@ def test_the_real_timers_of_a_known_program_decide(run: Run) -> None:
 
 def test_safety_is_judged_by_the_guarantee(simulated: list[str]) -> None:
     """A pause of 13 s is survived in every run, but the leader acts for 12 s of its 15 s."""
-    Path(".leadersim.yaml").write_text("elections: {shop/manager: {release_on_cancel: false}}")
+    keeps, releases = {"release_on_cancel": False}, {"release_on_cancel": True}
     safe = ["no_split_brain.pause >= 2s", "no_split_brain.partition >= 1h"]
-    assert (leadersim.check("a.yaml", require=safe).status, simulated) == ("pass", [])
+    assert (leadersim.check("a.yaml", require=safe, settings=keeps).status, simulated) == ("pass", [])
 
-    result = leadersim.check("a.yaml", require="no_split_brain.pause >= 5s", detail="findings")
+    result = leadersim.check(
+        "a.yaml", require="no_split_brain.pause >= 5s", settings=keeps, detail="findings"
+    )
     assert (result.status, result.findings[0].code, simulated) == ("fail", "requirement-not-guaranteed", [])
-    Path(".leadersim.yaml").write_text("elections: {shop/manager: {release_on_cancel: true}}")
-    assert leadersim.check("a.yaml", require=safe[1], detail="findings").status == "fail"
+    assert leadersim.check("a.yaml", require=safe[1], settings=releases, detail="findings").status == "fail"
 
 
 def test_a_figure_that_rests_on_a_guess_says_so_or_is_unknown(run: Run) -> None:
@@ -214,7 +216,8 @@ def test_findings_are_printed_before_the_simulation_starts(run: Run, monkeypatch
 
 
 def test_a_gate_measures_only_its_figure(run: Run, simulated: list[str]) -> None:
-    assert (run("a.yaml", "--findings-only")[0], run("a.yaml", "--format=sarif")[0], simulated) == (0, 0, [])
+    assert run("a.yaml", "--findings-only")[0] == 0
+    assert simulated == []
     assert run("a.yaml", "--require", "failover_time.p50 < 30s")[0] == 0
     assert simulated == ["machine_dead"] * 5
 
@@ -304,7 +307,6 @@ def test_a_network_that_is_slower_than_the_timeout_has_no_stable_leader(run: Run
         (["a.yaml", "--require", "failover_time.p99 < 20"], "20"),
         (["a.yaml", "--session-timeout", "10s"], "only to ZooKeeper"),
         (["a.yaml", "--rtt", "1h"], "rtt: found"),
-        (["a.yaml", "--json", "--format=markdown"], "exclude each other"),
     ],
 )
 def test_bad_input_is_one_line(run: Run, arguments: list[str], told: str) -> None:
@@ -320,7 +322,7 @@ def test_options_and_metrics_reach_the_simulation(tmp_path: Path) -> None:
         system = deployment_of(files.elections[0], files.metrics).system
         return leadersim.from_dict(system.scenario(FaultCase("pause", SECOND), 0))
 
-    options = Options(5, rtt=100 * MS, fsync=40 * MS, session_timeout=12 * SECOND)
+    options = Options(("members=5",), rtt=100 * MS, fsync=40 * MS, session_timeout=12 * SECOND)
     (tmp_path / "zoo.cfg").write_text("tickTime=2000\ninitLimit=10\nsyncLimit=5")
     given = scenario(options, tmp_path / "zoo.cfg")
     assert (given.protocol.parameters.servers, given.protocol.parameters.session_timeout) == (5, 12_000 * MS)
@@ -370,3 +372,13 @@ def test_a_recommendation_for_ingress_nginx_holds_when_its_only_flag_is_set(run:
 
     assert flag.startswith("--election-ttl=")
     assert run(*arguments)[0] == 0
+
+
+@pytest.mark.slow
+def test_guessed_timers_get_a_recommendation_that_sets_all_of_them(run: Run) -> None:
+    path, requirement = CASES / "stock-operator.yaml", "survives.coordinator_hang >= 25s"
+    result = leadersim.check(path, require=requirement)
+    values = [setting.split()[-1] for setting in result.as_dict()["elections"][0]["recommended"]]
+    settings = dict(zip(("lease_duration", "renew_deadline", "retry_period"), values, strict=True))
+    assert result.status == "inconclusive"
+    assert leadersim.check(path, require=requirement, settings=settings).status == "pass"

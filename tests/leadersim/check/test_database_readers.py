@@ -36,7 +36,7 @@ FORMS = {
     ),
     "a here-document": (
         "#!/bin/sh\ncat > patroni.yml <<__EOF__\nbootstrap:\n  dcs:\n    ttl: 40\nname: $NAME\n__EOF__\n",
-        f"patroni - 40000 (10000) (10000) {STOCK} (1)",
+        "patroni - 40000? 10000? 10000? 300000? 1048576? 0? 0? 0? 1?",
     ),
     "only variables": ("services: {db: {image: x, environment: {PATRONI_SCOPE: a}}}", "unresolved"),
     "zero in Zalando's resource": (
@@ -62,21 +62,11 @@ FORMS = {
               echo "sentinel down-after-milliseconds m 5000" >> s.conf && redis-sentinel s.conf'
           s2: *sentinel
         """,
-        "sentinel 2 2 5000 (180000) (1) 1 (10000) 2",
+        "sentinel 2 2? 5000? 180000? 1? 1? 10000? 2?",
     ),
     "Bitnami's image": (
         "services: {s: {image: bitnami/redis-sentinel, environment: [REDIS_SENTINEL_QUORUM=3]}}",
         f"sentinel - 3 (60000) (180000) (1) {NO_REDIS_CONF}",
-    ),
-    "Bitnami's chart": (
-        "sentinel: {enabled: true, failoverTimeout: 9000}\nreplica: {replicaCount: 5}\n"
-        'commonConfiguration: |\n  save ""\n  min-replicas-to-write 2\n',
-        "sentinel 5 (2) (60000) 9000 (1) 2 (10000) 1",
-    ),
-    "a chart without Sentinel": ("sentinel: {enabled: false, downAfterMilliseconds: 9}", "error"),
-    "redis-ha": (
-        "sentinel: {config: {down-after-milliseconds: 3000}}\nredis: {config: {min-replicas-to-write: 0}}",
-        "sentinel 3 (2) 3000 (180000) (5) 0 (5000) (0)",
     ),
     "RedisFailover": (
         "kind: RedisFailover\nspec: {sentinel: {replicas: 5, customConfig: [failover-timeout 9000]}}",
@@ -140,17 +130,11 @@ def test_a_single_redis_server_has_no_replica(tmp_path: Path) -> None:
     assert election.numbers["replicas"].number == 0
 
 
-def test_a_chart_without_pods_has_no_election(tmp_path: Path) -> None:
-    (election,) = written(tmp_path, "sentinel: {enabled: true}\nreplica: {replicaCount: 0}").elections
-
-    assert election.status == "disabled"
-
-
-@pytest.mark.parametrize("text", ["appendonly {{ aof }}", "appendonly yes\nappendfsync ${SYNC}"])
-def test_persistence_from_a_template_is_a_guess(text: str, tmp_path: Path) -> None:
+@pytest.mark.parametrize("text", ["appendonly $AOF", "appendonly yes\nappendfsync ${SYNC}"])
+def test_persistence_from_a_variable_is_a_guess(text: str, tmp_path: Path) -> None:
     (tmp_path / "sentinel.conf").write_text(MONITOR)
     (tmp_path / "redis.conf").write_text(text)
-    (election,) = read([tmp_path]).elections
+    (election,) = read(tmp_path.iterdir()).elections
 
     assert election.settings["persistence"].origin == "guessed"
 
@@ -162,12 +146,12 @@ def test_the_flags_of_redis_override_its_file(tmp_path: Path) -> None:
         "services:\n  r:\n    image: redis\n    command: redis-server /redis.conf --appendonly no\n"
         "    volumes: ['./redis.conf:/redis.conf']"
     )
-    (election,) = read([tmp_path]).elections
+    (election,) = read(tmp_path.iterdir()).elections
 
     assert election.settings["persistence"].spelled() == "appendonly no"
 
 
-def test_counts_from_a_template_are_unknown(tmp_path: Path) -> None:
+def test_counts_from_a_variable_are_unknown(tmp_path: Path) -> None:
     text = "kind: RedisFailover\nspec: {sentinel: {replicas: '${N}'}, redis: {replicas: '${N}'}}"
     (election,) = written(tmp_path, text).elections
 

@@ -1,16 +1,12 @@
-"""The findings of `leadersim check` that need no simulation, their exit codes, and their formats."""
+"""The findings of `leadersim check` that need no simulation, and their exit codes."""
 
 from __future__ import annotations
 
 import json
-import os
 import shlex
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
-import yaml
 
 import leadersim
 from tests.leadersim.check.test_check import CASES, Run, deployment
@@ -120,10 +116,12 @@ def test_each_rule(run: Run, text: str, options: str, code: int, findings: list[
         (f"election-off-with-replicas.yaml {GATE}", 1, ["election-off", *GUESSED]),
         ("etcd-wan.conf.yml --rtt 160ms", 0, ["timeout-below-ten-round-trips"]),
         ("patroni-archive.yml", 0, ["wal-archiving", "timers-adjusted"]),
-        ("refusal-cannot-be-answered.yaml timers.yaml", 0, []),
-        ("sentinel-chart-phantom.yaml", 0, []),
+        ("commented-flag.sh --members 3", 1, ["would-not-start"]),
+        ("json-taken-for-steps.json", 1, ["election-off"]),
+        ("members-rewritten-at-start.yaml", 0, ["value-uncertain", "guessed-timers"]),
+        ("sentinel-chart-phantom.yaml", 0, ["value-uncertain", "guessed-timers"]),
         ("sentinel-dead-peers.conf", 0, ["even-voters"]),
-        ("vault-two-replicas.yaml", 1, ["two-voters"]),
+        ("vault-two-replicas.yaml", 1, ["value-uncertain", "two-voters"]),
     ],
 )
 def test_each_case(
@@ -145,7 +143,7 @@ def test_the_screen_says_how_many_sentinels_a_failover_needs(run: Run) -> None:
 def test_a_log_is_answered_with_its_known_messages(run: Run, log: Path) -> None:
     code, text, _ = run(str(log))
 
-    assert (code, "leadersim show " in text) == ((0, False) if log.stem == "unrelated" else (2, True))
+    assert (code, "leadersim show " in text) == ((3, False) if log.stem == "unrelated" else (2, True))
 
 
 def test_a_guard_that_blocks_the_new_master(run: Run) -> None:
@@ -193,74 +191,10 @@ def test_the_fix_of_unsafe_timers_removes_the_finding(run: Run) -> None:
 def test_pasting_what_is_printed_decides_the_requirement(run: Run) -> None:
     line = f"{CASES / 'default-on-controller-is-dropped.yaml'} {GATE}"
     text = run(*shlex.split(line))[1]
-    Path(".leadersim.yaml").write_text(text[text.index("---\n") : text.index("INCONCLUSIVE")])
+    options = text[text.index("--set scaler") : text.index("INCONCLUSIVE")].replace("\\\n", "")
+    assert outcome(run, f"{line} {options}") == (0, [])
 
     assert outcome(run, line) == (0, ["guess-stated"])
-
-
-def test_a_code_is_ignored_only_for_its_election(run: Run) -> None:
-    Path("b.yaml").write_text(deployment("one", "15s", "14s") + deployment("two", "15s", "14s"))
-    Path(".leadersim.yaml").write_text("elections: {one/manager: {ignore: [unsafe-timers]}}")
-    assert outcome(run, "b.yaml") == (1, ["unsafe-timers"])
-
-    Path(".leadersim.yaml").write_text("ignore: [unsafe-timers]")
-    assert outcome(run, "b.yaml") == (0, [])
-
-
-def test_ignoring_a_guess_does_not_make_it_a_fact(run: Run) -> None:
-    Path("b.yaml").write_text(controller("x", "--leader-elect"))
-    Path(".leadersim.yaml").write_text("ignore: [guessed-timers]\nrequire: ['failover_time.p50 < 30s']")
-
-    assert outcome(run, "b.yaml") == (3, ["requirement-rests-on-guess"])
-
-
-def test_a_requirement_for_all_elections_must_apply_to_one(run: Run) -> None:
-    Path(".leadersim.yaml").write_text("require: ['lost_writes.partition <= 0']")
-
-    assert outcome(run, "a.yaml") == (3, ["requirement-without-election", "figure-not-applicable"])
-
-
-def test_a_named_file_must_have_an_election_only_for_a_requirement(run: Run) -> None:
-    Path("a.yaml").write_text("colour: blue")
-
-    assert (outcome(run, "."), outcome(run, "a.yaml")) == ((0, []), (0, ["file-without-election"]))
-    assert outcome(run, f"a.yaml {GATE}") == (2, ["unreadable-file"])
-
-
-def test_sarif_and_annotations_have_the_place(run: Run) -> None:
-    Path("a, b%.yaml").write_text(deployment("shop", "15s", "14s"))
-    code, text, _ = run(str(Path.cwd()), "--format=sarif")
-    (log,) = json.loads(text)["runs"]
-    (result,) = log["results"]
-
-    assert (code, result["level"], result["ruleId"]) == (1, "error", log["tool"]["driver"]["rules"][0]["id"])
-    assert result["locations"][0]["physicalLocation"] == {
-        "artifactLocation": {"uri": "a%2C%20b%25.yaml"},
-        "region": {"startLine": 4},
-    }
-    assert run(".", "--format=github")[1].startswith(
-        "::error file=a%2C b%25.yaml,line=4,title=unsafe-timers::"
-    )
-
-
-def test_the_command_of_the_hook(run: Run) -> None:
-    (hook,) = yaml.safe_load((ROOT / ".pre-commit-hooks.yaml").read_text())
-    arguments = [*hook["entry"].split()[2:], *hook["args"]]
-    assert run(*arguments)[0] == 0
-
-    Path("b.yaml").write_text(deployment("other", "10s"))
-    assert run(*arguments)[0] == 1
-
-
-@pytest.mark.slow
-def test_the_script_of_the_action(run: Run, tmp_path: Path) -> None:
-    script = yaml.safe_load((ROOT / "action.yml").read_text())["runs"]["steps"][-1]["run"]
-    Path("leadersim").symlink_to(sys.prefix)
-    Path("b c.yaml").write_text(controller("x", "--leader-elect"))
-    inputs = {"RUNNER_TEMP": str(tmp_path), "PATHS": "b c.yaml\n", "REQUIRE": "failover_time.p99 < 30s"}
-    done = subprocess.run(["bash", "-ec", script], env=os.environ | inputs, capture_output=True, text=True)
-
-    assert (done.returncode, "::error file=b c.yaml" in done.stdout) == (3, True)
 
 
 @pytest.mark.parametrize("path", ["a/own.yaml", "./a/own.yaml", "{}/a/own.yaml"])
@@ -278,10 +212,3 @@ def test_an_election_that_is_named_after_its_file_shows_the_path_once(run: Run, 
     _, screen, _ = run(path.format(Path.cwd()), "--findings-only", "--members", "3")
 
     assert max(line.count("own.yaml") for line in screen.splitlines()) == 1
-
-
-def test_an_ignored_finding_that_belongs_to_no_election_is_counted(run: Run) -> None:
-    Path(".leadersim.yaml").write_text("ignore: [unused-entry]\nelections: {gone: {members: 3}}")
-    Path("a.yaml").write_text("election-timeout: 400")  # it would not start, so nothing is simulated
-
-    assert "ignores 1 finding." in " ".join(run(".")[1].split())

@@ -15,7 +15,7 @@ def operator(args: str = "", rest: str = "", **variables: str) -> str:
 
 
 REFUSED, GUESSED = "kubernetes 1 unresolved", "kubernetes 1 15000? 10000? 2000?"
-BLOCK = "leaderElection:\n leaderElect: true\n "
+BLOCK = "kind: Config\nleaderElection:\n leaderElect: true\n "
 KNATIVE = "kind: ConfigMap\nmetadata: {name: config-leader-election, namespace: knative-serving}\ndata: "
 SCHEDULER = "kind: KubeSchedulerConfiguration\nleaderElection: "
 MOUNT = "volumeMounts: [{name: v}]}], volumes: [{name: v, configMap: {name: c}"
@@ -46,7 +46,8 @@ CASES = {
     "hidden variables": (operator(rest="envFrom: [{configMapRef: {name: c}}]"), GUESSED, "ConfigMap c"),
     "hidden file": (operator("--config=/c.yaml"), GUESSED, "/c.yaml; pass that file too"),
     "file without timers": (
-        operator("--config=/c.yaml", MOUNT) + "\n---\nkind: ConfigMap\nmetadata: {name: c}",
+        operator("--config=/c.yaml", MOUNT)
+        + "\n---\nkind: ConfigMap\nmetadata: {name: c}\ndata: {c.yaml: a}",
         GUESSED,
         "notes=[]",
     ),
@@ -56,7 +57,7 @@ CASES = {
         ":3: LEASE_DURATION has no effect",
     ),
     "mapping as a value": (BLOCK + "leaseDuration: {valueFrom: x}", "kubernetes - unresolved", "plain value"),
-    "unknown key": (BLOCK + "expiry: 60s", "kubernetes - 15000? 10000? 2000?", "expiry (line 3) is not read"),
+    "unknown key": (BLOCK + "expiry: 60s", "kubernetes - 15000? 10000? 2000?", "expiry (line 4) is not read"),
     "nested key": (BLOCK + "lease: {duration: 60s}", "kubernetes - 60000 10000? 2000?", ""),
     "nested variable": (BLOCK + "lease: {ttl: $A}", "kubernetes - 15000? 10000? 2000?", "is not read"),
     "another lease": (
@@ -64,7 +65,11 @@ CASES = {
         "kubernetes - (15000) (10000) (2000)",
         "is not read",
     ),
-    "beside the switch": ("leaderElect: true\nleaseDuration: 60s", "kubernetes - 60000 10000? 2000?", ""),
+    "beside the switch": (
+        "kind: Config\nleaderElect: true\nleaseDuration: 60s",
+        "kubernetes - 60000 10000? 2000?",
+        "",
+    ),
     "unknown merge": (BLOCK + "<<: *timers", "error", "not in the file"),
     "variable as a block": (SCHEDULER + "${A}", "kubernetes - unresolved", ":2: leaderElection"),
     "block without timers": (SCHEDULER + "{resourceLock: leases}", "kubernetes - (15000) (10000) (2000)", ""),
@@ -77,11 +82,6 @@ CASES = {
     "variable as replicas": (
         operator().replace("spec: {", "spec: {replicas: $N, "),
         "kubernetes - 15000? 10000? 2000?",
-        "",
-    ),
-    "sidecar's replicas": (
-        "controller: {replicaCount: 3}\nsidecars: {a: {leaderElection: {enabled: true}}}",
-        "kubernetes 3 15000? 10000? 2000?",
         "",
     ),
     "flow style": ("{name: a, heartbeat-interval: 200, election-timeout: 2000}", "etcd - 200 2000 1?", ""),

@@ -132,7 +132,7 @@ def test_the_number_is_unknown_if_only_some_members_are_simulated(run: Run) -> N
 def test_a_size_without_a_failover_fails_no_requirement_if_it_is_a_guess(run: Run) -> None:
     Path("compose.yml").write_text("services: {vault: {image: vault, volumes: ['./vault.hcl:/vault.hcl']}}")
     Path("vault.hcl").write_text('storage "raft" {\n  path = "data"\n}\n')
-    required = (".", "--require=failover_time.p50 < 60s")
+    required = ("compose.yml", "vault.hcl", "--require=failover_time.p50 < 60s")
 
     assert (run(*required)[0], run(*required, "--members=1")[0]) == (3, 1)
 

@@ -30,10 +30,12 @@ def write(files: Files) -> None:
         Path(name).write_text(text)
 
 
-def deployed(files: Files, system: str = "", **options: Any) -> Deployment:
+def deployed(files: Files, system: str = "", **stated: int) -> Deployment:
     """Return the only election, or the only one of a system."""
     write(files)
-    found = filter(None, deployments_of(read(["."], Options(**options))))
+    found = filter(
+        None, deployments_of(read(files, Options(tuple(f"{key}={value}" for key, value in stated.items()))))
+    )
     (deployment,) = (each for each in found if system in ("", each.election.system))
     return deployment
 
@@ -182,6 +184,13 @@ VOTERS: dict[str, tuple[Files, dict[str, Any], int, list[str]]] = {
         [],
     ),
     "one host": ({"etcd.yml": f"initial-cluster: {peers('h', 'h', 'h')}"}, {}, 3, ["members-on-one-machine"]),
+    "two on one host": (
+        {"etcd.yml": f"initial-cluster: {peers(*'ghh')}"},
+        {},
+        3,
+        ["quorum-needs-one-machine"],
+    ),
+    "two of five on one host": ({"etcd.yml": f"initial-cluster: {peers(*'efghh')}"}, {}, 5, []),
     "localhost": ({"etcd.yml": f"initial-cluster: {peers(*3 * ['localhost'])}"}, {}, 3, []),
     "one node": ({"a.yaml": workload("etcd", 3, etcd(), nodeName="n")}, {}, 3, ["members-on-one-machine"]),
     "leaving": (
@@ -252,9 +261,6 @@ LINKS: dict[str, tuple[Files, str, list[str]]] = {
     "another namespace": ({"k.yaml": workload("etcd", 5, etcd())} | pair("etcd.other.svc:1"), "3? 0?", []),
     "scaled to zero": ({"k.yaml": workload("etcd", 0, etcd())} | pair("etcd:1"), "3? 0?", []),
     "a folder below": (compose(s=etcd()) | {"db/a.yml": patroni("s:1")}, "1 0?", []),
-    "another example": (
-        {"x/compose.yml": compose(s=etcd())["compose.yml"], "y/a.yml": patroni("s:1")}, "3? 0?", []
-    ),
     "endpoints alone": (pair(f"{THREE},192.0.2.4:2379"), "4? 0?", []),
     "an endpoint on its own address": ({"a.yml": patroni(THREE, address="192.0.2.1")}, "3? 3?", []),
     "all addresses": (
@@ -262,16 +268,6 @@ LINKS: dict[str, tuple[Files, str, list[str]]] = {
         | {f"db/{host}.yml": patroni("h1:1,h2:1,h3:1", host, host) for host in ("h1", "h2", "h9")},
         "3 2",
         [],
-    ),
-    "stated": (
-        pair("x:1") | {".leadersim.yaml": "elections: {shop: {servers: 1, shared_machines: 1}}"},
-        "1 1",
-        ["single-server"],
-    ),
-    "stated against a file": (
-        compose(s=etcd(), a=database("s:1")) | {".leadersim.yaml": "elections: {shop: {servers: 3}}"},
-        "1 0",
-        ["entry-overridden"],
     ),
 }  # fmt: skip
 
@@ -316,10 +312,11 @@ def test_a_guessed_size_is_listed_with_its_key() -> None:
     assert (finding.code, finding.severity, finding.missing) == ("guessed-size", "detail", ("members",))
 
 
-def test_an_alternative_compose_file_does_not_supply_missing_members() -> None:
-    services = {name: etcd(*"abc") for name in "abc"}
-    write({"other.yml": compose(**services)["compose.yml"]} | compose(a=services["a"], b=services["b"]))
-    assert [each.size.absent for each in read(["."]).elections] == [1, 0]
+def test_the_size_of_a_coordinator_can_be_stated_unless_the_files_give_it() -> None:
+    assert codes(deployed(pair("x:1"), servers=1, shared_machines=1)) == ["single-server"]
+    assert codes(deployed(compose(s=etcd(), a=database("s:1")), "patroni", servers=3)) == [
+        "option-overridden"
+    ]
 
 
 def test_the_peers_lead_to_a_workload_whose_file_is_in_its_image() -> None:
@@ -411,4 +408,4 @@ def test_a_redis_without_a_master_is_no_replica() -> None:
 def test_a_server_in_another_datacenter_does_not_complete_a_cluster() -> None:
     sites = {"a": "dc1", "b": "dc1", "c": "dc2"}
     write(compose(**{name: consul("-bootstrap-expect=3", f"-datacenter={dc}") for name, dc in sites.items()}))
-    assert read(["."]).elections[0].size.absent == 1
+    assert read(["compose.yml"]).elections[0].size.absent == 1

@@ -9,7 +9,7 @@ import pytest
 from tests.leadersim.check.test_readers import SECRET, pod, summary, told, written
 
 ETCD = "etcd --election-timeout $T"
-REFUSED, READ = "etcd - unresolved", "etcd - 500 5000 1?"
+REFUSED, GUESSED = "etcd - unresolved", "etcd - 500? 5000? 1?"
 COMPOSE = "services:\n  a:\n    image: etcd\n    "
 MANAGER = "image: kube-controller-manager, env: [{name: X, valueFrom: {configMapKeyRef: {name: m, key: k}}}]"
 KUBEADM = "kind: ClusterConfiguration\netcd:\n  local:\n    "
@@ -18,7 +18,7 @@ CASES = {
     "kubeadm's variables": (
         KUBEADM + "extraEnvs: [{name: ETCD_ELECTION_TIMEOUT, value: '5000'}]", "etcd - (100) 5000 1?", ""
     ),
-    "kubeadm's arguments in a variable": (KUBEADM + "extraArgs: ${more}", REFUSED, "render"),
+    "kubeadm's arguments in a variable": (KUBEADM + "extraArgs: ${more}", REFUSED, "by a variable"),
     "array": ('A=(--election-timeout=5000 --heartbeat-interval=500)\netcd "${A[@]}"', REFUSED, ""),
     "array on several lines": (
         'A=(\n--election-timeout=5000 # slow\n)\nA+=(--heartbeat-interval 500)\netcd "${A[@]}"', REFUSED, ""
@@ -29,7 +29,7 @@ CASES = {
     ),
     "options after any flag": (COMPOSE + "command: etcd --new ${MORE_ARGS:-}", REFUSED, "compose config"),
     "block in a variable": ("server = true\nperformance = ${p}", "consul - unresolved", "line 2"),
-    "lines in a variable": ("tickTime=2000\n{{ more }}", "zookeeper - unresolved", "render"),
+    "lines in a variable": ("tickTime=2000\n${more}", "zookeeper - unresolved", "by a variable"),
     "null in Compose": (COMPOSE + "environment:\n      ETCD_ELECTION_TIMEOUT:", "etcd 1 unresolved", ":5:"),
     "empty in Compose": (COMPOSE + "environment: {ETCD_ELECTION_TIMEOUT: ''}", "etcd 1 (100) (1000) 1?", ""),
     "if": (f"T=1000\nif a; then\nT=5000\nfi\n{ETCD}", REFUSED, "logic of a script"),
@@ -39,7 +39,9 @@ CASES = {
     "the same branch": (f"T=1000\nif a; then T=5000; {ETCD}; fi", REFUSED, ""),
     "plain assignment": (f"T=5000\n{ETCD}", "etcd - (100) 5000 1?", ""),
     "function": (f"T=1000\nslow() {{ T=5000; }}\nslow\n{ETCD}", REFUSED, ""),
-    "source after an assignment": (f"T=1000\n. /a\n{ETCD} --heartbeat-interval 9", REFUSED, ""),
+    "source after an assignment": (
+        f"T=1000\n. /a\n{ETCD} --heartbeat-interval 9", "etcd - 9? 1000>999? 1?", ""
+    ),
     "read": (f"T=1000\nread T\n{ETCD}", REFUSED, ""),
     "two ways to start": (
         pod("image: a, command: [sh, -c, 'if b; then c --leader-elect=false; else c --leader-elect; fi']"),
@@ -47,13 +49,13 @@ CASES = {
     ),
     "EnvironmentFile overrides": (
         "[Service]\nEnvironmentFile=/e\nEnvironment=ETCD_ELECTION_TIMEOUT=5000 ETCD_HEARTBEAT_INTERVAL=500\n"
-        "ExecStart=etcd", READ, "may be set in /e; pass that file too, under the same name",
+        "ExecStart=etcd", GUESSED, "may be set in /e; pass that file too, under the same name",
     ),
     "Nomad's count": ("server {\nenabled = true\nbootstrap_expect = N\n}", "nomad - (1)", ""),
     "Consul's count": ("server = true\nbootstrap_expect = ${n}", "consul - (5)", ""),
     "etcd's count": ("ETCD_INITIAL_CLUSTER=${PEERS}", "etcd - (100) (1000) 1?", ""),
     "ZooKeeper's count": (
-        "tickTime=2000\ninitLimit=9\nsyncLimit=4\nserver.{{ n }}=a:1:2",
+        "tickTime=2000\ninitLimit=9\nsyncLimit=4\nserver.${n}=a:1:2",
         "zookeeper - 2000 9 4 (4000) (40000)", "",
     ),
     "Bank-Vaults": ("kind: Vault\nspec: {size: 5, config: {storage: {raft: {path: a}}}}", "vault 5 (5)", ""),
@@ -66,7 +68,7 @@ CASES = {
         "kubernetes 1 unresolved", "file of --config",
     ),
     "open string": ('server = true\na = "b\nc = 1\n', "error", "file0:2:"),
-    "open attribute": ("server = true\n{{ more }}\n", "error", "file0:2:"),
+    "open attribute": ("server = true\n${more}\n", "error", "file0:2:"),
 }  # fmt: skip
 
 

@@ -11,11 +11,11 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from tests.leadersim.check.test_project import write
 
 import leadersim
 from leadersim._fuzz.result import CASES_MIN
 from tests.e2e.test_pytest_plugin import pytest_in
-from tests.leadersim.check.test_project import write
 from tests.support.paths import ROOT
 from tests.support.program import leadersim as command
 
@@ -250,30 +250,11 @@ def test_a_search_needs_a_hundred_cases_and_all_the_files_that_it_was_given(
 
 # check --------------------------------------------------------------------------------------------
 
-REQUIRE = f"require: ['{REQUIREMENT}']"
 
-
-@pytest.mark.parametrize(
-    ("paths", "require", "project", "code"),
-    [
-        ("empty", REQUIREMENT, "", "required-path-empty"),
-        ("deploy empty", "failover_time.p50 < 1min", "", "required-path-empty"),
-        ("deploy", REQUIREMENT, "exclude: ['*']", "required-path-excluded"),
-        ("deploy/etcd.yml", REQUIREMENT, "exclude: [deploy]", "required-path-excluded"),
-        ("deploy", REQUIREMENT, "exclude: ['*.yml']", "required-path-empty"),
-        ("deploy", REQUIREMENT, "elections: {'*': {skip: true}}", "required-path-excluded"),
-        (".", (), f"{REQUIRE}\nelections: {{'*': {{skip: true}}}}", "requirement-without-election"),
-        ("empty", (), REQUIRE, "requirement-without-election"),
-        ("empty", (), f"elections: {{deploy/etcd.yml: {{{REQUIRE}}}}}", "required-election-missing"),
-        (".", (), f"elections: {{'*': {{skip: true}}, '*.yml': {{{REQUIRE}}}}}", "required-election-missing"),
-    ],
-)
-def test_a_requirement_needs_its_election(paths: str, require: Any, project: str, code: str) -> None:
-    write({"deploy/etcd.yml": ETCD, "empty/a.yml": "a: b", ".leadersim.yaml": project})
-    result = leadersim.check(paths.split(), require=require, detail="findings", jobs=1)
-
-    assert result.status == "inconclusive"
-    assert [finding.code for finding in result.findings] == [code]
+@pytest.mark.parametrize("require", [(), REQUIREMENT])
+def test_a_check_without_an_election_is_inconclusive(require: str | tuple[()]) -> None:
+    write({"a.yml": "a: b"})
+    assert leadersim.check("a.yml", require=require).status == "inconclusive"
 
 
 # The end of the process ---------------------------------------------------------------------------

@@ -9,7 +9,7 @@ from typing import BinaryIO
 import pytest
 
 from sim.errors import UserError
-from sim.untrusted.files import delete, read_file, walk, write_atomically, write_text
+from sim.untrusted.files import delete, read_file, resolve, walk, write_atomically, write_text
 
 
 @pytest.mark.parametrize(
@@ -69,7 +69,7 @@ def test_a_link_may_lead_anywhere_below_its_root(theirs: Path) -> None:
     (theirs / "a/beside").symlink_to("../b/file")
 
     assert read_file(theirs / "down/file", 99) == b"theirs/a/file"
-    assert read_file(theirs / "a/beside", 99, root=theirs) == b"theirs/b/file"
+    assert read_file(resolve(theirs / "a/beside", root=theirs), 99) == b"theirs/b/file"
     with pytest.raises(PermissionError):
         read_file(theirs / "a/beside", 99)
 

@@ -1,17 +1,17 @@
-"""The project file, the snippets that answer refusals, and the known programs."""
+"""`--set`, the options that answer refusals, and the known programs."""
 
 from __future__ import annotations
 
+import shlex
 from pathlib import Path
-from textwrap import dedent, indent
+from textwrap import dedent
 
 import pytest
 
-from leadersim._check.election import Location, Options, ParsedFiles
-from leadersim._check.project import FILE_NAME, snippet
+import leadersim
+from leadersim._check.election import Options, ParsedFiles
 from leadersim._check.readers import read
 from leadersim._check.readers.programs import programs
-from protocols.api import MS, SECOND
 from protocols.lease.kubernetes import PRESETS, KubernetesParameters, check
 from sim.errors import UserError
 from tests.leadersim.check import test_database_readers, test_kubernetes_reader, test_uncertain_values
@@ -19,7 +19,7 @@ from tests.leadersim.check.test_readers import TEXTS, pod, summary
 from tests.support.paths import ROOT
 
 CASES = ROOT / "tests" / "data" / "check"
-TIMERS = "lease_duration: 60s, renew_deadline: 40s, retry_period: 5s"
+TIMERS = ("lease_duration=60s", "renew_deadline=40s", "retry_period=5s")
 GUESSES = "15000? 10000? 2000?"
 
 
@@ -45,9 +45,9 @@ def codes(found: ParsedFiles) -> list[str]:
     return [each.code for part in (found.findings, *(e.findings for e in found.elections)) for each in part]
 
 
-def with_project(text: str, project: str) -> ParsedFiles:
-    write({"a.yaml": text, FILE_NAME: project})
-    return read(["a.yaml"])
+def read_text(text: str, *settings: str) -> ParsedFiles:
+    write({"a.yaml": text})
+    return read(["a.yaml"], Options(settings))
 
 
 ALL_TEXTS = [
@@ -60,31 +60,16 @@ ALL_TEXTS = [
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("path", ["a.conf", pytest.param(".", marks=pytest.mark.soak)])
-def test_pasting_snippets_answers_every_refusal_and_then_every_guess(path: str) -> None:
+def test_the_suggested_options_answer_every_finding_that_asks_for_them() -> None:
     for text in ALL_TEXTS:
-        write({"a.conf": text, FILE_NAME: "rtt: 2ms\n"})
-        before = read([path])
-        first = snippet([(e, each.missing) for e in before.elections for each in e.findings])
-        write({FILE_NAME: f"rtt: 2ms\n{first}"})
-        answered = read([path])
-        faults = [e.status for e in before.elections if e.status in ("invalid", "disabled")]
-        assert [e.status for e in answered.elections if e.status != "ok"] == faults, text
-
-        wanted = [
-            (e, [*(key for key, each in e.settings.items() if each.origin != "written"), "members"])
-            for e in answered.elections
-            if e.status == "ok"
-        ]
-        second = snippet(wanted)
-        write({FILE_NAME: f"rtt: 2ms\n{first}{indent(second, '  ')}"})
-        after = read([path])
-        assert [e.values for e in after.elections] == [e.values for e in answered.elections], text
-        for election in (e for e in after.elections if e.status == "ok"):
-            assert election.members
-            assert {each.origin for each in election.settings.values()} == {"written"}, text
-        assert {"unused-entry", "entry-overridden"}.isdisjoint(codes(after)), text
-        assert all(len(line) <= 78 for line in (first + second).splitlines())
+        if read_text(text).metrics:
+            continue
+        settings: list[str] = []
+        for _ in ("refusals", "guesses", "nothing"):
+            result = leadersim.check("a.yaml", settings=settings, detail="findings")
+            settings += [shlex.split(option)[1] for option in result.as_dict()["set"]]
+        assert result.as_dict()["set"] == [], text
+        assert "option-overridden" not in [finding.code for finding in result.findings], text
 
 
 @pytest.mark.parametrize(
@@ -94,9 +79,8 @@ def test_pasting_snippets_answers_every_refusal_and_then_every_guess(path: str) 
         ("election-off-with-replicas", "kubernetes 3 disabled", ["election-off"]),
         ("guessed-timers-pass", "kubernetes 2 (60000) (50000) (2000)", []),
         ("refusal-cannot-be-answered", f"kubernetes 2 {GUESSES}", []),
-        ("refusal-cannot-be-answered timers", "kubernetes 2 15000 10000 2000", []),
-        ("sentinel-chart-phantom", "sentinel - 2 5000 (180000) (1) 0? 10000? 0?", []),
-        ("vault-two-replicas", "vault 2 (5)", []),
+        ("sentinel-chart-phantom", "sentinel - 2? 5000? 180000? 1? 0? 10000? 0?", ["value-uncertain"]),
+        ("vault-two-replicas", "vault 2 5?", ["value-uncertain"]),
     ],
 )
 def test_cases(names: str, expected: str, found_codes: list[str]) -> None:
@@ -131,79 +115,51 @@ FINDINGS = {
 @pytest.mark.parametrize("case", FINDINGS)
 def test_findings(case: str) -> None:
     text, expected = FINDINGS[case]
-    found = with_project(text, "")
+    found = read_text(text)
     assert summary(found)
     assert codes(found) == expected
 
 
-def test_a_written_value_wins_over_a_stated_one() -> None:
-    text = deployment("--leader-elect-lease-duration=90s")
-    found = with_project(text, f"---\nelections:\n  shop/*: {{{TIMERS}, members: 5}}")
+def test_a_statement_that_a_file_contradicts_is_not_used_and_does_not_pass() -> None:
+    found = read_text(deployment("--leader-elect-lease-duration=90s"), *TIMERS, "members=5")
     assert summary(found) == ["kubernetes 2 90000 40000 5000"]
-    assert codes(found) == ["entry-overridden", "entry-overridden"]
-    assert found.elections[0].settings["retry_period"].location == Location(FILE_NAME, 3)
+    assert codes(found) == ["option-overridden", "option-overridden"]
+    assert (
+        leadersim.check("a.yaml", settings={"lease_duration": "60s"}, detail="findings").status
+        == "inconclusive"
+    )
 
 
 def test_only_an_exact_name_makes_a_container_an_election() -> None:
-    write({"a.yaml": deployment(""), FILE_NAME: f"elections: {{shop/manager: {{{TIMERS}}}}}"})
-    assert summary(read(["."])) == ["kubernetes 2 60000 40000 5000"]
-    assert not with_project(deployment(""), f"elections: {{'*': {{{TIMERS}}}}}").elections
+    found = read_text(deployment(""), *(f"shop/manager.{timer}" for timer in TIMERS))
+    assert summary(found) == ["kubernetes 2 60000 40000 5000"]
+    assert not read_text(deployment(""), *TIMERS).elections
 
 
-def test_the_command_line_overrides_an_entry_and_that_the_top_level() -> None:
-    with_project(
-        deployment(),
-        "rtt: 1ms\nfsync: 1ms\nrequire: [survives.pause>1s]\n"
-        "elections: {s*: {rtt: 2ms, require: [survives.pause>2s]}}",
-    )
-    found = read(["a.yaml"], Options(members=4, fsync=SECOND, require=("c",)))
-    assert found.elections[0].options == Options(
-        4, rtt=2 * MS, fsync=SECOND, require=("survives.pause>1s", "survives.pause>2s", "c")
-    )
-    assert found.options.require == ("survives.pause>1s", "c")
+def test_a_statement_without_a_name_is_for_the_elections_that_lack_the_value() -> None:
+    text = "---\n".join([deployment(), deployment(name="web"), pod("image: kube-scheduler")])
+    found = read_text(text, "web.lease_duration=30s", "lease_duration=60s")
+    assert [election.settings["lease_duration"].text() for election in found.elections] == [
+        "60s",
+        "30s",
+        "15s",
+    ]
 
 
 @pytest.mark.parametrize(
-    ("entry", "said"),
+    ("setting", "said"),
     [
-        ("lease_duratoin: 5s", "did you mean 'lease_duration'"),
-        ("lease_duration: 5", "without a unit"),
-        ("ignore: [election-of]", "did you mean 'election-off'"),
-        ("tick_time: 2s", "kubernetes has no such setting"),
-        ("skip: true, require: [survives.pause>1s]", "remove skip or require"),
+        ("lease_duratoin=5s", "did you mean 'lease_duration'"),
+        ("lease_duration=5", "without a unit"),
+        ("lease_duration", "KEY=VALUE"),
+        ("tick_time=2s", "no election here has this key"),
+        ("shop/manger.members=2", "did you mean 'shop/manager'"),
+        ("rtt=5ms", "--rtt"),
     ],
 )
-def test_a_wrong_entry_is_an_error_at_its_line(entry: str, said: str) -> None:
-    with pytest.raises(UserError, match=f"{FILE_NAME}:4:.*{said}"):
-        with_project(deployment(), f"rtt: 1ms\n---\nelections:\n  shop/manager: {{{entry}}}")
-
-
-@pytest.mark.parametrize("path", ["a.yaml", "."])
-@pytest.mark.parametrize(
-    ("entry", "expected"),
-    [
-        ("shop2/manager: {require: [survives.pause>1s]}", []),
-        ("gone: {require: [survives.pause>1s]}", ["required-election-missing"]),
-        ("shop/manger: {members: 2}", ["unused-entry"]),
-    ],
-)
-def test_an_entry_is_unused_only_if_no_file_of_the_project_has_it(
-    path: str, entry: str, expected: list[str]
-) -> None:
-    write({"a.yaml": deployment(), "b.yaml": deployment(name="shop2"), FILE_NAME: f"elections: {{{entry}}}"})
-    assert codes(read([path])) == expected
-
-
-def test_the_project_file_is_searched_up_to_the_root_of_the_repository(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
-    write({FILE_NAME: "rtt: 9ms", "r/.git": "", "r/a/etcd.yml": "election-timeout: 900"})
-    monkeypatch.chdir("r/a")
-    found = read(["etcd.yml"])
-    assert (Path(found.project), found.options.rtt) == (Path("..", FILE_NAME), None)
-    write({found.project: "elections: {a/etcd.yml: {members: 5}}"})
-    assert read(["etcd.yml"]).elections[0].members == 5
-    assert read(["etcd.yml", f"../../{FILE_NAME}"]).options.rtt == 9 * MS
+def test_a_wrong_statement_is_refused(setting: str, said: str) -> None:
+    with pytest.raises(UserError, match=said):
+        read_text(deployment(), setting)
 
 
 @pytest.mark.parametrize(
@@ -221,7 +177,7 @@ def test_the_project_file_is_searched_up_to_the_root_of_the_repository(
     ],
 )
 def test_a_program_is_known_by_image_subcommand_and_version(container: str, expected: str) -> None:
-    assert summary(with_project(pod(container), "")) == [expected]
+    assert summary(read_text(pod(container))) == [expected]
 
 
 def test_each_known_program_is_complete_and_documented() -> None:
