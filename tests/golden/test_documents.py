@@ -196,12 +196,7 @@ def shell_steps(page: Path) -> list[str]:
 
 BEFORE = {
     # What a page assumes that its reader has.
-    "check": """
-        mkdir -p deploy; cp manager.yaml deploy
-        git init -q; git add deploy; git -c user.name=a -c user.email=a@example.org commit -qm manifest
-        git update-ref refs/remotes/origin/main HEAD
-        GITHUB_BASE_REF=main RUNNER_TEMP=. GITHUB_STEP_SUMMARY=summary.md
-    """,
+    "check": "kubectl() { cat manager.yaml; }",
     "cluster": """
         echo 'from protocols.classic.bully import SPEC' > mine.py
         echo '{duration: 1h, protocol: kubernetes, faults: [{rate: 5/h, pause: n1, for: 1s}]}' > my.yaml

@@ -298,6 +298,7 @@ def check(rounds: int) -> Iterator[Measurement]:
     files = {
         "etcd.conf.yml": ("heartbeat-interval: 100\nelection-timeout: 1000", 10),
         "kubernetes.yaml": (
+            "kind: ControllerManagerConfig\n"
             "leaderElection: {leaderElect: true, leaseDuration: 15s, renewDeadline: 10s}",
             10,
         ),

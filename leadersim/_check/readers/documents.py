@@ -190,7 +190,8 @@ class ConfigDocument:
         named = [other for other in documents if other.name == Path(path).name and other is not self]
         target = os.path.abspath(Path(self.location.file).parent / path)
         found = [other for other in named if os.path.abspath(other.location.file) == target]
-        if not found and (path.startswith(("/", UNKNOWN)) or self.outer or not os.path.lexists(target)):
+        is_elsewhere = not (os.path.lexists(target) or re.match(r"(\./)?\w[^/]*/", path))
+        if not found and (path.startswith(("/", UNKNOWN)) or self.outer or is_elsewhere):
             found = self.nearest([other for other in named if other.owner == self.owner] or named)
         return found[0] if len(found) == 1 else None
 
@@ -292,7 +293,7 @@ def _as_text(document: ConfigDocument) -> list[ConfigDocument]:
 def cut_here_documents(lines: list[str]) -> dict[int, list[str]]:
     """Blank the here-documents in some lines, and return each by the index of the line that opens it."""
     contents: dict[int, list[str]] = {}
-    start, end = 0, ""
+    start, end, possible_ends = 0, "", {line.strip() for line in lines}
     for index, line in enumerate(lines):
         if end:
             lines[index] = ""
@@ -300,7 +301,7 @@ def cut_here_documents(lines: list[str]) -> dict[int, list[str]]:
                 end = ""
             else:
                 contents.setdefault(start, []).append(line)
-        elif opening := _OPENING.match(line):
+        elif (opening := _OPENING.match(line)) and opening[1] in possible_ends:
             start, end = index, opening[1]
     return contents
 

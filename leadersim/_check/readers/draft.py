@@ -85,6 +85,7 @@ class Draft(ConfiguredElection):
 
     Attributes:
         source: The document or process that it is read from.
+        parts: The other documents that it is read from.
         cluster: Drafts with the same value, unless it is None, are the members of one election.
         optional: The settings that it has only if they are written.
         refusals: Why it cannot be simulated. `--set` answers one by stating its missing keys.
@@ -105,6 +106,7 @@ class Draft(ConfiguredElection):
     """
 
     source: ConfigDocument | ConfiguredProcess
+    parts: list[ConfigDocument] = field(default_factory=list)
     cluster: Hashable = None
     optional: dict[str, FileSetting] = field(default_factory=dict)
     refusals: list[FileFinding] = field(default_factory=list)
@@ -167,6 +169,7 @@ class Draft(ConfiguredElection):
     def use(self, document: ConfigDocument) -> None:
         """Record that another document is part of this configuration."""
         document.used = True
+        self.parts.append(document)
         self.doubt(document.doubt)
 
     def refuse(

@@ -228,7 +228,10 @@ def _consul(files: list[ConfigDocument], processes: list[ConfiguredProcess]) -> 
 def _consul_process(
     process: ConfiguredProcess, files: list[ConfigDocument], mains: list[ConfigDocument]
 ) -> Iterator[Draft]:
-    draft, elsewhere = Draft.of("consul", process), process.more_flags
+    draft, elsewhere = (
+        Draft.of("consul", process),
+        process.more_flags or (process.image and process.more_variables),
+    )
     configs = [flag for flag in process.flags if flag.name.lstrip("-") in ("config-file", "config-dir")]
     mounted = [name for name in process.mounts if re.search(r"\.(json|hcl)$|^config$", name)]
     places = [node.location for node in process.variables.values()]

@@ -70,14 +70,23 @@ def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) ->
         if form not in ("zalando", "crunchy"):
             draft.count(replicas(document.outer + trail), "workload")
         if form == "member":
-            yield _of_member(draft, node, live, _parse_strictly(draft, document) if len(trail) == 1 else {})
+            _of_member(draft, node, live, _parse_strictly(draft, document) if len(trail) == 1 else {})
+            if any(
+                process.more_variables and (process.system == "patroni" or process.hosts(document))
+                for process in processes
+            ):
+                draft.variant = ""  # a variable can choose another DCS, but sets no timer
+            yield draft
         elif form != "dynamic":
             yield {"zalando": _of_zalando, "crunchy": _of_crunchy}[form](draft, node)
         elif node is not live:
             _watchdog(draft, ConfigNode(), is_known=False)
             yield _complete(draft, node, _entries(node), DEFAULTS if len(trail) == 1 else _GUESSES)
-    if forms:
-        return
+    if not forms:
+        yield from _read_processes(processes, store)
+
+
+def _read_processes(processes: list[ConfiguredProcess], store: str) -> Iterator[Draft]:
     for process in processes:
         if process.runs(r"patroni|spilo.*") or process.variables.keys() & {"PATRONI_SCOPE", "PATRONI_NAME"}:
             draft = Draft.of("patroni", process)

@@ -44,7 +44,9 @@ _MANY_FLAGS = re.compile(r"(?i)OPTS|ARGS|OPTIONS|FLAGS|PARAMS|EXTRA|[@*]")
 _SWITCH = re.compile(r"-+((enable|disable)-.*|.*(elect|election|pre-vote|-auth|auto-tls)|debug|server|ui)")
 _UNIT_VARIABLE = re.compile(r"(?<!\$)\$\{(\w+)\}")
 _WRAPPER = re.compile(r"exec|env|nohup|setsid|\$|--|dumb-init|tini|.*go-runner|hyperkube")
-_WRAPPER_WITH_OPTIONS = re.compile(r"-.*|sudo|gosu|su-exec|runuser|chroot|nice|ionice|taskset|timeout")
+_WRAPPER_WITH_OPTIONS = re.compile(
+    r"-.*|sudo|gosu|su-exec|runuser|chroot|nice|ionice|taskset|timeout|python3?"
+)
 _SHELL = re.compile(r"(ba|a|da)?sh")
 _SERVERS = {
     "etcd": "etcd",
@@ -56,7 +58,7 @@ _SERVERS = {
     "sentinel": "(redis|valkey)-(server|sentinel)",
 }
 """The executables of each system."""
-_PROGRAM = re.compile("|".join([*_SERVERS.values(), _SHELL.pattern, "kube-.*|docker|podman"]))
+_PROGRAM = re.compile("|".join([*_SERVERS.values(), _SHELL.pattern, "kube-[a-z-]+|docker|podman"]))
 _IN_VARIABLE = "may be set by a variable; write the flags out"
 _IN_UNIT = "may be set in another file of the unit; pass the output of `systemctl cat`"
 _NOT_INTERPRETED = {"EnvironmentFile": r"^export\s|\s#|\$", "--env-file": r"""^export\s|\s#|[$"']"""}
@@ -114,7 +116,8 @@ class ConfiguredProcess:
         outputs: The files to which a script redirects its output.
         sources: For each file that is mounted under another name, its own name.
         is_preparation: Whether it ends before the program starts, like an init container.
-        is_editor: Whether it may change one of the documents.
+        runs_unread_script: Whether a container starts a script other than the usual entry point.
+        has_contributed: Whether it bears on an election of which it is no member.
         is_optional: Whether it is not known how many of a Compose service run, if any.
         subcommand: The first argument that is neither a flag nor the value of one.
         workload: The Kubernetes object that runs it, if any.
@@ -142,7 +145,8 @@ class ConfiguredProcess:
     outputs: list[str] = field(default_factory=list)
     sources: dict[str, str] = field(default_factory=dict)
     is_preparation: bool = False
-    is_editor: bool = False
+    runs_unread_script: bool = False
+    has_contributed: bool = False
     is_optional: bool = False
     subcommand: str = ""
     workload: KubernetesWorkload | None = None
@@ -165,15 +169,9 @@ class ConfiguredProcess:
         """Whether its flags are its own, and it may stay to take part in an election."""
         return not self.is_preparation and self.executable not in ("echo", "printf", ":")
 
-    @property
-    def runs_unread_script(self) -> bool:
-        """Whether a container starts a script other than the entry point of the official images."""
-        is_usual = self.executable == "docker-entrypoint.sh" and self.executable not in self.mounts
-        return bool(self.image) and self.executable.endswith(".sh") and not (is_usual or self.system)
-
     def runs(self, program: str) -> bool:
         """Return whether it is this program, and not another one from the same image."""
-        if self.executable and not self.executable.endswith(".sh"):
+        if self.executable and not (self.runs_unread_script or self.executable.endswith(".sh")):
             return bool(re.fullmatch(program, self.executable))
         return bool(re.fullmatch(program, re.split("[:@]", basename(self.image))[0]))
 
@@ -196,8 +194,8 @@ class ConfiguredProcess:
             return self.document.nearest(named)
         if mounted and Path(name).suffix in ("", ".d"):
             return self.document.nearest(mounted)
-        if name in map(basename, self.volumes):  # a file of this name in another folder is not the same
-            return []
+        if {name, self.sources.get(Path(path).parent.name)}.intersection(map(basename, self.volumes)):
+            return []  # a file of this name in another folder is not the one that is mounted
         found = self.document.find_file(path, [document for document in documents if not document.owner])
         return [found] if found and path else []
 
@@ -372,13 +370,15 @@ def _script(
     base: ConfiguredProcess, lines: list[ConfigNode], documents: list[ConfigDocument], is_file: bool = False
 ) -> Iterator[ConfiguredProcess]:
     """Yield the commands of a shell script."""
-    for command in Shell(base.document, documents, base.variables).run(lines):
+    shell = Shell(base.document, documents, base.variables)
+    for command in shell.run(lines):
         process = replace(
             base,
             location=command.words[0].location if is_file else base.location,
             variables=command.variables,
             more_variables=command.more_variables or base.more_variables,
             outputs=command.outputs,
+            environment_files=(*base.environment_files, *shell.sourced),
             is_in_script=True,
         )
         if not command.words[0].text.startswith("-"):  # flags that were cut off from their command
@@ -392,7 +392,7 @@ def _command(
     base.document.budget.spend(100 + len(base.variables) + sum(1 + len(word.text) // 2 for word in words))
     words = _unwrap(base, words)
     texts = [word.text for word in words]
-    executable = basename(texts[0]) if texts and not texts[0].startswith("-") else ""
+    executable = basename(texts[0]) if texts and not re.fullmatch(r"-.*|.*\.conf", texts[0]) else ""
     option = next((n for n, text in enumerate(texts[:-1]) if re.fullmatch(r"-[a-z]*c[a-z]*", text)), None)
     if option is not None and _SHELL.fullmatch(executable or "sh"):
         lines = texts[option + 1].split("\n")
@@ -405,11 +405,16 @@ def _command(
         yield from _container(base, words[texts.index("run") + 1 :], documents)
     else:
         process = _with_flags(replace(base, executable=executable), words[1:] if executable else words)
-        if _SHELL.fullmatch(executable):
-            process.executable = f"{Path(process.subcommand).stem}.sh"
-        if process.runs_unread_script:
+        if base.image and executable and not process.system and _is_own_script(texts[0], base.mounts):
+            process.runs_unread_script = True
             process.more_flags = "may be set by the script of the container; pass the command that it runs"
         yield process
+
+
+def _is_own_script(path: str, mounts: tuple[str, ...]) -> bool:
+    is_mounted = "/" in path and any(part in mounts for part in Path(path).parts[-2:])
+    is_script = path.endswith(".sh") and basename(path) != "docker-entrypoint.sh"
+    return is_mounted or is_script or bool(_SHELL.fullmatch(basename(path)))
 
 
 def _unwrap(process: ConfiguredProcess, words: list[ConfigNode]) -> list[ConfigNode]:
@@ -422,12 +427,15 @@ def _unwrap(process: ConfiguredProcess, words: list[ConfigNode]) -> list[ConfigN
     else:
         return words
     name = basename(word.text)
-    if not _WRAPPER_WITH_OPTIONS.fullmatch(name) or (index == 0 and word.text.startswith("-")):
+    has_timer = any(re.match("-.*(elect|heartbeat)", word.text) for word in words)
+    may_wrap = _WRAPPER_WITH_OPTIONS.fullmatch(name) or (has_timer and not process.image and name != "echo")
+    if not may_wrap or _PROGRAM.fullmatch(name) or (index == 0 and word.text.startswith("-")):
         return words[index:]
     # Options are not interpreted, and some clear the environment. In `gosu etcd etcd`, the first is a user.
     for start in range(index + 1, len(words)):
         program, *following = (basename(word.text) for word in words[start : start + 2])
-        if _PROGRAM.fullmatch(program) and not any(map(_PROGRAM.fullmatch, following)):
+        is_value = re.fullmatch(r"--[\w-]+", words[start - 1].text) or "=" in words[start].text
+        if _PROGRAM.fullmatch(program) and not (is_value or any(map(_PROGRAM.fullmatch, following))):
             assigned = _pairs(ConfigNode(items=[word for word in words[:start] if "=" in word.text]))
             problem = "may be changed by the command that starts the program; use a flag"
             process.variables = doubt_values(process.variables | assigned, problem)
@@ -477,6 +485,8 @@ def _with_flags(process: ConfiguredProcess, words: list[ConfigNode]) -> Configur
         elif not is_value:
             process.subcommand = process.subcommand or word.text
         is_value = name.startswith("-") and name != "-" and not equals and not _SWITCH.fullmatch(name)
+    if "--" in process.arguments:
+        _hide_flags(process, "may not be read as a flag because of the argument `--`; remove that")
     return process
 
 
@@ -528,7 +538,7 @@ def _environment(base: ConfiguredProcess) -> Iterator[ConfiguredProcess]:
     for name, node in base.variables.items():
         if match := _OPTIONS.fullmatch(name):
             options.setdefault(match[1].lower().replace("_", "-"), []).extend(_split(node))
-        elif re.match("ETCD_(DATA_DIR|LISTEN_|INITIAL_|HEARTBEAT_|ELECTION_|PRE_VOTE)", name):
+        elif re.match("ETCD_(CONFIG_FILE|DATA_DIR|LISTEN_|INITIAL_|HEARTBEAT_|ELECTION_|PRE_VOTE)", name):
             options.setdefault("etcd", [])
     for executable, words in options.items():
         yield _with_flags(replace(base, executable=executable, installer="environment"), words)

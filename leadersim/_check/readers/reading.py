@@ -35,7 +35,7 @@ def read(
         UserError: One of `options.settings` is invalid, or applies to no election.
     """
     statements = [Statement.parse(text) for text in options.settings]
-    files = read_files(map(os.fspath, paths))
+    files = read_files(os.fspath(path) for path in paths)
     metrics = {file: scrape for file in files if (scrape := _read_metrics(file))}
     files = [file for file in files if file not in metrics]
     clusters, processes = _find_clusters(files)
@@ -65,6 +65,7 @@ def _find_clusters(files: list[InputFile]) -> tuple[list[list[Draft]], list[Conf
     programs = [process for process in processes if process.may_be_server]
     drafts = [draft for reader in READERS for draft in reader(documents, programs)]
     unread.doubt_unread_files(documents, programs, drafts)
+    unread.doubt_unread_folders(documents, programs, drafts)
     drafts += kubernetes.other_workloads(programs, drafts)
     drafts += list(unread.find_resources(documents, drafts))
     clusters = group_members(drafts, programs)
@@ -84,7 +85,9 @@ def _find_used_files(
     systems = {draft.system for draft in drafts} - {""}
     places = [draft.location for draft in drafts]
     places += [process.location for draft in drafts for process in draft.processes]
-    places += [process.location for process in processes if process.is_editor or process.system in systems]
+    places += [
+        process.location for process in processes if process.has_contributed or process.system in systems
+    ]
     # Any Kubernetes object may have contributed to a workload, as a role, a ConfigMap or a replica count.
     has_workload = any(process.workload for draft in drafts for process in draft.processes)
     for file in files:

@@ -39,7 +39,7 @@ def mark_rewrites(documents: list[ConfigDocument], processes: list[ConfiguredPro
             if document is not writer.document and (is_named or writer.hosts(document)):
                 document.doubt = reason
         # A script that only edits a named file has contributed to the answer.
-        writer.is_editor = any(document.doubt == reason for document in documents)
+        writer.has_contributed = any(document.doubt == reason for document in documents)
 
 
 def _may_write(command: ConfiguredProcess, is_last: bool) -> bool:

@@ -133,8 +133,9 @@ def _of_servers(
             directives
         ]
     for server in servers:
+        server.has_contributed = True
         if not any(_is_read_by(server, file) for file in near):
-            has_more = server.subcommand or server.more_flags or server.doubt
+            has_more = server.subcommand or server.more_flags or server.doubt or "bitnami" in server.image
             found.append(_flags(server) | _mark_unread(server.location) if has_more else _flags(server))
     return found
 
@@ -206,7 +207,8 @@ def _include(document: ConfigDocument, others: list[ConfigDocument], depth: int 
     """Yield the lines of a file with those of the files that it includes. An unread `include` remains."""
     others = [other for other in others if other is not document]
     for line in document.line_nodes:
-        line.text = line.text.strip()
+        # Even the name of a directive may be quoted.
+        line.text = re.sub(r"""(?<!\S)(["'])([\w-]+)\1(?!\S)""", r"\2", line.text.strip())
         words = _words(line) if re.match(r"(?i)include\s", line.text) else []
         included = document.find_file(words[-1].text, others) if words and depth < _INCLUDES_MAX else None
         if included:

@@ -141,6 +141,7 @@ class Shell:
         self._exports_all = False
         self._more_variables = ""
         self._has_ended = False
+        self.sourced: dict[ConfigDocument, None] = {}
 
     def run(self, lines: list[ConfigNode]) -> Iterator[Command]:
         """Yield the commands of a script without here-documents."""
@@ -202,6 +203,7 @@ class Shell:
         script = self._document.find_file(path, self._documents)
         if script:
             script.used = True
+            self.sourced[script] = None
         if script and statement.is_certain and not script.doubt and _parse(script.line_nodes):
             yield from self.run(script.line_nodes)
         else:
@@ -254,7 +256,7 @@ class Shell:
                 first, *others = re.split("[ \t\n]+", UNKNOWN if "IFS" in self._variables else text)
                 fields[-1] += filter(None, [first])
                 fields += ([other] if other else [] for other in others)
-            elif splits and re.search(r"\{.*(,|\.\.)", part):  # brace expansion
+            elif splits and re.search(r",|\.\.", part.partition("{")[2]):  # brace expansion
                 fields[-1].append(part.partition("{")[0] + UNKNOWN)
             elif part != "\\\n":
                 fields[-1].append(self._substitute(part, result))

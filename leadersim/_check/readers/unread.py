@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Iterator
+from pathlib import Path
 
 from leadersim._check.readers.documents import RELEASES, ConfigDocument, printable
 from leadersim._check.readers.draft import Draft
 from leadersim._check.readers.processes import ConfiguredProcess, basename
+from sim.untrusted.files import entries
 
 _IMAGES = {
     "etcd": "etcd",
@@ -73,3 +76,35 @@ def doubt_unread_files(
         own = [draft for draft in candidates if process.hosts(draft.source)]
         for draft in own or [draft for draft in candidates if not draft.process]:
             draft.doubt(f"the command at {process.location} names a file that was not read; pass that too")
+
+
+def doubt_unread_folders(
+    documents: list[ConfigDocument], processes: list[ConfiguredProcess], drafts: list[Draft]
+) -> None:
+    """Make the settings guesses if a program merges the files of a folder, and only some were named."""
+    named = {Path(document.location.file): document for document in documents if not document.outer}
+    folders = {
+        process.sources.get(Path(flag.node.text).name, Path(flag.node.text).name)
+        for process in processes
+        if (flag := process.flag("config", "config-dir"))
+    }
+    folders |= {process.sources.get("config", "") for process in processes}
+    for draft in drafts:
+        paths = []
+        if draft.system in ("consul", "nomad", "vault"):
+            parents = {Path(part.location.file).parent for part in draft.parts if not part.outer}
+            merged = sorted(
+                folder for folder in parents if folder.suffix == ".d" or folder.name in folders - {""}
+            )
+            paths = [
+                path for folder in merged for path in entries(folder) if path.suffix in (".hcl", ".json")
+            ]
+        elif (
+            draft.process and draft.process.installer == "k3s" and os.path.lexists(f"{draft.location.file}.d")
+        ):
+            draft.doubt("k3s merges this file with those of a folder; pass one file with all settings")
+        for path in paths:
+            if path in named:
+                named[path].used = True
+            else:
+                draft.doubt(f"the program also reads {printable(path.as_posix())}; pass that too")

@@ -166,7 +166,8 @@ def _count(draft: Draft, servers: list[str]) -> None:
     draft.peers = hosts_in(*map(ConfigNode, voters))
     # Without a list it runs alone, unless a script adds one when the container starts.
     draft.count(max(1, len(voters)), "peers" if servers else "initial")
-    draft.cluster = draft.cluster or (frozenset(servers) if len(servers) > 1 else None)
+    if len(servers) > 1:  # each server may list itself as 0.0.0.0
+        draft.cluster = draft.cluster or (len(servers) if "0.0.0.0" in draft.peers else frozenset(servers))
     if observers := len(servers) - len(voters):
         draft.notes.append(f"observers do not vote and are not simulated; the file lists {observers}")
 

@@ -97,7 +97,8 @@ LAST_FILE_DECIDES = {
         "raft_multiplier", "8",
     ),
     "Consul's folder": (
-        {"c.service": "ExecStart=consul agent -config-dir=/etc/consul.d", "consul.d/a.hcl": "server = true",
+        {"c.service": "ExecStart=consul agent -config-dir=/etc/consul.d",
+         "consul.d/a.hcl": f"{MULTIPLIER.format(1)}server = true", "consul.d/acl.hcl": "acl {}",
          "consul.d/b.hcl": MULTIPLIER.format(8)},
         "raft_multiplier", "8",
     ),
@@ -158,6 +159,19 @@ OVERRIDDEN = {
     "a line that systemd ignores": (
         {"etcd.service": f"{UNIT}EnvironmentFile=/e", "e": f"export {TIMEOUT}=5000"}, "election_timeout"
     ),
+    "a mounted entry point": (
+        compose(a={"image": "zookeeper", "entrypoint": "/go", "volumes": ["./zoo.cfg:/zoo.cfg", "./go:/go"]})
+        | {"zoo.cfg": ZOO},
+        "tick_time",
+    ),
+    "a sourced file that is edited": (
+        {"a.sh": "sed -i s/2/9/ b\n. ./b\netcd --election-timeout $T", "b": "T=2000"}, "election_timeout"
+    ),
+    "a quoted include": ({"s.conf": f'{MONITOR}"include" b.conf'}, "quorum"),
+    "the variables of Consul's image": (
+        compose(a={"image": "consul", "command": "agent -server", "env_file": "e"}), "raft_multiplier"
+    ),
+    "the end of the flags": ({"a.sh": "kube-scheduler -- --leader-elect-retry-period=3s"}, "retry_period"),
     "an octal number": ({"a.sh": "etcd --election-timeout 05000"}, "election_timeout"),
 }  # fmt: skip
 
@@ -278,3 +292,18 @@ def test_a_file_that_was_not_read_keeps_the_others_from_passing(text: str) -> No
 def test_a_patch_is_refused_beside_its_base() -> None:
     write({"a.yaml": deployment(), "b.yaml": "kind: Deployment\nmetadata: {name: shop}\nspec: {replicas: 1}"})
     assert codes(read(["a.yaml", "b.yaml"])) == ["unreadable-file"]
+
+
+@pytest.mark.parametrize(
+    ("service", "text"),
+    [
+        ({"env_file": "prod/e.conf"}, f"{TIMEOUT}=3000"),
+        ({"command": "etcd --config-file /c/e.conf", "volumes": ["./prod:/c"]}, "election-timeout: 3000"),
+    ],
+)
+def test_a_file_of_the_same_name_in_another_folder_is_not_taken(
+    service: dict[str, object], text: str
+) -> None:
+    files = compose(a={"image": "etcd"} | service) | {"dev/e.conf": text}
+    write(files)
+    assert read(files).elections[0].status == "unresolved"

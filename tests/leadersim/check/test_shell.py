@@ -56,9 +56,9 @@ CHANGES = [
     "set +a",
 ]  # fmt: skip
 CONTEXTS = [
-    *["%"] * 12, "true && %", "false &&\n%", "% | cat", "% && true &", "(%)", "{ %; }", "if false; then %; fi",
+    *["%"] * 12, "true && %", "false &&\n%", "% | cat", "% && true &", "(%)", "{ %; }",
     "f() { %; }", "function f { %; }; f", "case a in a) %;; esac", "# %", "echo '%'", ": $(%)",
-    "time %",
+    "time %", "if false; then %; fi",
 ]  # fmt: skip
 ENDINGS = [START, f"{START} {FLAG} $T", f'{START} "{FLAG}=${{T:-1500}}"', f"env -u {VARIABLE} {START}"]
 

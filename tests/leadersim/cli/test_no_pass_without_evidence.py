@@ -11,11 +11,11 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from tests.leadersim.check.test_project import write
 
 import leadersim
 from leadersim._fuzz.result import CASES_MIN
 from tests.e2e.test_pytest_plugin import pytest_in
+from tests.leadersim.check.test_statements import write
 from tests.support.paths import ROOT
 from tests.support.program import leadersim as command
 
