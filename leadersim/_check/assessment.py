@@ -123,8 +123,8 @@ def _refuse_unused(files: ParsedFiles, given: Options) -> None:
 
 def _refuse_inapplicable(requirements: Iterable[Requirement], found: Sequence[Assessment]) -> None:
     for requirement in requirements:
-        if found and not any(requirement in each.verdicts for each in found):
-            systems = [each.deployment.system for each in found if each.deployment]
+        if found and not any(requirement in assessment.verdicts for assessment in found):
+            systems = [assessment.deployment.system for assessment in found if assessment.deployment]
             known = dict.fromkeys(str(name) for system in systems for name in system.figure_names())
             raise UserError(
                 f"no election here has {requirement.figure}{nearest(str(requirement.figure), known)}"
@@ -148,7 +148,7 @@ def _apply_rules(found: Assessment, deployment: Deployment, requirements: Sequen
             found.on_guesses.append(requirement)
         else:
             found.pending.append(requirement)
-    is_timed = any(each.figure.group in TIMES for each in found.pending)
+    is_timed = any(requirement.figure.group in TIMES for requirement in found.pending)
     if is_timed and isinstance(system, LeaseSystem) and not system.has_standby:
         election.report("no-standby")
 
@@ -189,13 +189,13 @@ def assess(
     detail: Detail,
 ) -> None:
     """Add the figures and the verdicts to each election. `earlier` has the elections to compare with."""
-    for each in linted:
-        if each.deployment and each.deployment.is_simulated:
-            is_gate = detail == "summary" and each.election.options.require and earlier is None
-            each.detail = "findings" if is_gate else detail
-            _measure(runner, each, each.deployment, has_screen=detail != "findings")
+    for assessment in linted:
+        if assessment.deployment and assessment.deployment.is_simulated:
+            is_gate = detail == "summary" and assessment.election.options.require and earlier is None
+            assessment.detail = "findings" if is_gate else detail
+            _measure(runner, assessment, assessment.deployment, has_screen=detail != "findings")
             if earlier is not None:
-                _compare(runner, each, _counterpart(each, linted, earlier))
+                _compare(runner, assessment, _counterpart(assessment, linted, earlier))
 
 
 def _plan(system: System, detail: Detail) -> tuple[list[FigureName], list[LimitKey]]:
@@ -216,7 +216,10 @@ def _plan(system: System, detail: Detail) -> tuple[list[FigureName], list[LimitK
 
 
 def _verdicts(requirements: Iterable[Requirement], measured: Measurement) -> dict[Requirement, bool]:
-    return {each: each.is_met_by(measured.figures.get(each.figure)) for each in requirements}
+    return {
+        requirement: requirement.is_met_by(measured.figures.get(requirement.figure))
+        for requirement in requirements
+    }
 
 
 def _measure(runner: ExperimentRunner, found: Assessment, deployment: Deployment, has_screen: bool) -> None:
@@ -231,7 +234,7 @@ def _measure(runner: ExperimentRunner, found: Assessment, deployment: Deployment
     if not measured.is_stable:
         found.election.findings.append(deployment.finding("no-stable-leader", *system.timers))
         return
-    unmet = [each for each in dict.fromkeys(found.pending) if not found.verdicts[each]]
+    unmet = [requirement for requirement in dict.fromkeys(found.pending) if not found.verdicts[requirement]]
     if not all(_verdicts(found.goals, measured).values()) and (
         best := recommend(runner, system, found.goals)
     ):
@@ -242,8 +245,12 @@ def _measure(runner: ExperimentRunner, found: Assessment, deployment: Deployment
         found.proposal = measure(runner, best, shown)
         measured = measure(runner, system, shown | wanted, cases, limits)
     found.measured = measured
-    found.election.findings += [_unmet(found, deployment, each, measured) for each in unmet]
-    found.election.findings += [_on_guess(found, deployment, each, measured) for each in found.on_guesses]
+    found.election.findings += [
+        _report_unmet(found, deployment, requirement, measured) for requirement in unmet
+    ]
+    found.election.findings += [
+        _report_guess(found, deployment, requirement, measured) for requirement in found.on_guesses
+    ]
     # Each battery meets some limit of the model, which its screen lists. Those behind a verdict are findings.
     decisive = {name: () for name in system.failover_figures if name in wanted} | required
     for deviation in measure(runner, system, decisive).deviations.items():
@@ -271,7 +278,7 @@ def _advise(
     return f"{fix.strip()} {system.explanation(requirement.figure)}".strip()
 
 
-def _unmet(
+def _report_unmet(
     found: Assessment, deployment: Deployment, requirement: Requirement, measured: Measurement
 ) -> FileFinding:
     return deployment.finding(
@@ -283,7 +290,7 @@ def _unmet(
     )
 
 
-def _on_guess(
+def _report_guess(
     found: Assessment, deployment: Deployment, requirement: Requirement, measured: Measurement
 ) -> FileFinding:
     keys, figure = deployment.guesses_behind(requirement.figure), measured.figures[requirement.figure]
@@ -300,8 +307,13 @@ def _on_guess(
 
 def _trade_off(deployment: Deployment, other: System) -> tuple[FigureName, ...]:
     """Return the figures that show what another configuration gains and costs."""
-    system, still_off = deployment.system, [each.name for each in other.safeguards()]
-    names = [name for each in system.safeguards() if each.name not in still_off for name in each.figures]
+    system, still_off = deployment.system, [safeguard.name for safeguard in other.safeguards()]
+    names = [
+        name
+        for safeguard in system.safeguards()
+        if safeguard.name not in still_off
+        for name in safeguard.figures
+    ]
     if any(other.values[key] != system.values[key] for key in system.timers):
         slow = system.failover_figures[1]
         names.append(slow if slow in other.figure_names() else FigureName("failover_time", "max"))
@@ -314,13 +326,16 @@ def _alternatives(deployment: Deployment, detail: Detail) -> Iterator[Alternativ
     """Yield the safeguards that are off and, for the full screen, about half and twice the timeout."""
     system = deployment.system
     if detail == "summary":
-        yield from (each._replace(figures=each.figures[:1]) for each in system.safeguards())
+        yield from (safeguard._replace(figures=safeguard.figures[:1]) for safeguard in system.safeguards())
     if detail != "full":
         return
     yield from system.safeguards()
     series = next(system.candidates(0))
     for name, factor in (("shorter", 0.5), ("longer", 2)):
-        by_distance = {abs(math.log(each.timeout_ns / system.timeout_ns / factor)): each for each in series}
+        by_distance = {
+            abs(math.log(candidate.timeout_ns / system.timeout_ns / factor)): candidate
+            for candidate in series
+        }
         other = by_distance[min(by_distance)] if by_distance else system
         if (other.timeout_ns - system.timeout_ns) * (factor - 1) > 0:
             yield Alternative(name, other, _trade_off(deployment, other))
@@ -331,20 +346,24 @@ def _counterpart(
 ) -> Deployment | None:
     """Return the same election in the earlier files: the only one of its system, or the one with its name."""
     election = found.election
-    old = [each for each in earlier if each.election.system == election.system]
-    new = [each.election for each in now if each.deployment and each.election.system == election.system]
+    old = [previous for previous in earlier if previous.election.system == election.system]
+    new = [
+        assessment.election
+        for assessment in now
+        if assessment.deployment and assessment.election.system == election.system
+    ]
     if max(len(old), len(new)) > 1:
-        old = [each for each in old if each.election.name == election.name]
-        new = [each for each in new if each.name == election.name]
+        old = [previous for previous in old if previous.election.name == election.name]
+        new = [current for current in new if current.name == election.name]
     return old[new.index(election)] if len(old) == len(new) else None
 
 
 def report_removed(now: Sequence[Assessment], earlier: Sequence[Deployment]) -> Iterator[FileFinding]:
     """Yield a finding for each earlier election to which none corresponds."""
-    kept = [_counterpart(each, now, earlier) for each in now if each.deployment]
-    for each in earlier:
-        if each not in kept:
-            yield each.finding("election-removed")
+    kept = [_counterpart(assessment, now, earlier) for assessment in now if assessment.deployment]
+    for previous in earlier:
+        if previous not in kept:
+            yield previous.finding("election-removed")
 
 
 def _compare(runner: ExperimentRunner, found: Assessment, old: Deployment | None) -> None:

@@ -24,7 +24,7 @@ def charts(found: Assessment) -> list[Plot]:
         for label, measured in measurements.items()
         if measured
         for case, sample in measured.samples.items()
-        if not case.size and any(each.failover for each in sample.outcomes)
+        if not case.size and any(outcome.failover for outcome in sample.outcomes)
     }
     if not samples:
         return []

@@ -82,7 +82,7 @@ class Deployment:
             keys.update(_BEHIND_MACHINE_FAILURES)
         if not all(figure.group in LIMITS for figure in figures):
             keys.add("members")  # with too few, there is no failover at all
-        if FigureName("outage", "any") in figures or any(each.subject in OF_ENSEMBLE for each in figures):
+        if FigureName("outage", "any") in figures or any(figure.subject in OF_ENSEMBLE for figure in figures):
             keys.add("servers")
         return tuple(key for key in self.guessed if key in keys)
 
@@ -114,7 +114,10 @@ class Deployment:
 
 def deployments_of(files: ParsedFiles) -> list[Deployment | None]:
     """Return the deployment of each election in the files, or None where the status is not `ok`."""
-    return [deployment_of(each, files.metrics) if each.status == "ok" else None for each in files.elections]
+    return [
+        deployment_of(election, files.metrics) if election.status == "ok" else None
+        for election in files.elections
+    ]
 
 
 def deployment_of(election: ConfiguredElection, metrics: Sequence[EtcdMetrics]) -> Deployment:
@@ -129,7 +132,7 @@ def deployment_of(election: ConfiguredElection, metrics: Sequence[EtcdMetrics]) 
     values = {key: setting.value for key, setting in settings.items()}
     guessed = [key for key, setting in settings.items() if setting.origin == "guessed"]
     if election.members is None:
-        scraped = [Count(each.members, "peers", each.location) for each in metrics if each.members]
+        scraped = [Count(scrape.members, "peers", scrape.location) for scrape in metrics if scrape.members]
         election = replace(election, counts=election.counts + scraped)
     guessed += [key for key, count in election.numbers.items() if count.is_guess]
     numbers = {key: min(count.number, MEMBERS_MAX) for key, count in election.numbers.items()}
@@ -161,10 +164,10 @@ def _on_its_network(
     If the metrics cover several peers or members, the slowest is used.
     """
     options = election.options
-    trips = [(rtt_ns, str(each.location)) for each in metrics for rtt_ns in each.round_trip_ns.values()]
+    trips = [(rtt_ns, str(scrape.location)) for scrape in metrics for rtt_ns in scrape.round_trip_ns.values()]
     rtt_ns, source = max(trips) if trips and not options.rtt else (options.rtt or system.rtt_ns, "--rtt")
     network = f"a round trip of {format_duration(rtt_ns)} ({source})"
-    disks = [(each.fsync, each.location) for each in metrics if each.fsync]
+    disks = [(scrape.fsync, scrape.location) for scrape in metrics if scrape.fsync]
     if disks and not options.fsync:
         histogram, file = max(disks, key=lambda disk: disk[0].edges[disk[0].counts.index(disk[0].counts[-1])])
         return replace(system, rtt_ns=rtt_ns, fsync=histogram), [network, f"the fsync times of {file}"]
@@ -194,6 +197,6 @@ def _validated(deployment: Deployment) -> Deployment:
     if system.timeout_ns > PERIODS_MAX * system.period_ns:
         reason = f"a timeout of over {PERIODS_MAX:,} heartbeats takes too long to check; write a scenario"
         return replace(deployment, skip_reason=reason)
-    notes = [translated(each, settings) for each in notices if not isinstance(each, Remark)]
+    notes = [translated(notice, settings) for notice in notices if not isinstance(notice, Remark)]
     assumed = (*deployment.assumed, *system.assumptions())
     return replace(deployment, notes=(*deployment.notes, *notes), assumed=assumed)

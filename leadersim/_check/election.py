@@ -184,7 +184,9 @@ def translated(text: str, settings: Mapping[str, FileSetting]) -> str:
 
 def status_of(findings: Iterable[FileFinding]) -> Status:
     """Return the status that the first refusal among some findings gives, or `ok` if there is none."""
-    return next((status for each in findings for status, codes in CODES.items() if each.code in codes), "ok")
+    return next(
+        (status for finding in findings for status, codes in CODES.items() if finding.code in codes), "ok"
+    )
 
 
 CountSource = Literal["peers", "initial", "workload", "stated", "minimum", "guess"]
@@ -229,10 +231,10 @@ def size_of(counts: Iterable[Count], usual: int, discovers_peers: bool = False) 
         usual: The guess if they say nothing.
         discovers_peers: Whether a process becomes a member although the others do not list it.
     """
-    said = {each.source: each for each in sorted(counts, key=lambda each: each.number)}
+    said = {count.source: count for count in sorted(counts, key=lambda count: count.number)}
     running = said.get("workload") or said.get("stated")
     configured = said.get("peers") or said.get("initial")
-    hints = [each.number for each in said.values() if each.is_guess]
+    hints = [count.number for count in said.values() if count.is_guess]
     if configured and running:
         if running.number < configured.number:
             return Size(configured, running)
@@ -320,7 +322,7 @@ class ConfiguredElection:
     @property
     def is_replicated(self) -> bool:
         """Whether the files or the options show several members, even if they do not show how many."""
-        return self.size.running.number > 1 and any(each.number > 1 for each in self.counts)
+        return self.size.running.number > 1 and any(count.number > 1 for count in self.counts)
 
     @property
     def has_no_candidate(self) -> bool:

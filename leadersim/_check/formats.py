@@ -23,7 +23,9 @@ def _message(finding: FileFinding) -> str:
 
 def lines(findings: Sequence[FileFinding], look: terminal.Look | None = None) -> str:
     """Return a line for each finding, in the form that editors can follow. Only a terminal wraps it."""
-    texts = [f"{each.location}: {each.severity} [{each.code}] {_message(each)}" for each in findings]
+    texts = [
+        f"{finding.location}: {finding.severity} [{finding.code}] {_message(finding)}" for finding in findings
+    ]
     return terminal.render(Answer(blocks=[Code("\n".join(map(escape, texts)))]), look)
 
 
@@ -35,7 +37,9 @@ def election_as_dict(found: Assessment) -> dict[str, Any]:
         "name": election.name,
         "location": str(election.location),
         "status": election.status,
-        "requirements": [{"requirement": str(each), "ok": ok} for each, ok in found.verdicts.items()],
+        "requirements": [
+            {"requirement": str(requirement), "ok": ok} for requirement, ok in found.verdicts.items()
+        ],
     }
     if deployment is None:
         return values
@@ -45,8 +49,13 @@ def election_as_dict(found: Assessment) -> dict[str, Any]:
         "running": deployment.election.size.running.number,
         "coordinator": election.coordinator or None,
         "settings": {
-            key: {"name": each.name, "value": each.text(), "origin": each.origin, "source": each.source}
-            for key, each in deployment.settings.items()
+            key: {
+                "name": setting.name,
+                "value": setting.text(),
+                "origin": setting.origin,
+                "source": setting.source,
+            }
+            for key, setting in deployment.settings.items()
         },
         "guessed": list(deployment.guessed),
         "text": {"assumed": list(deployment.assumed), "notes": list(deployment.notes)},
@@ -54,8 +63,11 @@ def election_as_dict(found: Assessment) -> dict[str, Any]:
         "recommended": found.recommended or None,
         "before": found.before and _measurement_as_dict(deployment, found.before),
         "alternatives": {
-            name: {"changes": deployment.changes(each.system), **_measurement_as_dict(deployment, each)}
-            for name, each in found.alternatives.items()
+            name: {
+                "changes": deployment.changes(alternative.system),
+                **_measurement_as_dict(deployment, alternative),
+            }
+            for name, alternative in found.alternatives.items()
         },
     }
 
@@ -70,8 +82,8 @@ def _measurement_as_dict(deployment: Deployment, measured: Measurement) -> dict[
             "fault": case.fault,
             "size": case.size / SECOND or None,
             "runs": len(sample.outcomes),
-            "demoted": sum(each.is_demoted for each in sample.outcomes),
-            "replaced": sum(each.is_replaced for each in sample.outcomes),
+            "demoted": sum(outcome.is_demoted for outcome in sample.outcomes),
+            "replaced": sum(outcome.is_replaced for outcome in sample.outcomes),
             **{measure: sample.distribution(measure).as_dict() for measure in measures},
         })  # fmt: skip
     for (fault, kind), (size, beyond, number, _) in measured.limits.items():
@@ -82,15 +94,15 @@ def _measurement_as_dict(deployment: Deployment, measured: Measurement) -> dict[
         }
     figures = {
         str(name): {
-            "value": each.value,
-            "censored": each.censored,
+            "value": figure.value,
+            "censored": figure.censored,
             "guessed": list(deployment.guesses_behind(name)),
         }
-        for name, each in measured.figures.items()
+        for name, figure in measured.figures.items()
     }
     outcomes = measured.tolerance.outcomes if measured.tolerance else {}
     sequences = {
-        name: {"nodes": list(each.failures.nodes), "has_leader": each.has_leader}
-        for name, each in outcomes.items()
+        name: {"nodes": list(outcome.failures.nodes), "has_leader": outcome.has_leader}
+        for name, outcome in outcomes.items()
     }
     return {"figures": figures, "faults": faults, "limits": limits, "machine_failures": sequences}

@@ -125,9 +125,9 @@ class ToleranceSearch:
         found = []
         for seed in dict.fromkeys(map(self.system.seed, range(_SEEDS))):
             found.append(_Runs(self.system, seed).tolerance())
-            if not any(each.can_elect for each in found[-1].outcomes.values()):
+            if not any(outcome.can_elect for outcome in found[-1].outcomes.values()):
                 return found[-1]
-        return max(found, key=lambda each: sum(map(each.count, ORDERS)))
+        return max(found, key=lambda tolerance: sum(map(tolerance.count, ORDERS)))
 
 
 class _Runs:
@@ -153,7 +153,7 @@ class _Runs:
     def _shortest(self, is_at_once: bool) -> Outcome:
         def not_survived(count: int) -> Outcome | None:
             outcomes = map(self._outcome, self._worst_choices(count, is_at_once and count > 1))
-            return next((each for each in outcomes if not each.is_survived), None)
+            return next((outcome for outcome in outcomes if not outcome.is_survived), None)
 
         most = min(len(nodes) for nodes in self._system.failing_nodes if nodes)
         found = not_survived(bisect_left(range(most), True, lo=1, key=lambda n: bool(not_survived(n))))

@@ -58,7 +58,7 @@ class CaseSample:
         After a partition with a failover, the client beside the old primary stays cut off whatever the
         settings are. The time to recovery is therefore that of the failover.
         """
-        is_failover = all(each.is_replaced and each.failover for each in self.outcomes)
+        is_failover = all(outcome.is_replaced and outcome.failover for outcome in self.outcomes)
         if measure == "outage" and self.case.fault == "partition" and is_failover:
             return "failover"
         return measure
@@ -67,7 +67,7 @@ class CaseSample:
         """Return "failover" or one of `HARMS` by the number of the run."""
         name = self.field(measure)
         # If the leader was lost and no change was timed, the outage is all that is known.
-        by_run = {each.number: [getattr(each, name) or each.outage] for each in self.outcomes}
+        by_run = {outcome.number: [getattr(outcome, name) or outcome.outage] for outcome in self.outcomes}
         return Distribution(measure, "count" if measure == "lost_writes" else "seconds", by_run)
 
     def figure(self, measure: str, statistic: str = "max") -> MeasuredFigure:
@@ -101,9 +101,9 @@ class Measurement:
     @property
     def deviations(self) -> dict[str, str]:
         """The warnings of the known deviations of the model that any of its runs met, by name."""
-        of_cases = (each.deviations for sample in self.samples.values() for each in sample.outcomes)
+        of_cases = (outcome.deviations for sample in self.samples.values() for outcome in sample.outcomes)
         searches = filter(None, (*self.limits.values(), self.tolerance))
-        return dict(chain(*of_cases, *(each.deviations for each in searches)))
+        return dict(chain(*of_cases, *(search.deviations for search in searches)))
 
 
 def measure(
@@ -205,7 +205,9 @@ def _figure(measured: Measurement, name: FigureName, sources: Sequence[FaultCase
     if group in TIMES:
         return samples[0].figure(system.measure_of(sources[0]), subject)
     if group in HARMS:
-        return max((sample.figure(group) for sample in samples), key=lambda each: (each.censored, each.value))
+        return max(
+            (sample.figure(group) for sample in samples), key=lambda figure: (figure.censored, figure.value)
+        )
     if group == MACHINE_FAILURES:
         assert measured.tolerance
         count = measured.tolerance.count(subject)

@@ -102,8 +102,10 @@ def _bound(group: str, text: str) -> float:
 def figures_of(requirements: Sequence[Requirement]) -> dict[FigureName, tuple[int, ...]]:
     """Return the figures that decide some requirements, as `measure` takes them."""
     return {
-        each.figure: tuple(other.reach_ns for other in requirements if other.figure == each.figure)
-        for each in requirements
+        requirement.figure: tuple(
+            other.reach_ns for other in requirements if other.figure == requirement.figure
+        )
+        for requirement in requirements
     }
 
 
@@ -113,7 +115,9 @@ def recommend(runner: ExperimentRunner, system: System, requirements: Sequence[R
     If the requirements conflict, the result meets either the upper or the lower bounds. It is None if no
     configuration meets even those. No timer or safeguard changes how many machines may fail.
     """
-    requirements = [each for each in requirements if each.figure.group != MACHINE_FAILURES]
+    requirements = [
+        requirement for requirement in requirements if requirement.figure.group != MACHINE_FAILURES
+    ]
     if _meets(runner, requirements, system):
         return None
     closest = None
@@ -126,9 +130,11 @@ def recommend(runner: ExperimentRunner, system: System, requirements: Sequence[R
 def _meets(runner: ExperimentRunner, requirements: Iterable[Requirement], system: System) -> bool:
     """Return whether a configuration meets requirements. Nothing is measured after the first that fails."""
     return all(
-        each.figure in system.figure_names()
-        and each.is_met_by(measure(runner, system, figures_of([each])).figures.get(each.figure))
-        for each in requirements
+        requirement.figure in system.figure_names()
+        and requirement.is_met_by(
+            measure(runner, system, figures_of([requirement])).figures.get(requirement.figure)
+        )
+        for requirement in requirements
     )
 
 
@@ -142,17 +148,23 @@ def _proposals(
             if helpful:
                 system = helpful
                 yield system
-    safety = [each for each in requirements if each.figure.group == "no_split_brain"]
-    margin_ns = max((each.reach_ns for each in safety if each.figure.subject in DELAYS), default=0)
-    is_fast = partial(_meets, runner, [each for each in requirements if each.is_upper_bound])
-    lower_bounds = [_with_headroom(each, system) for each in requirements if not each.is_upper_bound]
+    safety = [requirement for requirement in requirements if requirement.figure.group == "no_split_brain"]
+    margin_ns = max(
+        (requirement.reach_ns for requirement in safety if requirement.figure.subject in DELAYS), default=0
+    )
+    is_fast = partial(
+        _meets, runner, [requirement for requirement in requirements if requirement.is_upper_bound]
+    )
+    lower_bounds = [
+        _with_headroom(requirement, system) for requirement in requirements if not requirement.is_upper_bound
+    ]
     is_tolerant = partial(_meets, runner, lower_bounds)
     timeout_ns = system.timeout_ns
     for candidates in system.candidates(margin_ns):
-        series = [each for each in candidates if _meets(runner, safety, each)]
+        series = [candidate for candidate in candidates if _meets(runner, safety, candidate)]
         if not series:
             continue
-        here = bisect_left(series, timeout_ns, hi=len(series) - 1, key=lambda each: each.timeout_ns)
+        here = bisect_left(series, timeout_ns, hi=len(series) - 1, key=lambda candidate: candidate.timeout_ns)
         if is_fast(series[here]):
             found = _first(series[here:], is_tolerant)
         else:
@@ -174,7 +186,7 @@ def _with_headroom(requirement: Requirement, system: System) -> Requirement:
 
 def _safeguarded(system: System) -> Iterator[System]:
     """Yield the configuration with each safeguard, and then with all of them."""
-    yield from (each.system for each in system.safeguards())
+    yield from (safeguard.system for safeguard in system.safeguards())
     while remaining := system.safeguards():
         system = remaining[0].system
     yield system

@@ -69,7 +69,7 @@ class Check:
             return cls(files, linted, None, detail)
         old = read(before, options, is_earlier=True)
         earlier = list(filter(None, deployments_of(replace(old, metrics=old.metrics or files.metrics))))
-        unreadable = (each for each in old.findings if each.code in UNREADABLE)
+        unreadable = (finding for finding in old.findings if finding.code in UNREADABLE)
         findings = (*files.findings, *unreadable, *report_removed(linted, earlier))
         return cls(replace(files, findings=findings), linted, earlier, detail)
 
@@ -88,14 +88,14 @@ class Check:
 
     @property
     def _shown(self) -> list[FileFinding]:
-        if self._is_verbose or all(each.status == "disabled" for each in self._files.elections):
+        if self._is_verbose or all(election.status == "disabled" for election in self._files.elections):
             return self.findings  # the details say why there is no election
-        return [each for each in self.findings if each.severity is not Severity.DETAIL]
+        return [finding for finding in self.findings if finding.severity is not Severity.DETAIL]
 
     @property
     def _verdicts(self) -> list[bool | None]:
         """Whether each election meets each of its requirements."""
-        return [ok for each in self._assessments for ok in each.verdicts.values()]
+        return [ok for assessment in self._assessments for ok in assessment.verdicts.values()]
 
     @property
     def status(self) -> str:
@@ -105,10 +105,10 @@ class Check:
         requirement. "inconclusive": a file or a workload was not checked, or a requirement rests on a
         guess or on what was not simulated. "pass".
         """
-        if any(each.code in UNREADABLE for each in self.findings):
+        if any(finding.code in UNREADABLE for finding in self.findings):
             return "error"
         # Without findings, the search for mistakes has passed.
-        of_findings = [each.verdict for each in self.findings] or ["pass"]
+        of_findings = [finding.verdict for finding in self.findings] or ["pass"]
         return decide([*of_findings, *self._verdicts])
 
     @property
@@ -129,10 +129,15 @@ class Check:
         import pandas as pd
 
         rows = [
-            (each.election.name, str(name), *figure[:2], bool(each.deployment.guesses_behind(name)))
-            for each in self._assessments
-            if each.deployment and each.measured
-            for name, figure in each.measured.figures.items()
+            (
+                assessment.election.name,
+                str(name),
+                *figure[:2],
+                bool(assessment.deployment.guesses_behind(name)),
+            )
+            for assessment in self._assessments
+            if assessment.deployment and assessment.measured
+            for name, figure in assessment.measured.figures.items()
         ]
         return pd.DataFrame(rows, columns=["election", "figure", "value", "censored", "guessed"])
 
@@ -140,7 +145,7 @@ class Check:
         """Return what `--json` prints: `status`, `findings`, `elections`, and the options to `set`."""
         return {
             "status": self.status,
-            "findings": [each.as_dict() for each in self.findings],
+            "findings": [finding.as_dict() for finding in self.findings],
             "elections": list(map(formats.election_as_dict, self._assessments)),
             "set": self._suggest_options(is_complete=True),
         }
@@ -166,12 +171,14 @@ class Check:
             UserError: A file cannot be written.
         """
         paths = []
-        simulated = [(each, each.measured) for each in self._assessments if each.measured]
-        for number, (each, measured) in enumerate(simulated, start=1):
-            name = re.sub("[^a-z0-9]+", "-", each.election.name.lower())[-60:]
+        simulated = [
+            (assessment, assessment.measured) for assessment in self._assessments if assessment.measured
+        ]
+        for number, (assessment, measured) in enumerate(simulated, start=1):
+            name = re.sub("[^a-z0-9]+", "-", assessment.election.name.lower())[-60:]
             folder = Path(out, f"{number}-{name.strip('-')}") if len(simulated) > 1 else Path(out)
             scenarios = [*replays.scenarios(measured), replays.year(measured.system)]
-            for prefix, other in {**each.alternatives, "proposed": each.proposal}.items():
+            for prefix, other in {**assessment.alternatives, "proposed": assessment.proposal}.items():
                 if other:
                     scenarios += [s | {"name": f"{prefix}-{s['name']}"} for s in replays.scenarios(other)]
             for values in scenarios:
@@ -207,8 +214,8 @@ class Check:
 
     def _totals(self) -> Iterator[str]:
         """Yield the sentences behind the verdict."""
-        counts = Counter(each.severity for each in self.findings)
-        statuses = Counter(each.status for each in self._files.elections)
+        counts = Counter(finding.severity for finding in self.findings)
+        statuses = Counter(election.status for election in self._files.elections)
         skipped = statuses["skipped"] + statuses["unsupported"]
         elections = counted(statuses.total() - statuses["disabled"] - skipped, "election")
         errors = counted(counts[Severity.ERROR], "error")
@@ -221,7 +228,9 @@ class Check:
         elif self._files.options.require:
             yield "No requirement was checked."
         if self.status == "inconclusive":
-            titles = dict.fromkeys(each.title for each in self.findings if each.verdict == "inconclusive")
+            titles = dict.fromkeys(
+                finding.title for finding in self.findings if finding.verdict == "inconclusive"
+            )
             yield f"See the findings on {listed(list(titles))}."
 
     def _overview(self) -> Answer:

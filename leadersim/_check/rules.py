@@ -25,7 +25,7 @@ def lint(deployment: Deployment) -> list[FileFinding]:
     rules = [_voters, _not_simulated, _of_the_product]
     if deployment.is_simulated:
         rules = [_voters, _guesses, _of_the_product, _release_on_cancel]
-    return [each for rule in (*rules, _single_server, _leaving) for each in rule(deployment)]
+    return [finding for rule in (*rules, _single_server, _leaving) for finding in rule(deployment)]
 
 
 def _not_simulated(deployment: Deployment) -> Iterator[FileFinding]:

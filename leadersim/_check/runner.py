@@ -89,13 +89,13 @@ class ExperimentRunner:
     def run(self, experiments: Iterable[Experiment]) -> list[Any]:
         """Return the results in the same order. Raise SweepLost if worker processes keep dying."""
         wanted = list(experiments)
-        cached = {each: _load(each) for each in wanted if each not in self.results}
+        cached = {experiment: _load(experiment) for experiment in wanted if experiment not in self.results}
         self.asked += len(cached)
-        self.results |= {each: result for each, result in cached.items() if result is not None}
-        missing = [each for each in cached if each not in self.results]
+        self.results |= {experiment: result for experiment, result in cached.items() if result is not None}
+        missing = [experiment for experiment in cached if experiment not in self.results]
         if len(missing) > 1 and type(self._pool) is Pool:  # a check that is cached starts no process
             self._pool = pool_for(None, self._jobs)
         for experiment, result in zip(missing, self._pool.map(methodcaller("run"), missing), strict=True):
             self.results[experiment] = result
             _store(experiment, result)
-        return [self.results[each] for each in wanted]
+        return [self.results[experiment] for experiment in wanted]

@@ -32,7 +32,8 @@ def screens(assessments: Iterable[Assessment], with_charts: bool) -> Iterator[An
             groups.setdefault((deployment.system, repr(answer)), (answer, found, []))[2].append(deployment)
     for answer, found, group in groups.values():
         places = [
-            Paragraph(each.election.location.with_name(each.election.name), minor=True) for each in group
+            Paragraph(deployment.election.location.with_name(deployment.election.name), minor=True)
+            for deployment in group
         ]
         if with_charts:
             from leadersim._check.chart import charts  # imported late: it needs matplotlib
@@ -125,7 +126,7 @@ def _tolerance(found: Assessment, deployment: Deployment, measured: Measurement)
         if not figures[name].value:
             yield f"Even {case.size_text} of {system.noun(case.fault)} can cost the {leader} its role."
         elif number is not None and (sample := measured.samples.get(case)):
-            demoted = sum(each.is_demoted for each in sample.outcomes)
+            demoted = sum(outcome.is_demoted for outcome in sample.outcomes)
             yield f"At {case.size_text}, it lost its role in {demoted} of {len(sample.outcomes)} runs."
         yield system.explanation(name)
         for changes, figure in _safeguards(found, deployment, measured, name):
@@ -136,14 +137,14 @@ def _safeguards(
     found: Assessment, deployment: Deployment, measured: Measurement, name: FigureName
 ) -> Iterator[tuple[list[str], MeasuredFigure]]:
     """Yield the settings of each safeguard that is meant for a figure and improves it, and the new figure."""
-    for each in deployment.system.safeguards():
-        figure = found.alternatives[each.name].figures.get(name)
+    for safeguard in deployment.system.safeguards():
+        figure = found.alternatives[safeguard.name].figures.get(name)
         if (
             figure
-            and name == each.figures[0]
+            and name == safeguard.figures[0]
             and _direction(name, measured.figures[name], figure) == "better"
         ):
-            yield deployment.changes(each.system), figure
+            yield deployment.changes(safeguard.system), figure
 
 
 def _loss(
@@ -227,8 +228,8 @@ def _table(heading: str, titles: Iterable[str], rows: Iterable[Sequence[str]], *
 
 def _tables(found: Assessment, deployment: Deployment, measured: Measurement) -> Iterator[Block]:
     rows = [
-        [str(each), "" if ok is None else measured.figures[each.figure].text, _VERDICTS[ok]]
-        for each, ok in found.verdicts.items()
+        [str(requirement), "" if ok is None else measured.figures[requirement.figure].text, _VERDICTS[ok]]
+        for requirement, ok in found.verdicts.items()
     ]
     if rows:
         yield Table([Column(), Column(kind="number"), Column()], rows)
@@ -294,7 +295,7 @@ def _limit(measured: Measurement, fault: str, kind: LimitKind) -> str:
 def _harms(measured: Measurement) -> Section:
     rows = []
     for case, sample in measured.samples.items():
-        replaced = f"{sum(each.is_replaced for each in sample.outcomes)}/{len(sample.outcomes)}"
+        replaced = f"{sum(outcome.is_replaced for outcome in sample.outcomes)}/{len(sample.outcomes)}"
         worst = [sample.figure(measure).text for measure in HARMS]
         if case.fault in WITHOUT_LAG:
             worst[1:] = "", ""
@@ -311,14 +312,14 @@ def _harms(measured: Measurement) -> Section:
 def _difference(deployment: Deployment, old: Measurement, new: Measurement) -> Iterator[list[str]]:
     """Yield a row for each setting in which two configurations differ, and for each figure of both."""
     for key, setting in deployment.settings.items():
-        values = [each.system.values.get(key, setting.value) for each in (old, new)]
+        values = [measured.system.values.get(key, setting.value) for measured in (old, new)]
         if values[0] != values[1] and key not in new.system.derived:
             yield [setting.name or key, *map(setting.text, values), ""]
     if old.system.members != new.system.members:
         before = f"{MEMBERS_MAX} or more" if old.system.members == MEMBERS_MAX else str(old.system.members)
         yield [f"{new.system.member_noun}s", before, str(deployment.election.size.known.number), ""]
     if not (old.is_stable and new.is_stable):
-        yield ["stable leader", *("yes" if each.is_stable else "no" for each in (old, new)), ""]
+        yield ["stable leader", *("yes" if measured.is_stable else "no" for measured in (old, new)), ""]
     for name, figure in new.figures.items():
         if earlier := old.figures.get(name):
             label = f"{name} (guessed)" if deployment.guesses_behind(name) else str(name)
@@ -340,25 +341,29 @@ def _direction(name: FigureName, old: MeasuredFigure, new: MeasuredFigure) -> st
 def _attributed(group: Sequence[Deployment], lines: Sequence[Sequence[str]]) -> Iterator[str]:
     """Yield the lines of each election once. Those that apply only to some begin with their names."""
     for line in dict.fromkeys(chain(*lines)):
-        names = [each.election.name for each, own in zip(group, lines, strict=True) if line in own]
+        names = [
+            deployment.election.name for deployment, own in zip(group, lines, strict=True) if line in own
+        ]
         yield line if len(names) == len(group) else f"{', '.join(names)}: {line}"
 
 
 def _notes(group: Sequence[Deployment], found: Assessment) -> Table:
-    files = {each.election.location.file for each in group}
+    files = {deployment.election.location.file for deployment in group}
     sources: dict[str, dict[str, None]] = {}
-    for setting in chain(*(each.settings.values() for each in group)):
+    for setting in chain(*(deployment.settings.values() for deployment in group)):
         source = setting.source
         if setting.location and {setting.location.file} != files:
             source = f"{setting.location.file}, {source}"
         sources.setdefault(setting.spelled(), {})[source] = None
     parts = {
         "Settings": [f"{spelled} ({'; '.join(places)})" for spelled, places in sources.items()],
-        "Notes": list(_attributed(group, [each.notes for each in group])),
+        "Notes": list(_attributed(group, [deployment.notes for deployment in group])),
     }
     if found.measured and found.measured.figures:
-        reported = [each.fields["name"] for each in found.election.findings if each.code == MODEL_LIMIT]
+        reported = [
+            finding.fields["name"] for finding in found.election.findings if finding.code == MODEL_LIMIT
+        ]
         parts["Limits"] = [text for name, text in found.measured.deviations.items() if name not in reported]
-        parts["Assumed"] = ["; ".join(_attributed(group, [each.assumed for each in group]))]
+        parts["Assumed"] = ["; ".join(_attributed(group, [deployment.assumed for deployment in group]))]
     rows = [["" if n else label, line] for label, lines in parts.items() for n, line in enumerate(lines)]
     return Table([Column(), Column()], rows)

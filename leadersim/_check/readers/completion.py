@@ -18,7 +18,7 @@ from leadersim._check.election import (
     status_of,
 )
 from leadersim._check.readers.draft import EVERY_KEY, Draft
-from leadersim._check.readers.placement import count_processes, guessed_servers, link, shared_machines
+from leadersim._check.readers.placement import count_processes, guess_servers, link, shared_machines
 from leadersim._check.readers.processes import ConfiguredProcess
 from leadersim._check.statements import Statement
 from sim.errors import UserError
@@ -101,7 +101,7 @@ def _select(clusters: list[list[Draft]], statement: Statement) -> list[list[Draf
 
 def _list_keys(draft: Draft) -> list[str]:
     keys = [*draft.settings, *draft.optional, *draft.numbers]
-    if guessed_servers(draft) is not None:
+    if guess_servers(draft) is not None:
         return [*keys, "servers", "shared_machines"]
     return [*keys, "shared_machines"] if draft.system == "sentinel" else keys
 
@@ -214,7 +214,7 @@ def _state_counts(draft: Draft) -> None:
 
 
 def _size_coordinator(draft: Draft, coordinator: ConfiguredElection | None) -> None:
-    counts, stated = guessed_servers(draft), _get_stated(draft, "servers")
+    counts, stated = guess_servers(draft), _get_stated(draft, "servers")
     if counts is None:
         return
     if coordinator:
@@ -262,13 +262,17 @@ def _choose_representative(members: list[Draft]) -> Draft:
         refused.refusals = [refusal for member in members for refusal in member.refusals]
         return refused
     # Patroni's members share the settings of the one that creates the cluster, so the others need none.
-    creators = [each for each in members if each.system == "patroni" and each.settings["ttl"].location]
+    creators = [
+        member for member in members if member.system == "patroni" and member.settings["ttl"].location
+    ]
     compared = creators or members
     values = [tuple(member.values.items()) for member in compared]
     usual = compared[values.index(Counter(values).most_common(1)[0][0])]
     for member in members:
-        known = [(each.code, each.fields) for each in usual.findings]
-        usual.findings += [each for each in member.findings if (each.code, each.fields) not in known]
+        known = [(finding.code, finding.fields) for finding in usual.findings]
+        usual.findings += [
+            finding for finding in member.findings if (finding.code, finding.fields) not in known
+        ]
     for member in compared:
         for key, setting in member.settings.items():
             other = usual.settings.get(key, setting)
@@ -288,10 +292,10 @@ def _choose_refusal(draft: Draft) -> FileFinding:
     """Return the one refusal that is reported. It asks for the missing keys of all of them."""
     reason = draft.refusals[0]
     if draft.status != "disabled":
-        reason = next((each for each in draft.refusals if status_of([each]) == "invalid"), reason)
+        reason = next((refusal for refusal in draft.refusals if status_of([refusal]) == "invalid"), reason)
     elif draft.switch and _may_be_replicated(draft):
         return FileFinding("election-off", {"switch": draft.switch}, location=reason.location)
     if reason.missing:
-        missing = tuple(dict.fromkeys(key for each in draft.refusals for key in each.missing))
+        missing = tuple(dict.fromkeys(key for refusal in draft.refusals for key in refusal.missing))
         return replace(reason, missing=missing)
     return reason

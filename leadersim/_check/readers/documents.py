@@ -13,7 +13,7 @@ import textwrap
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Any, Literal
+from typing import Literal, Protocol
 
 import yaml
 
@@ -95,7 +95,7 @@ class ConfigNode:
         return self.keys[key] if key in self.keys else ConfigNode()
 
     @property
-    def each(self) -> list[ConfigNode]:
+    def as_list(self) -> list[ConfigNode]:
         """The items of a list, or else the node itself, unless it is empty."""
         return self.items or ([self] if self else [])
 
@@ -112,7 +112,7 @@ class ConfigNode:
             nodes = list(dict.fromkeys(item for node in found for item in node.items or [node]))
         return nodes
 
-    def saying(self, text: str) -> ConfigNode:
+    def with_text(self, text: str) -> ConfigNode:
         """Return a scalar with another text at the same place."""
         return ConfigNode(
             text, self.location, source=self.source, problem=self.problem, is_expanded=self.is_expanded
@@ -120,7 +120,7 @@ class ConfigNode:
 
     def part(self, text: str) -> ConfigNode:
         """Return a word or line of a command. It has the command's problem only if it is the unknown part."""
-        return replace(self.saying(text), problem=self.problem if UNKNOWN in text else "")
+        return replace(self.with_text(text), problem=self.problem if UNKNOWN in text else "")
 
 
 def doubt_values(values: dict[str, ConfigNode], problem: str) -> dict[str, ConfigNode]:
@@ -220,10 +220,10 @@ class ConfigDocument:
 
         Documents of another namespace are left out.
         """
-        others = [each for each in others if len({each.namespace, self.namespace} - {""}) < 2]
+        others = [other for other in others if len({other.namespace, self.namespace} - {""}) < 2]
         folder = Path(self.location.file).parent
-        beside = [each for each in others if Path(each.location.file).parent == folder]
-        return [each for each in beside if each.location.file == self.location.file] or beside or others
+        beside = [other for other in others if Path(other.location.file).parent == folder]
+        return [other for other in beside if other.location.file == self.location.file] or beside or others
 
 
 def printable(name: str) -> str:
@@ -247,7 +247,7 @@ def parse(document: ConfigDocument, errors: list[Unreadable], depth: int = 0) ->
         if "kind: CustomResourceDefinition" in part.lines:  # most of a bundle, and never a setting
             continue
         try:
-            inner = _as_yaml(part) if is_yaml else _as_text(part)
+            inner = _parse_yaml(part) if is_yaml else _parse_text(part)
         except Unreadable as error:
             errors.append(error)
             continue
@@ -266,7 +266,7 @@ def _parse_inner(
             yield from parse(child, errors if is_file else [], depth)
 
 
-def _as_text(document: ConfigDocument) -> list[ConfigDocument]:
+def _parse_text(document: ConfigDocument) -> list[ConfigDocument]:
     """Parse HCL. From other text, cut out the here-documents, and return them."""
     document.budget.spend(3 * sum(len(line) + 1 for line in document.lines))
     inner = []
@@ -286,7 +286,7 @@ def _as_text(document: ConfigDocument) -> list[ConfigDocument]:
         raise Unreadable(document.location, IS_TEMPLATE)
     if _HCL.search(text):
         document.lines = [re.sub(r"<<-?\w+$", '""', line) for line in document.lines]
-        document.syntax, document.root = "hcl", _hcl(document)
+        document.syntax, document.root = "hcl", _build_hcl(document)
     return inner
 
 
@@ -306,11 +306,11 @@ def cut_here_documents(lines: list[str]) -> dict[int, list[str]]:
     return contents
 
 
-def _as_yaml(document: ConfigDocument) -> list[ConfigDocument]:
+def _parse_yaml(document: ConfigDocument) -> list[ConfigDocument]:
     """Parse YAML or JSON, and return the strings that may be documents."""
     document.syntax = "tree"
     try:
-        document.root = _yaml(document)
+        document.root = _build_yaml(document)
     except Unreadable:
         text = "\n".join(document.lines)
         if _TEMPLATE.search(text) or ("${" in text and text.startswith("{")):
@@ -329,7 +329,7 @@ def _as_yaml(document: ConfigDocument) -> list[ConfigDocument]:
 def _is_deployment(root: ConfigNode) -> bool:
     """Return whether a document is for Kubernetes, Compose, RKE, cloud-init or Talos."""
     return any(
-        node["kind"] or node.keys.keys() & {"services", "write_files", "machine"} for node in root.each
+        node["kind"] or node.keys.keys() & {"services", "write_files", "machine"} for node in root.as_list
     )
 
 
@@ -366,28 +366,30 @@ def _walk(trail: Trail, seen: set[ConfigNode]) -> Iterator[Trail]:
                 yield from _walk((*trail, child), seen)
 
 
-def _yaml(document: ConfigDocument) -> ConfigNode:
+def _build_yaml(document: ConfigDocument) -> ConfigNode:
     """Build the tree from events, because PyYAML's own composer overflows the stack on deep nesting."""
     events = yaml.parse("\n".join(document.lines), Loader=getattr(yaml, "CSafeLoader", yaml.SafeLoader))
     anchors: dict[str | None, tuple[ConfigNode, int]] = {}  # each with the steps that it took
 
-    def build(event: Any, depth: int) -> ConfigNode:
+    def build(event: yaml.NodeEvent, depth: int) -> ConfigNode:
         before = document.budget.steps
         document.budget.spend(2 + depth // 8 + len(getattr(event, "value", "")) // 16)
+        assert event.start_mark
+        assert event.end_mark
         first, last = event.start_mark.line, event.end_mark.line
         node = ConfigNode(location=document.at(first))
         if depth > DEPTH_MAX:
             raise Unreadable(node.location, "this is nested too deeply to be a configuration file")
         if isinstance(event, yaml.AliasEvent):
-            node, steps = anchors.get(event.anchor, (node.saying(UNKNOWN), 0))
+            node, steps = anchors.get(event.anchor, (node.with_text(UNKNOWN), 0))
             document.budget.spend(steps)
             return node
         if isinstance(event, yaml.ScalarEvent):
-            node.text = _scalar(event)
+            node.text = _read_scalar(event)
             node.is_null = event.implicit[0] and not node.text
             node.source = document.source(first, last) if last > first else ()
         else:
-            while not isinstance(child := next(events), yaml.CollectionEndEvent):
+            while isinstance(child := next(events), yaml.NodeEvent):
                 node.items.append(build(child, depth + 1))
             if isinstance(event, yaml.MappingStartEvent):
                 _pair_up(node)
@@ -402,7 +404,7 @@ def _yaml(document: ConfigDocument) -> ConfigNode:
     return roots[0] if roots else ConfigNode()
 
 
-def _scalar(event: Any) -> str:
+def _read_scalar(event: yaml.ScalarEvent) -> str:
     if re.match(r"![^!]", event.tag or ""):
         return UNKNOWN
     return "" if event.implicit[0] and event.value in ("~", "null") else str(event.value)
@@ -416,14 +418,22 @@ def _pair_up(node: ConfigNode) -> None:
             raise Unreadable(key.location, "a key is not text; correct this line")
         if key.text != "<<":
             node.keys[key.text] = value
-        elif any(merged.text for merged in value.each):  # it could add any setting
+        elif any(merged.text for merged in value.as_list):  # it could add any setting
             raise Unreadable(key.location, "the mapping that is merged here is not in the file; write it out")
         else:
-            for name, inherited in (pair for merged in value.each for pair in merged.keys.items()):
+            for name, inherited in (pair for merged in value.as_list for pair in merged.keys.items()):
                 node.keys.setdefault(name, inherited)
 
 
-def _hcl(document: ConfigDocument) -> ConfigNode:
+class _Token(Protocol):
+    """A token of the lexer of HCL."""
+
+    type: str
+    value: str
+    lineno: int
+
+
+def _build_hcl(document: ConfigDocument) -> ConfigNode:
     """Build the tree from tokens, because the library's parser drops line numbers.
 
     Consul, Vault and Nomad read HCL 1, whose quoted keys and commas a parser of HCL 2 rejects.
@@ -438,7 +448,7 @@ def _hcl(document: ConfigDocument) -> ConfigNode:
     root = ConfigNode(location=document.location)
     try:
         for key in tokens:
-            _hcl_attribute(root, key, tokens, document)
+            _add_hcl_attribute(root, key, tokens, document)
     except (ValueError, StopIteration, IndexError, RecursionError):
         fix = "replace its variables" if "${" in "".join(document.lines) else "correct this line"
         line = lexer.lex.lineno if lexer.lex.lineno < len(document.lines) else line  # not past the end
@@ -446,7 +456,9 @@ def _hcl(document: ConfigDocument) -> ConfigNode:
     return root
 
 
-def _hcl_attribute(block: ConfigNode, key: Any, tokens: Iterator[Any], document: ConfigDocument) -> None:
+def _add_hcl_attribute(
+    block: ConfigNode, key: _Token, tokens: Iterator[_Token], document: ConfigDocument
+) -> None:
     """Add `key = value` or `key "label" { ... }` to a block. A key may repeat, so each has a list."""
     token = next(tokens)
     if key.type not in ("IDENTIFIER", "STRING"):
@@ -454,20 +466,20 @@ def _hcl_attribute(block: ConfigNode, key: Any, tokens: Iterator[Any], document:
     if token.type in ("IDENTIFIER", "STRING"):
         if token.lineno != key.lineno:  # a variable on a line of its own can add any setting
             raise ValueError
-        _hcl_attribute(child := ConfigNode(location=document.at(key.lineno - 1)), token, tokens, document)
+        _add_hcl_attribute(child := ConfigNode(location=document.at(key.lineno - 1)), token, tokens, document)
     else:
-        child = _hcl_value(next(tokens) if token.type == "EQUAL" else token, tokens, document)
+        child = _build_hcl_value(next(tokens) if token.type == "EQUAL" else token, tokens, document)
     block.keys.setdefault(key.value, ConfigNode(location=child.location)).items.extend(child.items or [child])
 
 
-def _hcl_value(token: Any, tokens: Iterator[Any], document: ConfigDocument) -> ConfigNode:
+def _build_hcl_value(token: _Token, tokens: Iterator[_Token], document: ConfigDocument) -> ConfigNode:
     node = ConfigNode(location=document.at(token.lineno - 1))
     if token.type == "LEFTBRACE":
         while (key := next(tokens)).type != "RIGHTBRACE":
-            _hcl_attribute(node, key, tokens, document)
+            _add_hcl_attribute(node, key, tokens, document)
     elif token.type == "LEFTBRACKET":
         while (item := next(tokens)).type != "RIGHTBRACKET":
-            node.items.append(_hcl_value(item, tokens, document))
+            node.items.append(_build_hcl_value(item, tokens, document))
     else:
         node.text = str(token.value).lower() if token.type == "BOOL" else str(token.value)
     return node

@@ -49,7 +49,7 @@ _EXPECTED = {
 
 def value_of(entry: ConfigEntry, unit: Unit) -> int | None:
     """Return the value of a setting, or None if it is not one of this unit."""
-    text = (entry.node.each or [entry.node])[-1].text.strip()
+    text = (entry.node.as_list or [entry.node])[-1].text.strip()
     if unit == "flag":
         return 1 if entry.is_bare else _FLAGS.get(text.lower())
     if unit != "duration":
@@ -66,7 +66,9 @@ def is_placeholder(node: ConfigNode) -> bool:
 
 def hosts_in(*nodes: ConfigNode) -> list[str]:
     """Return the host of each address or URL in some lists. That of a template or a variable is ""."""
-    words = (word for node in nodes for item in node.each for word in re.split(r"[\s,]+", item.text[:5000]))
+    words = (
+        word for node in nodes for item in node.as_list for word in re.split(r"[\s,]+", item.text[:5000])
+    )
     addresses = (
         word.strip("'\"").rpartition("//")[2].rpartition("@")[2] for word in words if word.strip("[]")
     )
@@ -192,7 +194,7 @@ class Draft(ConfiguredElection):
         value = value_of(entry, unit)
         if value or (value is not None and (unit == "flag" or may_be_zero)):
             return value
-        name, node = printable(entry.name), (entry.node.each or [entry.node])[-1]
+        name, node = printable(entry.name), (entry.node.as_list or [entry.node])[-1]
         if is_placeholder(node):
             problem = node.problem or "is a template or an undefined variable; write it out"
             self.refuse("unresolved", f"{name} {problem}", entry.location, keys)
@@ -265,16 +267,21 @@ class Draft(ConfiguredElection):
             return
         timers = [key for key, setting in self.settings.items() if setting.unit != "flag"]
         guessed = [key for key in timers if self.settings[key].origin == "guessed"]
-        if fitting := self._fitting([key for key in guessed if self.settings[key].unit != "count"], check):
+        if fitting := self._find_fitting_values(
+            [key for key in guessed if self.settings[key].unit != "count"], check
+        ):
             self.settings |= {key: replace(self.settings[key], value=value) for key, value in fitting.items()}
             reason = "the program would reject the timers as they are guessed; give the real ones"
             self.refuse("unresolved", reason, missing=guessed)
             return
-        culprits = [self.settings[key] for key in [k for k in timers if self._fitting([k], check)] or timers]
-        location = next((each.location for each in culprits if each.location), None)
+        culprits = [
+            self.settings[key]
+            for key in [k for k in timers if self._find_fitting_values([k], check)] or timers
+        ]
+        location = next((culprit.location for culprit in culprits if culprit.location), None)
         self.refuse("invalid", translated(problem, self.settings), location)
 
-    def _fitting(self, keys: list[str], check: Callable[..., Iterable[str]]) -> dict[str, int]:
+    def _find_fitting_values(self, keys: list[str], check: Callable[..., Iterable[str]]) -> dict[str, int]:
         """Return other values for these settings with which all rules hold, if some multiples do."""
         for percentages in product((100, 50, 200, 20, 500, 10, 1000, 1, 10_000), repeat=len(keys)):
             values = {}

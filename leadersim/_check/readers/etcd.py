@@ -30,41 +30,43 @@ def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) ->
     """Yield a draft for each member of an etcd cluster."""
     files = [document for document in documents if document.root.keys.keys() & _FILE_KEYS]
     for process in processes:
-        has_settings = process.flags or any(process.variable(_variable(n)) for n in (*UNITS, "config-file"))
+        has_settings = process.flags or any(
+            process.variable(_name_variable(n)) for n in (*UNITS, "config-file")
+        )
         # A member without settings of its own is read from the file that it mounts.
         if _is_member(process) and (has_settings or not any(map(process.hosts, files))):
-            yield _of_process(process, files)
+            yield _read_process(process, files)
         elif _is_member(process):
             for document in filter(process.hosts, files):
                 document.doubt = "etcd reads this file only with --config-file, which its command lacks"
     for document in files:
         if not document.used:
-            yield _of_file(Draft.of("etcd", document), document)
+            yield _read_file(Draft.of("etcd", document), document)
 
 
 def _is_member(process: ConfiguredProcess) -> bool:
     if process.flag("listen-peer-urls") or process.runs(r"(coreos-)?etcd(-v?[\d.]+|-amd64|-arm64)?"):
         return not process.flag("version", "help", "h")
-    is_configured = any(process.variable(_variable(name)) for name in (*NAMES[:-1], "listen-peer-urls"))
+    is_configured = any(process.variable(_name_variable(name)) for name in (*NAMES[:-1], "listen-peer-urls"))
     return bool(is_configured or process.flag("election-timeout")) and not process.executable
 
 
-def _of_file(draft: Draft, document: ConfigDocument) -> Draft:
+def _read_file(draft: Draft, document: ConfigDocument) -> Draft:
     # Go's decoder of JSON, through which etcd reads YAML, ignores case.
     entries = [ConfigEntry(name.lower(), node, KEYED) for name, node in document.root.keys.items() if node]
     draft.ignore_misspelled(entries, UNITS)
     return _read(draft, {entry.name: entry for entry in entries}, "{}", KEYED)
 
 
-def _variable(name: str) -> str:
+def _name_variable(name: str) -> str:
     return f"ETCD_{name.upper().replace('-', '_')}"
 
 
-def _of_process(process: ConfiguredProcess, files: list[ConfigDocument]) -> Draft:
+def _read_process(process: ConfiguredProcess, files: list[ConfigDocument]) -> Draft:
     draft = Draft.of("etcd", process)
     names = (*NAMES, "advertise-client-urls")
     flags = {name: entry for name in names if (entry := process.flag(name))}
-    variables = {name: entry for name in names if (entry := process.variable(_variable(name)))}
+    variables = {name: entry for name in names if (entry := process.variable(_name_variable(name)))}
     proxy = process.flag("proxy") or process.variable("ETCD_PROXY")
     if process.subcommand in ("gateway", "grpc-proxy") or (proxy and proxy.node.text in ("on", "readonly")):
         return draft.refuse("disabled", "this etcd is a proxy; pass the configuration of a member")
@@ -78,7 +80,7 @@ def _of_process(process: ConfiguredProcess, files: list[ConfigDocument]) -> Draf
         if len(passed := process.files(files, config.node.text)) == 1:
             draft.use(passed[0])
             draft.doubt(config.node.problem and f"{config.name} {config.node.problem}")
-            return _of_file(draft, passed[0])
+            return _read_file(draft, passed[0])
         return _read(draft, {}, "{}", KEYED, in_file(config))
     for name in (name for name in NAMES if name in flags and name in variables):
         both = " and ".join(f"{e.name} (line {e.location.line})" for e in (flags[name], variables[name]))
@@ -109,7 +111,7 @@ def _read(
     """Read the entries. `pattern` and `template` say how the file would write a setting that it lacks."""
     process = draft.process
     version = process.version if process and process.installer != "rke" else None
-    releases = [preset for preset in SPEC.presets if _release(preset.name) <= (version or (3, 5))]
+    releases = [preset for preset in SPEC.presets if _parse_release(preset.name) <= (version or (3, 5))]
     preset = (releases or SPEC.presets[:1])[-1]
     stock = ClusterParameters(**preset.values())
     timers = (stock.heartbeat_interval, stock.election_timeout)
@@ -140,7 +142,7 @@ def _verify(draft: Draft) -> None:
         draft.adjust("election_timeout", raft.election_ticks * raft.tick)
 
 
-def _release(preset: str) -> tuple[int, ...]:
+def _parse_release(preset: str) -> tuple[int, ...]:
     """Return the version in the name of a preset, such as etcd-3.5."""
     return tuple(map(int, preset.removeprefix("etcd-").split(".")))
 
@@ -190,7 +192,7 @@ def metrics(text: str, file: str) -> EtcdMetrics | None:
     if not peers and histograms.ETCD_FSYNC not in lines:
         return None
 
-    def observed(name: str, samples: list[str], notices: list[str]) -> Histogram | None:
+    def read_histogram(name: str, samples: list[str], notices: list[str]) -> Histogram | None:
         try:
             buckets = histograms.add_up_series(samples, name, file)
             return histograms.from_buckets(buckets, None, notices) if any(buckets.values()) else None
@@ -199,9 +201,11 @@ def metrics(text: str, file: str) -> EtcdMetrics | None:
             raise Unreadable(Location(file), f"{problem}; pass the whole output of etcd's /metrics") from None
 
     samples = lines.get(histograms.ETCD_FSYNC)
-    fsync = observed(histograms.ETCD_FSYNC, samples, notes) if samples else None
+    fsync = read_histogram(histograms.ETCD_FSYNC, samples, notes) if samples else None
     trips = {
-        peer: found for peer in peers if (found := observed(histograms.ETCD_ROUND_TRIP, peers[peer], []))
+        peer: found
+        for peer in peers
+        if (found := read_histogram(histograms.ETCD_ROUND_TRIP, peers[peer], []))
     }
     if fsync is None and not trips:
         raise Unreadable(

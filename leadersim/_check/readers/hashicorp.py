@@ -53,22 +53,22 @@ def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) ->
     ]
     files.sort(key=lambda document: document.name)  # the order in which an agent merges those of a folder
     for document in files:
-        yield from _vault(document)
-    yield from _nomad(files)
-    yield from _consul(files, processes)
+        yield from _read_vault(document)
+    yield from _read_nomad(files)
+    yield from _read_consul(files, processes)
 
 
-def _last(documents: list[ConfigDocument], *path: str) -> ConfigEntry | None:
+def _find_last(documents: list[ConfigDocument], *path: str) -> ConfigEntry | None:
     """Return the last value at a path, as later files override earlier ones."""
     found = [(document, node) for document in documents for node in document.root.all(*path) if node.text]
-    return ConfigEntry(path[-1], found[-1][1], _template(found[-1][0])) if found else None
+    return ConfigEntry(path[-1], found[-1][1], _choose_template(found[-1][0])) if found else None
 
 
 def _is_json(document: ConfigDocument) -> bool:
     return document.syntax == "tree" and "".join(document.lines[:100]).lstrip().startswith("{")
 
 
-def _template(document: ConfigDocument) -> str:
+def _choose_template(document: ConfigDocument) -> str:
     if document.syntax == "hcl":
         return _HCL
     return '"{name}": {value}' if _is_json(document) else KEYED
@@ -79,33 +79,37 @@ def _read(draft: Draft, documents: list[ConfigDocument], *block: str, elsewhere:
         draft.use(document)
     spec = SPECS[draft.system]
     key = "performance_multiplier" if draft.system == "vault" else "raft_multiplier"
-    entry = _last(documents, *block, key)
+    entry = _find_last(documents, *block, key)
     if entry and entry.node.text == "0" and draft.system == "nomad":
         entry = None
-    if whole := _last(documents, *block):  # text in place of the block
+    if whole := _find_last(documents, *block):  # text in place of the block
         elsewhere = (
             f"may be set by the value of {whole.name} (line {whole.location.line}); write the block out"
         )
-    template = _template(documents[0]) if documents else _HCL
+    template = _choose_template(documents[0]) if documents else _HCL
     draft.take(key, entry, FileSetting(key, getattr(spec.parameters(), key), "count", template), elsewhere)
     for path, unit in _OPTIONAL[draft.system].items():
         name = path[-1]
         draft.optional[name] = FileSetting(name, getattr(spec.parameters(), name), unit, template)
-        if written := _last(documents, *path):
+        if written := _find_last(documents, *path):
             draft.take(name, written, draft.optional[name])
-    leaves = _last(documents, "leave_on_terminate")
+    leaves = _find_last(documents, "leave_on_terminate")
     if draft.system == "nomad" and leaves and value_of(leaves, "flag"):
         draft.report("leaves-on-terminate", leaves.location)
-    if misplaced := _last(documents, key):
+    if misplaced := _find_last(documents, key):
         draft.ignore(misplaced, f"it is outside the {' '.join(block)} block")
-    site = _last(documents, "region" if draft.system == "nomad" else "datacenter")
+    site = _find_last(documents, "region" if draft.system == "nomad" else "datacenter")
     if draft.process:
         site = draft.process.flag("datacenter") or site
-    named = _last(documents, "node_name") or _last(documents, "name") or _last(documents, *block, "node_id")
+    named = (
+        _find_last(documents, "node_name")
+        or _find_last(documents, "name")
+        or _find_last(documents, *block, "node_id")
+    )
     draft.member_name = named.node.text if named and not is_placeholder(named.node) else ""
     is_service = draft.process and not draft.process.workload  # often only the first has bootstrap_expect
     is_one_pod = draft.process and draft.process.workload and draft.process.replicas == 1
-    place = draft.location.file if draft.process else _place(draft.document)
+    place = draft.location.file if draft.process else _locate(draft.document)
     if is_one_pod and (draft.members or 0) > 1:  # each server may have a workload in a file of its own
         place = draft.document.namespace
     draft.site = site.node.text if site else ""
@@ -119,7 +123,7 @@ def _read(draft: Draft, documents: list[ConfigDocument], *block: str, elsewhere:
     return draft
 
 
-def _place(document: ConfigDocument) -> str:
+def _locate(document: ConfigDocument) -> str:
     """Return what the files of one cluster have in common."""
     return f"{document.location.file} {document.namespace}" if document.outer else ""
 
@@ -134,7 +138,7 @@ def _merge(
     ]
 
 
-def _vault(document: ConfigDocument) -> Iterator[Draft]:
+def _read_vault(document: ConfigDocument) -> Iterator[Draft]:
     """Yield the election of the storage backend that decides it, if the document has one."""
     kinds = ("raft", "consul", *OTHER_LOCKS, *WITHOUT_ELECTION)
     paths = [(key, kind) for key in ("ha_storage", "ha_backend", "storage", "backend") for kind in kinds]
@@ -154,28 +158,28 @@ def _vault(document: ConfigDocument) -> Iterator[Draft]:
             draft.count(joined if joined % 2 else joined + 1, "minimum")
         yield _read(draft, [document], key, kind)
     elif kind == "consul":
-        yield _vault_on_consul(draft, document, key)
+        yield _read_vault_on_consul(draft, document, key)
     elif kind in WITHOUT_ELECTION:
         yield draft.refuse("disabled", f'{key} "{kind}" has no election; {_CHECKED}')
     else:
         yield draft.refuse("unsupported", f'Vault on {key} "{kind}" is not supported yet; {_CHECKED}')
 
 
-def _vault_on_consul(draft: Draft, document: ConfigDocument, key: str) -> Draft:
+def _read_vault_on_consul(draft: Draft, document: ConfigDocument, key: str) -> Draft:
     """Read the options of the lock. The optional settings are those of Consul's servers."""
     draft.variant, draft.endpoints = "vault", hosts_in(*document.root.all(key, "consul", "address"))
     draft.addresses = hosts_in(*(document.root.all("cluster_addr") or document.root.all("api_addr")))
     draft.member_name = "".join(draft.addresses)
-    draft.cluster = draft.members, key, document.owner, _place(document)
-    usual, template = lock.ConsulLockParameters(), _template(document)
+    draft.cluster = draft.members, key, document.owner, _locate(document)
+    usual, template = lock.ConsulLockParameters(), _choose_template(document)
     for name in ("session_ttl", "lock_wait_time"):
-        entry = _last([document], key, "consul", name)
+        entry = _find_last([document], key, "consul", name)
         # Vault reads a bare number as seconds, but passes session_ttl on as text, and the lock refuses it.
         is_bare = name == "lock_wait_time" and entry and entry.node.text.isdigit()
         draft.take(
             name, entry, FileSetting(name, getattr(usual, name), "s" if is_bare else "duration", template)
         )
-        if misplaced := _last([document], name):
+        if misplaced := _find_last([document], name):
             draft.ignore(misplaced, f"it is outside the {key} consul block")
     for (*_, name), unit in _OF_SERVERS.items():
         draft.optional[name] = FileSetting(name, getattr(usual, name), unit, template)
@@ -183,13 +187,13 @@ def _vault_on_consul(draft: Draft, document: ConfigDocument, key: str) -> Draft:
     return draft
 
 
-def _nomad(files: list[ConfigDocument]) -> Iterator[Draft]:
+def _read_nomad(files: list[ConfigDocument]) -> Iterator[Draft]:
     keys = ("enabled", "raft_multiplier", "bootstrap_expect")
-    files = [file for file in files if any(_last([file], "server", key) for key in keys)]
-    mains = [file for file in files if _last([file], "server", "enabled")] or files[:1]
+    files = [file for file in files if any(_find_last([file], "server", key) for key in keys)]
+    mains = [file for file in files if _find_last([file], "server", "enabled")] or files[:1]
     for main in mains:
         documents, draft = _merge(main, mains, files), Draft.of("nomad", main)
-        expected, enabled = (_last(documents, "server", key) for key in ("bootstrap_expect", "enabled"))
+        expected, enabled = (_find_last(documents, "server", key) for key in ("bootstrap_expect", "enabled"))
         _count(draft, expected, main.root.all("server", "server_join", "retry_join"))
         if enabled and enabled.node.text == "false":
             yield draft.refuse("disabled", _CLIENT)
@@ -197,35 +201,38 @@ def _nomad(files: list[ConfigDocument]) -> Iterator[Draft]:
             yield _read(draft, documents, "server")
 
 
-def _consul(files: list[ConfigDocument], processes: list[ConfiguredProcess]) -> Iterator[Draft]:
+def _read_consul(files: list[ConfigDocument], processes: list[ConfiguredProcess]) -> Iterator[Draft]:
     """Yield the servers. Consul merges the files of a folder, so those without `server` apply to all."""
     paths = ("server",), ("bootstrap_expect",), ("performance", "raft_multiplier"), (_NO_PRE_VOTE,)
-    own = [document for document in files if any(_last([document], *path) for path in paths)]
+    own = [document for document in files if any(_find_last([document], *path) for path in paths)]
     # Nomad has these settings too, so a file with nothing else only adds to a server of Consul.
     files = [
         document
         for document in files
         if document in own
-        or (not document.root.all("server") and any(_last([document], *path) for path in _OPTIONAL["consul"]))
+        or (
+            not document.root.all("server")
+            and any(_find_last([document], *path) for path in _OPTIONAL["consul"])
+        )
     ]
-    mains = [document for document in files if _last([document], "server")]
+    mains = [document for document in files if _find_last([document], "server")]
     for process in processes:
         is_agent = process.runs("consul") and process.subcommand in ("", "agent", "consul")
         if is_agent or (process.executable == "agent" and "consul" in process.image):
-            yield from _consul_process(process, files, mains)
+            yield from _read_consul_process(process, files, mains)
     for document in sorted(own, key=lambda document: document not in mains):
         draft = Draft.of("consul", document)
-        role = _last([document], "server")
+        role = _find_last([document], "server")
         if role and role.node.text == "false":
             if not document.used:
                 yield draft.refuse("disabled", _CLIENT)
         elif not document.used:
             if not role:
                 draft.notes.append("the file does not say `server = true`; it is read as a server's")
-            yield _consul_server(draft, _merge(document, mains, files))
+            yield _read_consul_server(draft, _merge(document, mains, files))
 
 
-def _consul_process(
+def _read_consul_process(
     process: ConfiguredProcess, files: list[ConfigDocument], mains: list[ConfigDocument]
 ) -> Iterator[Draft]:
     draft, elsewhere = (
@@ -250,7 +257,7 @@ def _consul_process(
                 return  # one unit serves several agents, each of which is read from its own files
         documents += found if configs else []
         if is_folder and not (process.workload and process.workload.has_all_files):
-            if not _last(found, "performance", "raft_multiplier"):
+            if not _find_last(found, "performance", "raft_multiplier"):
                 draft.doubt(
                     "the agent reads a whole folder, in which another file may set the multiplier",
                     ["raft_multiplier"],
@@ -262,22 +269,24 @@ def _consul_process(
     if any(flag.name.endswith("-hcl") and "raft_multiplier" in flag.node.text for flag in process.flags):
         elsewhere = "is set by -hcl; pass that text as a file"
     draft.doubt(process.doubt or (elsewhere and f"raft_multiplier {elsewhere}"), ["raft_multiplier"])
-    role, expected = _last(documents, "server"), process.flag("bootstrap-expect")
+    role, expected = _find_last(documents, "server"), process.flag("bootstrap-expect")
     is_server = process.flag("server") or expected or (role and role.node.text != "false")
     if is_server or (elsewhere and not process.image):
-        yield _consul_server(draft, documents, expected, elsewhere)
+        yield _read_consul_server(draft, documents, expected, elsewhere)
 
 
-def _consul_server(
+def _read_consul_server(
     draft: Draft, documents: list[ConfigDocument], expected: ConfigEntry | None = None, elsewhere: str = ""
 ) -> Draft:
-    expected = expected or _last(documents, "bootstrap_expect")
+    expected = expected or _find_last(documents, "bootstrap_expect")
     flags = draft.process.flags if draft.process else []
     joined = [flag.node for flag in flags if flag.name.lstrip("-") == "retry-join"]
-    _count(draft, expected, joined + [node for each in documents for node in each.root.all("retry_join")])
-    if address := _last(documents, "advertise_addr") or _last(documents, "bind_addr"):
+    _count(
+        draft, expected, joined + [node for document in documents for node in document.root.all("retry_join")]
+    )
+    if address := _find_last(documents, "advertise_addr") or _find_last(documents, "bind_addr"):
         draft.addresses = hosts_in(address.node)
-    alone = _last(documents, "bootstrap")
+    alone = _find_last(documents, "bootstrap")
     expects_others = expected and (expected.node.count or 0) > 1
     if alone and value_of(alone, "flag") and expects_others:  # agent/config/builder.go
         draft.refuse(

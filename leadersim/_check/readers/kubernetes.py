@@ -24,7 +24,7 @@ from leadersim._check.readers.processes import (
     in_file,
     version_of,
 )
-from leadersim._check.readers.programs import KnownProgram, Version, known
+from leadersim._check.readers.programs import KnownProgram, Version, identify_program
 from protocols.api import SECOND
 from protocols.lease.kubernetes import KubernetesParameters, check
 
@@ -62,8 +62,8 @@ def _version(image: str) -> Version | None:
 
 def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) -> Iterator[Draft]:
     """Yield the elections of processes, then those of the blocks that no process reads, and of Leases."""
-    blocks = {document: found for document in documents if (found := list(_blocks(document)))}
-    drafts = [draft for process in processes if (draft := _of_process(process, blocks, documents))]
+    blocks = {document: found for document in documents if (found := list(_find_blocks(document)))}
+    drafts = [draft for process in processes if (draft := _read_process(process, blocks, documents))]
     yield from drafts
     variables = {node for process in processes for node in process.variables.values()}
     for document, found in blocks.items():
@@ -72,12 +72,12 @@ def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) ->
             # Without a kind or a program that reads it, a block may be a value for a chart.
             is_configuration = document.outer or document.root["kind"]
             if is_configuration and variables.isdisjoint(entry.node for entry in entries):
-                yield _of_block(document, trail, entries)
+                yield _read_block(document, trail, entries)
     for document in documents:
-        yield from _leases(document)
+        yield from _read_leases(document)
 
 
-def other_workloads(processes: list[ConfiguredProcess], drafts: list[Draft]) -> list[Draft]:
+def find_other_workloads(processes: list[ConfiguredProcess], drafts: list[Draft]) -> list[Draft]:
     """Return a draft for each container that shows no election, for `--set` to complete.
 
     The first container of a workload that may write Leases is reported as skipped.
@@ -87,19 +87,21 @@ def other_workloads(processes: list[ConfiguredProcess], drafts: list[Draft]) -> 
     found = []
     for process in sorted(processes, key=lambda process: "proxy" in process.name.rpartition("/")[2]):
         if process.workload and not process.workload.is_job and process.location not in places:
-            draft = _draft(process)
+            draft = _start_draft(process)
             draft.is_latent = process.workload in accounted or not process.workload.may_write_leases
             reason = "it may hold a Lease, but shows no election; give its timers with --set"
-            found.append(_read(draft.refuse("skipped", reason, missing=TIMERS), known(""), []))
+            found.append(_read(draft.refuse("skipped", reason, missing=TIMERS), identify_program(""), []))
             places.add(process.location)
             accounted.add(process.workload)
     return found
 
 
-def _of_block(document: ConfigDocument, trail: Trail, entries: list[ConfigEntry]) -> Draft:
+def _read_block(document: ConfigDocument, trail: Trail, entries: list[ConfigEntry]) -> Draft:
     draft = Draft.of("kubernetes", document, document.label(trail), trail[-1][1].location)
     draft.count(replicas(document.outer + trail), "workload")
-    return _read(draft, known("", block=f"{_kind(document)} {_map(trail)}"), entries, has_block=True)
+    return _read(
+        draft, identify_program("", block=f"{_kind(document)} {_map(trail)}"), entries, has_block=True
+    )
 
 
 def _kind(document: ConfigDocument) -> str:
@@ -112,7 +114,7 @@ def _map(trail: Trail) -> str:
     return f"{metadata['name'].text} {metadata['namespace'].text}"
 
 
-def _blocks(document: ConfigDocument) -> Iterator[tuple[Trail, list[ConfigEntry]]]:
+def _find_blocks(document: ConfigDocument) -> Iterator[tuple[Trail, list[ConfigEntry]]]:
     """Yield the mappings with settings."""
     has_block = False
     for trail in document.trails:
@@ -122,13 +124,13 @@ def _blocks(document: ConfigDocument) -> Iterator[tuple[Trail, list[ConfigEntry]
         if any(name in _READ_AS_PROCESSES for name, _ in trail):
             continue
         is_block = bool(_BLOCK.fullmatch(letters(key)) or "leader-election" in _map(trail))
-        entries = list(_entries(node, is_block))
-        timers, switch = list(filter(_is_like_a_timer, entries)), _switch(entries)
+        entries = list(_list_entries(node, is_block))
+        timers, switch = list(filter(_is_like_a_timer, entries)), _find_switch(entries)
         if (
             (is_block and (timers or switch or node["resourceName"] or node["namespace"]))
             or (switch and (timers or is_placeholder(switch.node)))
             or any(_ABOUT_ELECTION.search(letters(timer.name)) for timer in timers)
-            or (is_block and known("", block=_map(trail)).name)
+            or (is_block and identify_program("", block=_map(trail)).name)
         ):
             has_block = True
             yield trail, entries
@@ -137,12 +139,12 @@ def _blocks(document: ConfigDocument) -> Iterator[tuple[Trail, list[ConfigEntry]
     if (
         root["kind"].text.endswith("Configuration")
         and not has_block
-        and known("", block=_kind(document)).name
+        and identify_program("", block=_kind(document)).name
     ):
         yield (("", root),), []
 
 
-def _entries(node: ConfigNode, is_block: bool) -> Iterator[ConfigEntry]:
+def _list_entries(node: ConfigNode, is_block: bool) -> Iterator[ConfigEntry]:
     """Yield the settings of a mapping. In a block, a key such as `ttl` is named `leaderElection.ttl`."""
     for name, value in node.keys.items():
         if _LIKE_A_TIMER.search(letters(name)):
@@ -162,20 +164,20 @@ def _entries(node: ConfigNode, is_block: bool) -> Iterator[ConfigEntry]:
 
 def _is_like_a_timer(entry: ConfigEntry) -> bool:
     name = letters(entry.name)
-    is_timer = _LIKE_A_TIMER.search(name) or any(_last([entry], key) for key in TIMERS)
+    is_timer = _LIKE_A_TIMER.search(name) or any(_find_last([entry], key) for key in TIMERS)
     return bool(is_timer or ("leaderelect" in name and value_of(entry, "duration")))
 
 
-def _timers(entries: list[ConfigEntry]) -> dict[str, ConfigEntry | None]:
+def _find_timers(entries: list[ConfigEntry]) -> dict[str, ConfigEntry | None]:
     """Return the written timers. A prefix that the only renew deadline has is accepted for all three."""
-    written = {key: _last(entries, key) for key in TIMERS}
+    written = {key: _find_last(entries, key) for key in TIMERS}
     prefixes = {m[1] for entry in entries if (m := re.match("(.*?)(lease)?renewdead", letters(entry.name)))}
     if len(prefixes) == 1 and not any(written.values()):
-        return {key: _last(entries, key, *prefixes) for key in TIMERS}
+        return {key: _find_last(entries, key, *prefixes) for key in TIMERS}
     return written
 
 
-def _last(entries: list[ConfigEntry], key: str, prefix: str = "") -> ConfigEntry | None:
+def _find_last(entries: list[ConfigEntry], key: str, prefix: str = "") -> ConfigEntry | None:
     """Return the entry that counts. `--leader-elect-retry-period` is preferred to a `--retry-period`."""
     found = [
         entry for entry in entries if re.fullmatch(_NAMES[key], letters(entry.name).removeprefix(prefix))
@@ -183,11 +185,11 @@ def _last(entries: list[ConfigEntry], key: str, prefix: str = "") -> ConfigEntry
     return max(reversed(found), key=lambda entry: "leader" in entry.name.lower(), default=None)
 
 
-def _switch(entries: list[ConfigEntry]) -> ConfigEntry | None:
-    return _last(entries, "off") or _last(entries, "switch")
+def _find_switch(entries: list[ConfigEntry]) -> ConfigEntry | None:
+    return _find_last(entries, "off") or _find_last(entries, "switch")
 
 
-def _program(process: ConfiguredProcess) -> KnownProgram:
+def _identify_program(process: ConfiguredProcess) -> KnownProgram:
     """Return the program of a process.
 
     In a job or a script, a known image counts only if a flag shows that the process elects.
@@ -196,14 +198,14 @@ def _program(process: ConfiguredProcess) -> KnownProgram:
     is_job = process.workload and process.workload.is_job
     is_shown = any("elect" in flag.name.lower().replace("select", "") for flag in process.flags)
     if is_job and not is_shown:
-        return known("")
-    program = known(process.executable, process.subcommand, _version(process.image))
+        return identify_program("")
+    program = identify_program(process.executable, process.subcommand, _version(process.image))
     if not program.name and (is_shown or not is_helper):
-        return known(process.image, process.subcommand, _version(process.image))
+        return identify_program(process.image, process.subcommand, _version(process.image))
     return program
 
 
-def _draft(process: ConfiguredProcess) -> Draft:
+def _start_draft(process: ConfiguredProcess) -> Draft:
     draft = Draft.of("kubernetes", process)
     if process.runs_unread_script:
         draft.doubt(f"the timers {process.more_flags}", TIMERS)
@@ -212,22 +214,28 @@ def _draft(process: ConfiguredProcess) -> Draft:
     return draft
 
 
-def _of_process(process: ConfiguredProcess, blocks: Blocks, documents: list[ConfigDocument]) -> Draft | None:
-    program, config = _program(process), process.flag("config", "config-file", "config-path")
+def _read_process(
+    process: ConfiguredProcess, blocks: Blocks, documents: list[ConfigDocument]
+) -> Draft | None:
+    program, config = _identify_program(process), process.flag("config", "config-file", "config-path")
     files = []
     if config or program.has_config_file or not (program.name or process.is_in_script):
         files = process.files(list(blocks), config.node.text if config else "")
     for document in files:
-        program = program if program.name else known("", block=_kind(document))
-    entries = [entry for document in files for entry in blocks[document][0][1]] + _arguments(process, program)
+        program = program if program.name else identify_program("", block=_kind(document))
+    entries = [entry for document in files for entry in blocks[document][0][1]] + _list_arguments(
+        process, program
+    )
     is_shown = (
-        files or _switch(entries) or any(_ABOUT_ELECTION.search(letters(each.name)) for each in entries)
+        files
+        or _find_switch(entries)
+        or any(_ABOUT_ELECTION.search(letters(entry.name)) for entry in entries)
     )
     if not (
         is_shown or program.covers(_version(process.image)) or (program.name and program.elects_by_default)
     ):
         return None
-    draft = _draft(process)
+    draft = _start_draft(process)
     for document in files:
         draft.use(document)
     # The pods of one ReplicaSet have the same name here.
@@ -236,23 +244,25 @@ def _of_process(process: ConfiguredProcess, blocks: Blocks, documents: list[Conf
         process.location.file,
         process.replicas,
         process.image,
-        *(each.node.text for each in entries),
+        *(entry.node.text for entry in entries),
     )
     if config and not files:
         draft.doubt(process.doubt, TIMERS)
-    elsewhere = _elsewhere(process, program, None if files else config, documents)
+    elsewhere = _explain_unseen(process, program, None if files else config, documents)
     is_complete = not (elsewhere or config or files)
-    if is_complete and not program.elects_by_default and not _switch(entries):
+    if is_complete and not program.elects_by_default and not _find_switch(entries):
         _turn_off(draft, program, ConfigEntry(program.switch[0], ConfigNode(location=process.location)))
     _read(draft, program, entries, _version(process.image), bool(files), elsewhere)
     used = [entry.node.text for entry in entries]  # as in --leader-elect-retry-period=$(RETRY_PERIOD)
-    for entry in _timers([each for name in process.variables if (each := process.variable(name))]).values():
+    for entry in _find_timers(
+        [variable for name in process.variables if (variable := process.variable(name))]
+    ).values():
         if entry and entry.node.text not in used and program.covers(_version(process.image)):
             draft.ignore(entry, f"{program.name} does not read this variable")
     return draft
 
 
-def _arguments(process: ConfiguredProcess, program: KnownProgram) -> list[ConfigEntry]:
+def _list_arguments(process: ConfiguredProcess, program: KnownProgram) -> list[ConfigEntry]:
     """Return the variables and flags that a program reads. Later ones override earlier ones."""
     names = program.variables if program.name else list(process.variables)
     variables = [entry for name in names if (entry := process.variable(name))]
@@ -264,7 +274,7 @@ def _arguments(process: ConfiguredProcess, program: KnownProgram) -> list[Config
     return process.flags + variables + switches
 
 
-def _elsewhere(
+def _explain_unseen(
     process: ConfiguredProcess,
     program: KnownProgram,
     config: ConfigEntry | None,
@@ -281,7 +291,7 @@ def _elsewhere(
 
 
 def _turn_off(draft: Draft, program: KnownProgram, switch: ConfigEntry) -> None:
-    name, value = printable(switch.name), "false" if _last([switch], "off") else "true"
+    name, value = printable(switch.name), "false" if _find_last([switch], "off") else "true"
     draft.switch = switch.template.format(name=name, value=value)
     workload = draft.process and draft.process.workload
     if workload and workload.kind == "DaemonSet":
@@ -310,28 +320,28 @@ def _read(
     if program.name:
         draft.is_lease_fixed = not ("lease_duration" in program.names or program.has_config_file or has_block)
     if program.has_config_file and draft.document.root["kind"]:
-        misspelled = draft.ignore_misspelled((each for each in entries if each.template == KEYED), _FIELDS)
-        entries = [each for each in entries if each not in misspelled]
-    switch = _switch(entries)
-    if switch and draft.parse(switch, "flag", TIMERS) == bool(_last([switch], "off")):
+        misspelled = draft.ignore_misspelled((entry for entry in entries if entry.template == KEYED), _FIELDS)
+        entries = [entry for entry in entries if entry not in misspelled]
+    switch = _find_switch(entries)
+    if switch and draft.parse(switch, "flag", TIMERS) == bool(_find_last([switch], "off")):
         _turn_off(draft, program, switch)
         draft.doubt(switch.node.problem and f"{printable(switch.name)} {switch.node.problem}")
-    written = _timers(entries) | {"release_on_cancel": _last(entries, "release_on_cancel")}
+    written = _find_timers(entries) | {"release_on_cancel": _find_last(entries, "release_on_cancel")}
     for key, entry in written.items():
-        default = _default(draft, program, key, has_block).as_guess(not program.covers(version))
+        default = _get_default(draft, program, key, has_block).as_guess(not program.covers(version))
         if entry and key in TIMERS:
-            default = replace(default, unit=_unit(draft, program, key, entry))
+            default = replace(default, unit=_infer_unit(draft, program, key, entry))
         can_be_set = key in TIMERS and (key in program.names or program.has_config_file)
         draft.take(key, entry, default, elsewhere if can_be_set else "")
     for entry in filter(_is_like_a_timer, entries):
-        if entry not in written.values() and not any(_last([entry], key) for key in TIMERS):
+        if entry not in written.values() and not any(_find_last([entry], key) for key in TIMERS):
             what = f"{printable(entry.name)} (line {entry.location.line})"
             draft.notes.append(f"{what} is not read, because it is not known as a timer of this election")
     draft.verify = lambda draft: _verify(draft, program, elsewhere)
     return draft
 
 
-def _default(draft: Draft, program: KnownProgram, key: str, has_block: bool) -> FileSetting:
+def _get_default(draft: Draft, program: KnownProgram, key: str, has_block: bool) -> FileSetting:
     """Return the default of a setting. It is named like client-go's field, unless its real name is known."""
     name, template = key.title().replace("_", ""), KEYED
     unit: Unit = "duration" if key in TIMERS else "flag"
@@ -346,7 +356,7 @@ def _default(draft: Draft, program: KnownProgram, key: str, has_block: bool) -> 
     return FileSetting(name, program.values[key], unit, template)
 
 
-def _unit(draft: Draft, program: KnownProgram, key: str, entry: ConfigEntry) -> Unit:
+def _infer_unit(draft: Draft, program: KnownProgram, key: str, entry: ConfigEntry) -> Unit:
     """Return the unit of a written timer: that of its program, of its value, or of the end of its name."""
     if program.name and draft.process:
         return program.unit
@@ -379,7 +389,7 @@ def _verify(draft: Draft, program: KnownProgram, elsewhere: str) -> None:
         draft.adjust("lease_duration", draft.settings["lease_duration"].value // SECOND * SECOND)
 
 
-def _leases(document: ConfigDocument) -> Iterator[Draft]:
+def _read_leases(document: ConfigDocument) -> Iterator[Draft]:
     for trail in document.trails:
         node = trail[-1][1]
         metadata, duration = node["metadata"], node["spec"]["leaseDurationSeconds"]
@@ -391,4 +401,4 @@ def _leases(document: ConfigDocument) -> Iterator[Draft]:
                 "kubernetes", document, printable(f"{namespace}/{name}".lstrip("/")), node.location
             )
             entries = [ConfigEntry("leaseDurationSeconds", duration, KEYED)]
-            yield _read(draft, known(name).model_copy(update={"name": ""}), entries)
+            yield _read(draft, identify_program(name).model_copy(update={"name": ""}), entries)

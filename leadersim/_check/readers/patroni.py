@@ -54,7 +54,7 @@ _SHOW_CONFIG = "pass the output of `patronictl show-config`"
 
 def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) -> Iterator[Draft]:
     """Yield a draft for each member's file and each cluster. The variant is the section of the DCS."""
-    forms = [found for document in documents for found in _forms(document)]
+    forms = [found for document in documents for found in _find_forms(document)]
     scopes = {trail[-1][1]["scope"].text for form, _, trail in forms if form == "member"}
     shown = [document for form, document, trail in forms if form == "dynamic" and len(trail) == 1]
     # The output of `patronictl show-config` completes the files of its cluster, if it is clear which that is.
@@ -70,7 +70,7 @@ def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) ->
         if form not in ("zalando", "crunchy"):
             draft.count(replicas(document.outer + trail), "workload")
         if form == "member":
-            _of_member(draft, node, live, _parse_strictly(draft, document) if len(trail) == 1 else {})
+            _read_member(draft, node, live, _parse_strictly(draft, document) if len(trail) == 1 else {})
             if any(
                 process.more_variables and (process.system == "patroni" or process.hosts(document))
                 for process in processes
@@ -78,10 +78,10 @@ def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) ->
                 draft.variant = ""  # a variable can choose another DCS, but sets no timer
             yield draft
         elif form != "dynamic":
-            yield {"zalando": _of_zalando, "crunchy": _of_crunchy}[form](draft, node)
+            yield {"zalando": _read_zalando, "crunchy": _read_crunchy}[form](draft, node)
         elif node is not live:
-            _watchdog(draft, ConfigNode(), is_known=False)
-            yield _complete(draft, node, _entries(node), DEFAULTS if len(trail) == 1 else _GUESSES)
+            _read_watchdog(draft, ConfigNode(), is_known=False)
+            yield _complete(draft, node, _list_entries(node), DEFAULTS if len(trail) == 1 else _GUESSES)
     if not forms:
         yield from _read_processes(processes, store)
 
@@ -97,20 +97,20 @@ def _read_processes(processes: list[ConfiguredProcess], store: str) -> Iterator[
             draft.refuse(
                 "unresolved", f"Patroni's timers are not in this file; {_SHOW_CONFIG}", missing=_TIMERS
             )
-            _watchdog(draft, ConfigNode(), is_known=False)
+            _read_watchdog(draft, ConfigNode(), is_known=False)
             yield _complete(draft, ConfigNode(), {}, _GUESSES)
 
 
-def _forms(document: ConfigDocument) -> Iterator[tuple[str, ConfigDocument, Trail]]:
+def _find_forms(document: ConfigDocument) -> Iterator[tuple[str, ConfigDocument, Trail]]:
     """Yield the outermost mappings that configure Patroni, each with its form."""
     done: set[ConfigNode] = set()
     for trail in document.trails:
-        if not any(node in done for _, node in trail) and (form := _form(*trail[-1])):
+        if not any(node in done for _, node in trail) and (form := _identify_form(*trail[-1])):
             done.add(trail[-1][1])
             yield form, document, trail
 
 
-def _form(key: str, node: ConfigNode) -> str:
+def _identify_form(key: str, node: ConfigNode) -> str:
     keys, kind = node.keys.keys(), node["kind"].text
     if kind == "postgresql" or ("numberOfInstances" in node["spec"].keys and node["spec"]["postgresql"]):
         return "zalando"
@@ -127,7 +127,7 @@ def _form(key: str, node: ConfigNode) -> str:
     return "dynamic" if is_dynamic or is_named or (key == "patroni" and "ttl" in keys) else ""
 
 
-def _entries(node: ConfigNode) -> dict[str, ConfigEntry]:
+def _list_entries(node: ConfigNode) -> dict[str, ConfigEntry]:
     names = {"primary_start_timeout": "master_start_timeout"}, {name: name for name in DEFAULTS}
     return {
         key: ConfigEntry(name, node[name], KEYED)
@@ -137,7 +137,7 @@ def _entries(node: ConfigNode) -> dict[str, ConfigEntry]:
     }
 
 
-def _parse_strictly(draft: Draft, document: ConfigDocument) -> Mapping[str, Any]:
+def _parse_strictly(draft: Draft, document: ConfigDocument) -> Mapping[str, object]:
     """Return a member's file as Patroni parses it, which is less tolerant. A template gives nothing."""
     from leadersim._hosted.patroni.config import parse  # imported late: few files need it
 
@@ -151,7 +151,9 @@ def _parse_strictly(draft: Draft, document: ConfigDocument) -> Mapping[str, Any]
         return {}
 
 
-def _of_member(draft: Draft, node: ConfigNode, live: ConfigNode | None, parsed: Mapping[str, Any]) -> Draft:
+def _read_member(
+    draft: Draft, node: ConfigNode, live: ConfigNode | None, parsed: Mapping[str, object]
+) -> Draft:
     dynamic, scope = node["bootstrap"]["dcs"], node["scope"].text
     if not draft.document.owner:
         draft.name = printable(scope).strip(".") or draft.name
@@ -165,17 +167,19 @@ def _of_member(draft: Draft, node: ConfigNode, live: ConfigNode | None, parsed: 
     name = "" if is_placeholder(node["name"]) else node["name"].text
     draft.member_name = name or "".join(draft.addresses)
     for misplaced in (node, node["bootstrap"], node["dcs"], node["postgresql"], dynamic["postgresql"]):
-        for entry in _entries(misplaced).values():
+        for entry in _list_entries(misplaced).values():
             draft.ignore(entry, "Patroni reads it only directly under bootstrap.dcs")
     if live is None and dynamic:
         draft.notes.append(
             f"bootstrap.dcs counts only when a cluster is created; for a running one, also {_SHOW_CONFIG}"
         )
-    _watchdog(draft, node["watchdog"]["mode"])
-    return _complete(draft, live or dynamic, _entries(live or dynamic), DEFAULTS, node, parsed.get("tags"))
+    _read_watchdog(draft, node["watchdog"]["mode"])
+    return _complete(
+        draft, live or dynamic, _list_entries(live or dynamic), DEFAULTS, node, parsed.get("tags")
+    )
 
 
-def _of_zalando(draft: Draft, node: ConfigNode) -> Draft:
+def _read_zalando(draft: Draft, node: ConfigNode) -> Draft:
     spec, lag = node["spec"], replace(DEFAULTS["maximum_lag_on_failover"], value=32 << 20)
     draft.variant = "kubernetes"
     draft.count(spec["numberOfInstances"].count, "workload")
@@ -183,19 +187,21 @@ def _of_zalando(draft: Draft, node: ConfigNode) -> Draft:
     postgresql = ConfigNode(keys={"parameters": spec["postgresql"]["parameters"]})
     standby = _STANDBY if spec["standby"] else ConfigNode()
     dynamic = ConfigNode(keys=written | {"postgresql": postgresql, "standby_cluster": standby})
-    return _complete(draft, dynamic, _entries(dynamic), DEFAULTS | {lag.name: lag})
+    return _complete(draft, dynamic, _list_entries(dynamic), DEFAULTS | {lag.name: lag})
 
 
-def _of_crunchy(draft: Draft, node: ConfigNode) -> Draft:
+def _read_crunchy(draft: Draft, node: ConfigNode) -> Draft:
     spec = node["spec"]
-    counts = [each["replicas"].count if each["replicas"] else 1 for each in spec["instances"].items]
+    counts = [
+        instance["replicas"].count if instance["replicas"] else 1 for instance in spec["instances"].items
+    ]
     total = sum(filter(None, counts)) or None
     draft.variant = "kubernetes"
     draft.count(None if None in counts else total, "workload")
     written = dict(spec["patroni"]["dynamicConfiguration"].keys)
     if spec["standby"]["enabled"].text == "true":
         written["standby_cluster"] = _STANDBY
-    entries, defaults = _entries(ConfigNode(keys=written)), dict(DEFAULTS)
+    entries, defaults = _list_entries(ConfigNode(keys=written)), dict(DEFAULTS)
     for key, name in _CRUNCHY_TIMERS.items():
         if key in entries:
             draft.ignore(entries.pop(key), f"the operator overwrites it with {name}")
@@ -206,7 +212,7 @@ def _of_crunchy(draft: Draft, node: ConfigNode) -> Draft:
     return _complete(draft, ConfigNode(keys=written), entries, defaults)
 
 
-def _watchdog(draft: Draft, mode: ConfigNode, is_known: bool = True) -> None:
+def _read_watchdog(draft: Draft, mode: ConfigNode, is_known: bool = True) -> None:
     name, usual = WATCHDOG.name, WATCHDOG.as_guess(not is_known)
     if mode and not _is_template(mode):
         draft.choose(
@@ -217,7 +223,7 @@ def _watchdog(draft: Draft, mode: ConfigNode, is_known: bool = True) -> None:
 
 
 def _is_template(node: ConfigNode) -> bool:
-    return is_placeholder(node.saying(node.text.lower() if node.text.isalpha() else node.text))
+    return is_placeholder(node.with_text(node.text.lower() if node.text.isalpha() else node.text))
 
 
 def _complete(
@@ -226,7 +232,7 @@ def _complete(
     entries: dict[str, ConfigEntry],
     defaults: Mapping[str, FileSetting],
     member: ConfigNode | None = None,
-    tags: Any = None,
+    tags: object = None,
 ) -> Draft:
     """Add the settings of `DEFAULTS`. The protocol's own reader then takes the others, or rejects them.
 
@@ -246,7 +252,7 @@ def _complete(
         draft.refusals.append(FileFinding("cluster-paused", location=dynamic["pause"].location))
     watchdog, draft.settings = draft.settings, {}
     for key, usual in defaults.items():
-        _setting(draft, key, entries.get(key), usual)
+        _read_setting(draft, key, entries.get(key), usual)
     draft.settings |= watchdog
     templates = [key for key in _TIMERS if _is_template(dynamic[key])]  # which are refused above
     dynamic = ConfigNode(keys={key: node for key, node in dynamic.keys.items() if key not in templates})
@@ -258,11 +264,11 @@ def _complete(
         tree = ConfigNode(keys=member.keys | {"bootstrap": bootstrap})
     assert SPEC.read_config is not None
     try:
-        content = _plain(tree) | ({"tags": tags} if tags else {})
+        content = _to_python(tree) | ({"tags": tags} if tags else {})
         written = dict(SPEC.read_config(content, ("store",))["config"].written)
     except ValueError as error:
         unread = (
-            each.node.location for key, each in entries.items() if key in _TIMERS and not each.node.count
+            entry.node.location for key, entry in entries.items() if key in _TIMERS and not entry.node.count
         )
         return draft.refuse(
             "invalid" if isinstance(error, Rejected) else "unsupported", str(error), next(unread, None)
@@ -294,7 +300,7 @@ def _verify(draft: Draft, parameters: ConfigNode) -> None:
         draft.report("wal-archiving", mode.location, setting=lag.spelled(2 * _WAL_SEGMENT))
 
 
-def _setting(draft: Draft, key: str, entry: ConfigEntry | None, usual: FileSetting) -> None:
+def _read_setting(draft: Draft, key: str, entry: ConfigEntry | None, usual: FileSetting) -> None:
     text = entry.node.text.lower() if entry else ""
     number = re.fullmatch(r"(\d+)(\.\d*)?", text)
     if entry is None or _is_template(entry.node):
@@ -302,7 +308,7 @@ def _setting(draft: Draft, key: str, entry: ConfigEntry | None, usual: FileSetti
     elif usual.words and (text in _WORDS or text in usual.words):
         draft.choose(key, entry, usual, _WORDS.get(text, len(_BOOLEAN)))
     elif number and not usual.words:
-        draft.take(key, entry._replace(node=entry.node.saying(number[1])), usual, may_be_zero=True)
+        draft.take(key, entry._replace(node=entry.node.with_text(number[1])), usual, may_be_zero=True)
     elif key not in _TIMERS:
         draft.settings[key] = usual
         draft.ignore(entry, "Patroni cannot read its value, and uses the default")
@@ -312,10 +318,10 @@ def _setting(draft: Draft, key: str, entry: ConfigEntry | None, usual: FileSetti
         draft.settings[key] = usual
 
 
-def _plain(node: ConfigNode) -> Any:
+def _to_python(node: ConfigNode) -> Any:
     """Return a node as Patroni's YAML parser would, as far as its settings need. A template is None."""
     if node.keys or node.items:
-        return {key: _plain(each) for key, each in node.keys.items()} or [*map(_plain, node.items)]
+        return {key: _to_python(child) for key, child in node.keys.items()} or [*map(_to_python, node.items)]
     if re.fullmatch("[0-9]{1,18}([.][0-9]*)?", node.text):
         return int(node.text.partition(".")[0])
     if not node.text or re.search(rf"{UNKNOWN}|[${{]", node.text):

@@ -13,7 +13,7 @@ from analysis.grouping import group_by
 from leadersim._check.election import Count
 from leadersim._check.readers.documents import ConfigNode, printable
 from leadersim._check.readers.draft import Draft, hosts_in, is_placeholder
-from leadersim._check.readers.processes import ConfiguredProcess, running
+from leadersim._check.readers.processes import ConfiguredProcess, count_running
 
 _COORDINATORS = {
     ("patroni", "etcd"): ("etcd",),
@@ -46,11 +46,11 @@ def count_processes(clusters: list[list[Draft]], processes: list[ConfiguredProce
         first.counts = [count for member in members for count in member.counts]
         first.addresses = [host for member in members for host in member.addresses]
         first.peers = max((member.peers for member in members), key=lambda peers: len(drop_local(peers)))
-        hosts = [each for each in processes if any(each.hosts(member.source) for member in members)]
+        hosts = [process for process in processes if any(process.hosts(member.source) for member in members)]
         # The file may be built into the image. The hosts that it names then still lead to the containers.
         named = first.addresses if first.system == "patroni" else first.peers
-        hosts = hosts or [each for each in processes if _reached([each], named)]
-        first.processes = _of_one_scope([host for host in hosts if first.system in host.name] or hosts)
+        hosts = hosts or [process for process in processes if _find_reachable([process], named)]
+        first.processes = _keep_largest_scope([host for host in hosts if first.system in host.name] or hosts)
     for members in clusters:
         _count(members, [first for first, *_ in clusters])
 
@@ -60,7 +60,7 @@ def _count(members: list[Draft], drafts: list[Draft]) -> None:
     first, hosts = members[0], members[0].processes
     if len(names := {member.member_name for member in members} - {""}) > 1:
         first.count(len(names), "guess")
-    number = running(hosts)
+    number = count_running(hosts)
     if number is None and len(hosts) == 1:
         number = hosts[0].replicas
     if first.system == "vault" and not first.counts and _is_one_service(first):
@@ -89,7 +89,7 @@ def _place_voters(members: list[Draft]) -> None:
         first.voter_hosts = [host for host in first.peers if drop_local([host])]
 
 
-def _of_one_scope(hosts: list[ConfiguredProcess]) -> list[ConfiguredProcess]:
+def _keep_largest_scope(hosts: list[ConfiguredProcess]) -> list[ConfiguredProcess]:
     """Return the largest cluster of containers that share a file. Patroni's variable overrides the file."""
     by_scope = group_by(hosts, lambda host: host.variables.get("PATRONI_SCOPE", ConfigNode()).text)
     return max(by_scope.values(), key=len, default=[])
@@ -119,8 +119,8 @@ def _may_run_elsewhere(draft: Draft, number: int, drafts: list[Draft]) -> bool:
     if not 0 < number < (draft.members or 0):
         return False
     listed = [] if draft.system == "sentinel" else draft.peers  # which records addresses that change
-    remote, reached = drop_local(listed), _reached(draft.processes, listed)
-    is_set = any(each.workload and each.workload.kind == "StatefulSet" for each in draft.processes)
+    remote, reached = drop_local(listed), _find_reachable(draft.processes, listed)
+    is_set = any(process.workload and process.workload.kind == "StatefulSet" for process in draft.processes)
     # Peers that find each other by the names of their containers are all in this deployment.
     if listed and not reached and (remote or not is_set):
         return True
@@ -129,16 +129,17 @@ def _may_run_elsewhere(draft: Draft, number: int, drafts: list[Draft]) -> bool:
     # Members that are deployed one by one, or whose files differ, are not recognised as one cluster.
     if number == 1 and remote != reached:
         return True
-    others = [each for each in drafts if each is not draft and each.system == draft.system]
-    others = [each for each in others if len({each.site, draft.site} - {""}) < 2]
+    others = [other for other in drafts if other is not draft and other.system == draft.system]
+    others = [other for other in others if len({other.site, draft.site} - {""}) < 2]
     # One that runs the same peers is an alternative to this one, and does not complete it.
     return any(
-        each.members in (draft.members, None) and not _reached(each.processes, reached) for each in others
+        other.members in (draft.members, None) and not _find_reachable(other.processes, reached)
+        for other in others
     )
 
 
 def _is_in_compose(draft: Draft) -> bool:
-    return any((each.image or each.volumes) and not each.workload for each in draft.processes)
+    return any((process.image or process.volumes) and not process.workload for process in draft.processes)
 
 
 def _is_one_service(draft: Draft) -> bool:
@@ -151,10 +152,10 @@ def _is_on_one_machine(draft: Draft) -> bool:
         return False
     if len(draft.peers) == draft.members and len(set(draft.peers)) == 1:
         return bool(drop_local(draft.peers))
-    pods = [each.workload.pod for each in draft.processes if each.workload]
+    pods = [process.workload.pod for process in draft.processes if process.workload]
     nodes = {(pod["nodeName"] or pod["nodeSelector"]["kubernetes.io/hostname"]).text for pod in pods}
     is_plain = len(nodes) == 1 and all(re.fullmatch(r"[a-z0-9.-]+", node) for node in nodes)
-    return is_plain and draft.system != "patroni" and running(draft.processes) == draft.members
+    return is_plain and draft.system != "patroni" and count_running(draft.processes) == draft.members
 
 
 def link(clusters: list[list[Draft]], processes: list[ConfiguredProcess]) -> None:
@@ -166,17 +167,19 @@ def link(clusters: list[list[Draft]], processes: list[ConfiguredProcess]) -> Non
         has_one_endpoint = len({host for member in members for host in member.endpoints}) == 1
         first.endpoints = max((member.endpoints for member in members), key=len)
         if first.system == "patroni":  # whose variables override its file
-            variables = {name: node for each in first.processes for name, node in each.variables.items()}
+            variables = {
+                name: node for process in first.processes for name, node in process.variables.items()
+            }
             lists = (hosts_in(node) for name, node in variables.items() if _ENDPOINTS.fullmatch(name))
             first.endpoints = max(lists, key=len, default=[]) or first.endpoints
         for member in members:
             member.endpoints = first.endpoints
-        candidates, remote = _candidates(first, clusters), drop_local(first.endpoints)
-        found = [each for each in candidates if _hosts_of(each, remote)]
+        candidates, remote = _list_candidates(first, clusters), drop_local(first.endpoints)
+        found = [cluster for cluster in candidates if _hosts_of(cluster, remote)]
         if not found:
             # An endpoint that names another process of the deployment is an agent or a proxy.
-            is_outside = remote != _reached(processes, remote)
-            found = [each for each in candidates if not (is_outside and _has_known_hosts(each))]
+            is_outside = remote != _find_reachable(processes, remote)
+            found = [cluster for cluster in candidates if not (is_outside and _has_known_hosts(cluster))]
         _use_the_only(members, found)
         if first.system == "vault" and has_one_endpoint and first.uses and _is_one_server(first.uses, remote):
             first.report("single-endpoint")
@@ -184,33 +187,36 @@ def link(clusters: list[list[Draft]], processes: list[ConfiguredProcess]) -> Non
 
 def _is_one_server(cluster: Draft, hosts: set[str]) -> bool:
     """Return whether a host is one of several servers, and not a name that leads to any of them."""
-    services = [each for each in cluster.processes if not each.workload and (each.replicas or 1) == 1]
-    is_service = sum(bool(_reached([each], hosts)) for each in services) == 1
+    services = [
+        process for process in cluster.processes if not process.workload and (process.replicas or 1) == 1
+    ]
+    is_service = sum(bool(_find_reachable([service], hosts)) for service in services) == 1
     return (cluster.members or 0) > 1 and (is_service or bool(hosts & {*cluster.addresses}))
 
 
-def _candidates(draft: Draft, clusters: list[list[Draft]]) -> list[Draft]:
+def _list_candidates(draft: Draft, clusters: list[list[Draft]]) -> list[Draft]:
     kinds = _COORDINATORS.get((draft.system, draft.variant), ())
     return [first for first, *_ in clusters if first.system in kinds and first.status != "disabled"]
 
 
 def _hosts_of(draft: Draft, hosts: set[str]) -> set[str]:
     """Return those of some hosts that are members of a cluster."""
-    return hosts & {*draft.peers, *draft.addresses} | _reached(draft.processes, hosts)
+    return hosts & {*draft.peers, *draft.addresses} | _find_reachable(draft.processes, hosts)
 
 
 def _has_known_hosts(draft: Draft) -> bool:
     return bool(
-        drop_local(draft.peers + draft.addresses) or any(any(_names(each)) for each in draft.processes)
+        drop_local(draft.peers + draft.addresses)
+        or any(any(_list_host_patterns(process)) for process in draft.processes)
     )
 
 
 def _use_the_only(members: list[Draft], found: list[Draft]) -> None:
     """Make the nearest of some clusters the coordinator, unless there are several or it is too small."""
     first, remote = members[0], drop_local(members[0].endpoints)
-    near = first.document.nearest([each.document for each in found])
-    if len(found) > 1 or not any(_hosts_of(each, remote) for each in found):
-        found = [each for each in found if each.document in near]
+    near = first.document.nearest([cluster.document for cluster in found])
+    if len(found) > 1 or not any(_hosts_of(cluster, remote) for cluster in found):
+        found = [cluster for cluster in found if cluster.document in near]
     if len(found) != 1:
         return
     is_too_small = len(remote) > (found[0].members or len(remote)) and remote != _hosts_of(found[0], remote)
@@ -218,7 +224,7 @@ def _use_the_only(members: list[Draft], found: list[Draft]) -> None:
         member.uses = None if is_too_small else found[0]
 
 
-def guessed_servers(draft: Draft) -> list[Count] | None:
+def guess_servers(draft: Draft) -> list[Count] | None:
     """Return what the endpoints suggest about the size of the coordinator, or None if there is none."""
     kinds = _COORDINATORS.get((draft.system, draft.variant))
     if kinds is None:
@@ -233,7 +239,7 @@ def shared_machines(draft: Draft, candidates: int, servers: int) -> Count:
     most, used = min(candidates, servers), draft.uses
     if used and servers > 1 and _is_one_service(draft) and _is_one_service(used):
         return Count(most, "guess")  # the same Compose file is started on each machine
-    found = draft.shared_machines or (used and shared_pods(draft.processes, used.processes))
+    found = draft.shared_machines or (used and count_shared_pods(draft.processes, used.processes))
     if found:
         return Count(min(found.number, most), found.source)
     # The endpoint of Consul is an agent, which every machine has.
@@ -250,14 +256,16 @@ def shared_machines(draft: Draft, candidates: int, servers: int) -> Count:
     return Count(most if both or is_beside else 0, "guess")
 
 
-def shared_pods(ones: list[ConfiguredProcess], others: list[ConfiguredProcess]) -> Count | None:
+def count_shared_pods(ones: list[ConfiguredProcess], others: list[ConfiguredProcess]) -> Count | None:
     """Return how many pods have a process of both lists, or None unless all are containers."""
-    if not (ones and others and all(each.image or each.volumes for each in ones + others)):
+    if not (ones and others and all(process.image or process.volumes for process in ones + others)):
         return None
     both = [
-        each for each in ones if each.workload and any(each.workload is other.workload for other in others)
+        process
+        for process in ones
+        if process.workload and any(process.workload is other.workload for other in others)
     ]
-    number = running(both) if both else 0
+    number = count_running(both) if both else 0
     return None if number is None else Count(number, "workload")
 
 
@@ -266,14 +274,16 @@ def drop_local(hosts: Iterable[str]) -> set[str]:
     return {host for host in hosts if host and not _LOCAL.fullmatch(host)}
 
 
-def _reached(processes: list[ConfiguredProcess], hosts: Iterable[str]) -> set[str]:
+def _find_reachable(processes: list[ConfiguredProcess], hosts: Iterable[str]) -> set[str]:
     """Return those of some hosts that lead to one of the processes."""
     remote = drop_local(hosts)
-    pattern = "|".join(name for each in processes for name in _names(each)) if remote else ""
+    pattern = (
+        "|".join(name for process in processes for name in _list_host_patterns(process)) if remote else ""
+    )
     return {host for host in remote if re.fullmatch(pattern, host, re.IGNORECASE)}
 
 
-def _names(process: ConfiguredProcess) -> Iterator[str]:
+def _list_host_patterns(process: ConfiguredProcess) -> Iterator[str]:
     """Yield patterns for the hosts under which the other containers of a deployment reach a process."""
     if workload := process.workload:
         metadata = workload.owner["metadata"]
@@ -283,6 +293,10 @@ def _names(process: ConfiguredProcess) -> Iterator[str]:
         yield from (rf"({pod}\.)?{re.escape(name)}{domain}" for name in workload.services)
     elif service := process.document.root["services"][process.name]:
         networks = service["networks"].keys.values()
-        names = [service["hostname"], service["container_name"], *(each["ipv4_address"] for each in networks)]
-        names += [alias for each in networks for alias in each["aliases"].items]
+        names = [
+            service["hostname"],
+            service["container_name"],
+            *(network["ipv4_address"] for network in networks),
+        ]
+        names += [alias for network in networks for alias in network["aliases"].items]
         yield from (re.escape(name) for name in (process.name, *(node.text for node in names)) if name)

@@ -189,7 +189,9 @@ class ConfiguredProcess:
         if self.volumes:
             mounted = list(filter(self.hosts, documents))
         else:
-            mounted = [found for found in documents if _volume(found) in self.mounts or self.hosts(found)]
+            mounted = [
+                found for found in documents if _get_volume_name(found) in self.mounts or self.hosts(found)
+            ]
         if named := [found for found in mounted if found.name == name]:
             return self.document.nearest(named)
         if mounted and Path(name).suffix in ("", ".d"):
@@ -217,16 +219,20 @@ class ConfiguredProcess:
         return not source.outer and (path in self.volumes or os.path.dirname(path) in self.volumes)
 
 
-def _volume(document: ConfigDocument) -> str:
+def _get_volume_name(document: ConfigDocument) -> str:
     """Return the name under which a document is mounted."""
     if document.root["kind"].text == "ConfigMap":
         return document.root["metadata"]["name"].text
     return document.owner or document.name
 
 
-def running(processes: list[ConfiguredProcess]) -> int | None:
+def count_running(processes: list[ConfiguredProcess]) -> int | None:
     """Return how many pods or Compose services run these processes, if the files say."""
-    pods = {each.workload: each.replicas for each in processes if each.workload and not each.workload.is_job}
+    pods = {
+        process.workload: process.replicas
+        for process in processes
+        if process.workload and not process.workload.is_job
+    }
     if pods:
         return None if None in pods.values() else sum(filter(None, pods.values()))
     if any(process.is_optional for process in processes):
@@ -234,7 +240,7 @@ def running(processes: list[ConfiguredProcess]) -> int | None:
     services = {
         process.name: process.replicas or 1 for process in processes if process.image or process.volumes
     }
-    is_one_file = len({each.location.file for each in processes}) == 1
+    is_one_file = len({process.location.file for process in processes}) == 1
     count = sum(services.values())
     return count if count > 1 and is_one_file else None  # one service may be scaled, or run on many hosts
 
@@ -268,9 +274,9 @@ def find_processes(
         base, file = ConfiguredProcess(document.label(), document, document.location), document.location.file
         try:
             if document.syntax == "text":
-                found += _of_text(base, documents)
+                found += _read_text(base, documents)
             else:
-                found += _of_tree(base, documents, objects)
+                found += _read_tree(base, documents, objects)
         except Unreadable as error:
             errors[file].append(error)
         except RecursionError:
@@ -280,28 +286,28 @@ def find_processes(
     return [process for process in found if not process.document.used]
 
 
-def _of_text(base: ConfiguredProcess, documents: list[ConfigDocument]) -> list[ConfiguredProcess]:
+def _read_text(base: ConfiguredProcess, documents: list[ConfigDocument]) -> list[ConfiguredProcess]:
     document = base.document
     if _is_unit(document):
-        return list(_unit(base, documents))
+        return list(_read_unit(base, documents))
     if all(line.strip()[:2] in ("--", "") for line in document.lines):  # flags alone
-        return [_with_flags(base, [word for line in _join_lines(document) for word in _split(line)])]
-    if commands := list(_script(base, document.line_nodes, documents, is_file=True)):
+        return [_read_flags(base, [word for line in _join_lines(document) for word in _split(line)])]
+    if commands := list(_read_script(base, document.line_nodes, documents, is_file=True)):
         return commands
-    return list(_environment(replace(base, variables=_dotenv(document) or {})))
+    return list(_infer_programs(replace(base, variables=_parse_dotenv(document) or {})))
 
 
-def _of_tree(
+def _read_tree(
     base: ConfiguredProcess, documents: list[ConfigDocument], objects: Objects
 ) -> Iterator[ConfiguredProcess]:
     listed = base.document.root.items  # flags alone
     if any(word.text.startswith("--") for word in listed):
-        yield _with_flags(replace(base), listed)
+        yield _read_flags(replace(base), listed)
     commands = base.document.root.keys
     if all(node.text for node in commands.values()):  # a Procfile
-        for name, node in (each for each in commands.items() if re.match(r"\S+ +-", each[1].text)):
+        for name, node in (pair for pair in commands.items() if re.match(r"\S+ +-", pair[1].text)):
             here = replace(base, name=printable(name), location=node.location)
-            yield from _script(here, [node], documents)
+            yield from _read_script(here, [node], documents)
     done: set[ConfigNode] = set()
     for trail in base.document.trails:
         if any(node in done for _, node in trail):
@@ -310,15 +316,15 @@ def _of_tree(
         here = replace(base, location=node.location, variables={})
         if node["containers"].items:
             done.add(node)
-            yield from _pod(here, trail, documents, objects)
-        elif installer := _installer(trail):
+            yield from _read_pod(here, trail, documents, objects)
+        elif installer := _identify_installer(trail):
             done.add(node)
-            yield from _control_plane(replace(here, installer=installer, replicas=replicas(trail)), node)
+            yield from _read_control_plane(replace(here, installer=installer, replicas=replicas(trail)), node)
         elif len(trail) == 2 and key == "services":  # a service that is an alias has no trail of its own
-            for name, service in _services(node).items():
+            for name, service in _list_services(node).items():
                 done.add(service)
                 here = replace(base, name=printable(name), location=service.location)
-                yield from _service(here, service, documents)
+                yield from _read_compose_service(here, service, documents)
 
 
 # Commands ---------------------------------------------------------------------------------------
@@ -330,7 +336,7 @@ def _expand(
     budget: Budget,
     pattern: re.Pattern[str] = _SHELL_VARIABLE,
 ) -> ConfigNode:
-    result = node.saying(node.text)
+    result = node.with_text(node.text)
 
     def value(match: re.Match[str]) -> str:
         found = variables.get(name := match[match.lastindex or 0], ConfigNode(match[0]))
@@ -350,7 +356,7 @@ def _split(node: ConfigNode) -> list[ConfigNode]:
     try:
         return [node.part(word) for word in shlex.split(node.text)]
     except ValueError:  # a quote is not closed
-        return [node.saying(UNKNOWN)]
+        return [node.with_text(UNKNOWN)]
 
 
 def _join_lines(document: ConfigDocument) -> Iterator[ConfigNode]:
@@ -366,7 +372,7 @@ def _join_lines(document: ConfigDocument) -> Iterator[ConfigNode]:
             parts = []
 
 
-def _script(
+def _read_script(
     base: ConfiguredProcess, lines: list[ConfigNode], documents: list[ConfigDocument], is_file: bool = False
 ) -> Iterator[ConfiguredProcess]:
     """Yield the commands of a shell script."""
@@ -382,10 +388,10 @@ def _script(
             is_in_script=True,
         )
         if not command.words[0].text.startswith("-"):  # flags that were cut off from their command
-            yield from _command(process, command.words, documents)
+            yield from _read_command(process, command.words, documents)
 
 
-def _command(
+def _read_command(
     base: ConfiguredProcess, words: list[ConfigNode], documents: list[ConfigDocument]
 ) -> Iterator[ConfiguredProcess]:
     """Yield the process of a command line, or those of the script or container that it runs."""
@@ -397,14 +403,14 @@ def _command(
     if option is not None and _SHELL.fullmatch(executable or "sh"):
         lines = texts[option + 1].split("\n")
         cut_here_documents(lines)
-        commands = list(_script(base, [words[option + 1].part(line) for line in lines], documents))
+        commands = list(_read_script(base, [words[option + 1].part(line) for line in lines], documents))
         if not commands and base.image and re.search("(?i)elect", texts[option + 1]):
             raise Unreadable(base.location, "this script is not understood; pass the command that it runs")
         yield from commands or [replace(base, executable="sh")]
     elif executable in ("docker", "podman") and "run" in texts:
-        yield from _container(base, words[texts.index("run") + 1 :], documents)
+        yield from _read_docker_run(base, words[texts.index("run") + 1 :], documents)
     else:
-        process = _with_flags(replace(base, executable=executable), words[1:] if executable else words)
+        process = _read_flags(replace(base, executable=executable), words[1:] if executable else words)
         if base.image and executable and not process.system and _is_own_script(texts[0], base.mounts):
             process.runs_unread_script = True
             process.more_flags = "may be set by the script of the container; pass the command that it runs"
@@ -421,7 +427,7 @@ def _unwrap(process: ConfiguredProcess, words: list[ConfigNode]) -> list[ConfigN
     """Return a command without those that only start it, such as `exec`, and apply their variables."""
     for index, word in enumerate(words):
         if index and (assignment := ASSIGNMENT.fullmatch(word.text)):
-            process.variables = process.variables | {assignment[1]: word.saying(assignment[3])}
+            process.variables = process.variables | {assignment[1]: word.with_text(assignment[3])}
         elif not _WRAPPER.fullmatch(basename(word.text)):
             break
     else:
@@ -436,14 +442,14 @@ def _unwrap(process: ConfiguredProcess, words: list[ConfigNode]) -> list[ConfigN
         program, *following = (basename(word.text) for word in words[start : start + 2])
         is_value = re.fullmatch(r"--[\w-]+", words[start - 1].text) or "=" in words[start].text
         if _PROGRAM.fullmatch(program) and not (is_value or any(map(_PROGRAM.fullmatch, following))):
-            assigned = _pairs(ConfigNode(items=[word for word in words[:start] if "=" in word.text]))
+            assigned = _parse_pairs(ConfigNode(items=[word for word in words[:start] if "=" in word.text]))
             problem = "may be changed by the command that starts the program; use a flag"
             process.variables = doubt_values(process.variables | assigned, problem)
             return words[start:]
     return words
 
 
-def _container(
+def _read_docker_run(
     base: ConfiguredProcess, words: list[ConfigNode], documents: list[ConfigDocument]
 ) -> Iterator[ConfiguredProcess]:
     """Yield the process of `docker run`."""
@@ -452,28 +458,28 @@ def _container(
     for word in rest:
         option, has_value, value = word.text.partition("=")
         if not option.startswith("-"):
-            yield from _command(
+            yield from _read_command(
                 replace(base, image=word.text, variables=base.variables | explicit), list(rest), documents
             )
         elif not has_value and not re.fullmatch(r"-[ditP]+|--(rm|detach|privileged|init|tty)", option):
             word = next(rest, word)
             value = word.text
         if option in ("-e", "--env"):
-            explicit |= _pairs(ConfigNode(items=[word.saying(value)]))
+            explicit |= _parse_pairs(ConfigNode(items=[word.with_text(value)]))
         elif option in ("-v", "--volume"):
             base.mounts += tuple(Path(path).name for path in value.split(":")[:2])
         elif option == "--env-file":
-            _include(base, ConfigEntry(option, word.saying(value)), documents)
+            _include(base, ConfigEntry(option, word.with_text(value)), documents)
 
 
-def _with_flags(process: ConfiguredProcess, words: list[ConfigNode]) -> ConfiguredProcess:
+def _read_flags(process: ConfiguredProcess, words: list[ConfigNode]) -> ConfiguredProcess:
     process.flags, process.arguments, is_value = [], [word.text for word in words], False
     for word, following in zip(words, [*words[1:], ConfigNode()], strict=False):
         name, equals, value = word.text.partition("=")
         if name.startswith("-") and UNKNOWN in name:
             _hide_flags(process, _IN_VARIABLE)
         elif name.startswith("-"):
-            node = word.saying(value if equals else following.text)
+            node = word.with_text(value if equals else following.text)
             if not equals and not _SWITCH.fullmatch(name):
                 node.problem, node.is_expanded = following.problem, following.is_expanded
             process.flags.append(ConfigEntry(name, node, process.flag_style[1], is_bare=not equals))
@@ -506,7 +512,7 @@ def _hide_variables(process: ConfiguredProcess, problem: str) -> None:
 # Environment files and systemd ------------------------------------------------------------------
 
 
-def _dotenv(document: ConfigDocument, key: str = "") -> dict[str, ConfigNode] | None:
+def _parse_dotenv(document: ConfigDocument, key: str = "") -> dict[str, ConfigNode] | None:
     """Return the variables of an environment file, or None if it has anything else.
 
     `key` is the setting that names the file, and so tells which program reads it.
@@ -532,7 +538,7 @@ def _dotenv(document: ConfigDocument, key: str = "") -> dict[str, ConfigNode] | 
     return variables
 
 
-def _environment(base: ConfiguredProcess) -> Iterator[ConfiguredProcess]:
+def _infer_programs(base: ConfiguredProcess) -> Iterator[ConfiguredProcess]:
     """Yield the programs that variables such as `ETCD_DATA_DIR` or `KUBE_SCHEDULER_OPTS` are meant for."""
     options: dict[str, list[ConfigNode]] = {}
     for name, node in base.variables.items():
@@ -541,13 +547,13 @@ def _environment(base: ConfiguredProcess) -> Iterator[ConfiguredProcess]:
         elif re.match("ETCD_(CONFIG_FILE|DATA_DIR|LISTEN_|INITIAL_|HEARTBEAT_|ELECTION_|PRE_VOTE)", name):
             options.setdefault("etcd", [])
     for executable, words in options.items():
-        yield _with_flags(replace(base, executable=executable, installer="environment"), words)
+        yield _read_flags(replace(base, executable=executable, installer="environment"), words)
 
 
 def _include(process: ConfiguredProcess, path: ConfigEntry, documents: list[ConfigDocument]) -> None:
     """Add the variables of an environment file, if it is among the documents."""
     document = process.document.find_file(path.node.text, documents)
-    if document and (variables := _dotenv(document, path.name)) is not None:
+    if document and (variables := _parse_dotenv(document, path.name)) is not None:
         process.variables |= variables
         process.environment_files += (document,)
         document.used = True
@@ -586,11 +592,11 @@ def _read_service(parts: list[ConfigDocument]) -> defaultdict[str, list[ConfigNo
         if key.startswith("["):
             section = key
         elif section == "[Service]":
-            values[key] = [*values[key], line.saying(value.lstrip("-@+!:"))] if value else []
+            values[key] = [*values[key], line.with_text(value.lstrip("-@+!:"))] if value else []
     return values
 
 
-def _unit(base: ConfiguredProcess, documents: list[ConfigDocument]) -> Iterator[ConfiguredProcess]:
+def _read_unit(base: ConfiguredProcess, documents: list[ConfigDocument]) -> Iterator[ConfiguredProcess]:
     """Yield the commands of a unit. Source: systemd.exec(5) and systemd.service(5)."""
     unit, base.variable_template = base.document, "Environment={name}={value}"
     drop_ins = _find_drop_ins(unit, documents)
@@ -599,16 +605,16 @@ def _unit(base: ConfiguredProcess, documents: list[ConfigDocument]) -> Iterator[
     if unit.name.endswith(".conf") or present - {part.name for part in drop_ins}:
         unit.doubt = f"other values {_IN_UNIT}"
     for line in service["Environment"]:
-        base.variables |= _pairs(ConfigNode(items=_split(line)))
+        base.variables |= _parse_pairs(ConfigNode(items=_split(line)))
     for path in service["EnvironmentFile"]:  # they override Environment, wherever they stand
         _include(base, ConfigEntry("EnvironmentFile", path), documents)
     if service["UnsetEnvironment"] or service["PassEnvironment"]:
         _hide_variables(base, "may be changed by UnsetEnvironment or PassEnvironment; remove that")
     for line in service["ExecStartPre"] + service["ExecStart"]:
         process = replace(base, location=line.location, is_preparation=line in service["ExecStartPre"])
-        yield from _command(process, list(_expand_unit_command(line, base)), documents)
+        yield from _read_command(process, list(_expand_unit_command(line, base)), documents)
     if not service["ExecStart"]:
-        yield from _environment(replace(base, more_flags=_IN_UNIT))
+        yield from _infer_programs(replace(base, more_flags=_IN_UNIT))
 
 
 def _expand_unit_command(line: ConfigNode, process: ConfiguredProcess) -> Iterator[ConfigNode]:
@@ -616,7 +622,7 @@ def _expand_unit_command(line: ConfigNode, process: ConfiguredProcess) -> Iterat
     for word in _split(line):
         if not re.fullmatch(r"\$\w+", word.text):
             expanded = _expand(word, process.variables, process.document.budget, _UNIT_VARIABLE)
-            yield expanded.saying(expanded.text.replace("$$", "$"))
+            yield expanded.with_text(expanded.text.replace("$$", "$"))
         elif word.text[1:] in process.variables or process.more_variables:
             yield from _split(_expand(word, process.variables, process.document.budget))
 
@@ -624,23 +630,23 @@ def _expand_unit_command(line: ConfigNode, process: ConfiguredProcess) -> Iterat
 # Kubernetes, Compose and installers -------------------------------------------------------------
 
 
-def _pairs(node: ConfigNode) -> dict[str, ConfigNode]:
+def _parse_pairs(node: ConfigNode) -> dict[str, ConfigNode]:
     """Return a mapping, a list of `name=value`, or a list of `{name, value}` as a mapping."""
     if node.keys:
         return dict(node.keys)
     pairs = {}
-    for item in node.each:
+    for item in node.as_list:
         name, equals, value = item.text.partition("=")
         if item.keys:
-            pairs[item["name"].text] = item.saying(UNKNOWN) if item["valueFrom"] else item["value"]
+            pairs[item["name"].text] = item.with_text(UNKNOWN) if item["valueFrom"] else item["value"]
         elif equals:
-            pairs[name] = item.saying(value)
+            pairs[name] = item.with_text(value)
         else:
-            pairs[name] = item.saying(UNKNOWN if name.isupper() else "true")
+            pairs[name] = item.with_text(UNKNOWN if name.isupper() else "true")
     return pairs
 
 
-def _pod(
+def _read_pod(
     base: ConfiguredProcess, trail: Trail, documents: list[ConfigDocument], objects: Objects
 ) -> Iterator[ConfiguredProcess]:
     spec = trail[-1][1]
@@ -675,18 +681,20 @@ def _pod(
         process.mounts = tuple(filter(None, (*mounts, *targets)))
         process.sources = keys | {name: keys.get(path, path) for name, path in targets.items() if path}
         process.is_preparation = container not in running_containers
-        _pod_variables(process, container, workload)
-        command = container["command"].each or [ConfigNode("-")]
+        _read_pod_variables(process, container, workload)
+        command = container["command"].as_list or [ConfigNode("-")]
         words = [
             _expand(word, process.variables, base.document.budget, _POD_VARIABLE)
-            for word in command + container["args"].each
+            for word in command + container["args"].as_list
         ]
         if not container["command"] and words[1:] and re.search(r"/|^(etcd|kube-.*|sh|bash)$", words[1].text):
             words = words[1:]
-        yield from _command(process, words, documents)
+        yield from _read_command(process, words, documents)
 
 
-def _pod_variables(process: ConfiguredProcess, container: ConfigNode, workload: KubernetesWorkload) -> None:
+def _read_pod_variables(
+    process: ConfiguredProcess, container: ConfigNode, workload: KubernetesWorkload
+) -> None:
     def look_up(source: ConfigNode, suffix: str) -> tuple[dict[str, ConfigNode] | None, str]:
         """Return the data of the ConfigMap or Secret, and the fix if a value is not there."""
         if name := source[f"configMap{suffix}"]["name"].text:
@@ -718,16 +726,16 @@ def _pod_variables(process: ConfiguredProcess, container: ConfigNode, workload: 
         process.variables[variable["name"].text] = node
 
 
-def _services(node: ConfigNode) -> dict[str, ConfigNode]:
+def _list_services(node: ConfigNode) -> dict[str, ConfigNode]:
     return {
-        name: each
-        for name, each in node.keys.items()
-        if each["image"].text or each["build"] or each["environment"]
-        if (each["deploy"]["replicas"] or each["scale"]).count != 0
+        name: service
+        for name, service in node.keys.items()
+        if service["image"].text or service["build"] or service["environment"]
+        if (service["deploy"]["replicas"] or service["scale"]).count != 0
     }
 
 
-def _service(
+def _read_compose_service(
     process: ConfiguredProcess, service: ConfigNode, documents: list[ConfigDocument]
 ) -> Iterator[ConfiguredProcess]:
     def interpolate(node: ConfigNode) -> ConfigNode:
@@ -738,7 +746,7 @@ def _service(
         return replace(node, text=text, problem=problem if UNKNOWN in text else "")
 
     def words(node: ConfigNode) -> list[ConfigNode]:
-        one_line = node.saying(node.text.replace("\\\n", ""))
+        one_line = node.with_text(node.text.replace("\\\n", ""))
         return list(map(interpolate, node.items)) or _split(interpolate(one_line))
 
     process.image, process.variables = service["image"].text, {}
@@ -751,24 +759,24 @@ def _service(
     process.mounts = tuple(filter(None, (*process.sources, *process.sources.values())))
     process.volumes = tuple(_list_volumes(service))
     process.variable_template = KEYED if service["environment"].keys else ASSIGNED
-    for file in service["env_file"].each:
+    for file in service["env_file"].as_list:
         _include(process, ConfigEntry("env_file", file["path"] or file), documents)
-    for name, node in _pairs(service["environment"]).items():
+    for name, node in _parse_pairs(service["environment"]).items():
         # A variable without a value is taken from the caller.
-        process.variables[name] = node.saying(UNKNOWN) if node.is_null else interpolate(node)
-    yield from _command(process, words(service["entrypoint"]) + words(service["command"]), documents)
+        process.variables[name] = node.with_text(UNKNOWN) if node.is_null else interpolate(node)
+    yield from _read_command(process, words(service["entrypoint"]) + words(service["command"]), documents)
 
 
 def _list_volumes(service: ConfigNode) -> Iterator[str]:
     """Yield the absolute paths that a Compose service mounts, reads variables from, or is built from."""
     folder = os.path.dirname(service.location.file)
-    for node in (*service["volumes"].items, *service["env_file"].each, *service["build"].each):
+    for node in (*service["volumes"].items, *service["env_file"].as_list, *service["build"].as_list):
         written = (node["source"] or node["path"] or node["context"] or node).text.partition(":")[0]
         if (path := re.sub(r"^\$\{?PWD\}?", ".", written)).strip("./"):  # a whole project says nothing
             yield os.path.abspath(os.path.join(folder, path))
 
 
-def _installer(trail: Trail) -> str:
+def _identify_installer(trail: Trail) -> str:
     """Return the installer whose control plane this mapping configures, if any."""
     (key, node), root = trail[-1], trail[0][1]
     if node["kind"].text == "ClusterConfiguration" or key == "clusterConfiguration":
@@ -789,7 +797,7 @@ def _installer(trail: Trail) -> str:
     return "k3s" if is_k3s else ""
 
 
-def _control_plane(base: ConfiguredProcess, node: ConfigNode) -> Iterator[ConfiguredProcess]:
+def _read_control_plane(base: ConfiguredProcess, node: ConfigNode) -> Iterator[ConfiguredProcess]:
     has_lists = "v1beta4" in node["apiVersion"].text or any(
         block["extraArgs"].items for block in node.keys.values()
     )
@@ -801,25 +809,25 @@ def _control_plane(base: ConfiguredProcess, node: ConfigNode) -> Iterator[Config
         process = replace(base, name=executable, executable=executable, location=(block or node).location)
         block = block["local"] or block
         process.image = f":{block['imageTag'].text}" if block["imageTag"] else block["image"].text
-        process.variables = _pairs(block["extraEnvs"] or block["extra_env"])
+        process.variables = _parse_pairs(block["extraEnvs"] or block["extra_env"])
         process.variable_template = LISTED if block["extraEnvs"] else ASSIGNED
         # Unless it is told otherwise, k3s uses SQLite instead of etcd.
         if base.installer != "k3s" and not (block["external"] or block["external_urls"]):
-            yield _with_arguments(process, block["extraArgs"] or block["extra_args"])
+            yield _read_arguments(process, block["extraArgs"] or block["extra_args"])
         elif base.installer == "k3s" and (block or executable != "etcd" or node["cluster-init"]):
-            yield _with_arguments(process, block)
+            yield _read_arguments(process, block)
 
 
-def _with_arguments(process: ConfiguredProcess, arguments: ConfigNode) -> ConfiguredProcess:
-    first = (arguments.each or [arguments])[0]
+def _read_arguments(process: ConfiguredProcess, arguments: ConfigNode) -> ConfiguredProcess:
+    first = (arguments.as_list or [arguments])[0]
     if first.text.startswith("-"):
-        return _with_flags(process, arguments.items or _split(arguments))
+        return _read_flags(process, arguments.items or _split(arguments))
     if arguments.keys:
         process.flag_style = ("", QUOTED)
     elif arguments:
         process.flag_style = ("", LISTED if first.keys else ASSIGNED)
     process.flags = [
-        ConfigEntry(name, node, process.flag_style[1]) for name, node in _pairs(arguments).items()
+        ConfigEntry(name, node, process.flag_style[1]) for name, node in _parse_pairs(arguments).items()
     ]
     if any(re.search(rf"{UNKNOWN}|[${{]", flag.name) for flag in process.flags):
         process.more_flags = _IN_VARIABLE

@@ -45,7 +45,7 @@ class KnownProgram(Settings):
         """Return whether it describes this version. A tag such as `latest` is taken to be a recent one."""
         if version is None or self.versions is None:
             return bool(self.name)
-        oldest, newest = (tuple(map(int, each.split("."))) for each in self.versions)
+        oldest, newest = (tuple(map(int, release.split("."))) for release in self.versions)
         return oldest <= version <= newest
 
 
@@ -60,12 +60,20 @@ def programs() -> tuple[KnownProgram, ...]:
 def of_image(image: str) -> list[KnownProgram]:
     """Return the programs of an image or executable, from any registry and for any architecture."""
     name = re.sub(r"(-(amd64|arm64|fips|ubi\d*))*(:[^/]*)?$", "", image[:300].partition("@")[0])
-    return [each for each in programs() if each.image and re.search(f"{_START}({each.image})$", name)]
+    return [
+        program for program in programs() if program.image and re.search(f"{_START}({program.image})$", name)
+    ]
 
 
-def known(image: str, command: str = "", version: Version | None = None, block: str = "") -> KnownProgram:
+def identify_program(
+    image: str, command: str = "", version: Version | None = None, block: str = ""
+) -> KnownProgram:
     """Return the program that a block is meant for, or that an image runs with this subcommand."""
-    found = [each for each in programs() if each.block and re.search(each.block, block[:1000], re.IGNORECASE)]
-    found += [each for each in of_image(image) if re.fullmatch(each.command, command)]
-    found.sort(key=lambda each: not each.covers(version))
+    found = [
+        program
+        for program in programs()
+        if program.block and re.search(program.block, block[:1000], re.IGNORECASE)
+    ]
+    found += [program for program in of_image(image) if re.fullmatch(program.command, command)]
+    found.sort(key=lambda program: not program.covers(version))
     return found[0] if found else programs()[-1]

@@ -66,7 +66,7 @@ def _find_clusters(files: list[InputFile]) -> tuple[list[list[Draft]], list[Conf
     drafts = [draft for reader in READERS for draft in reader(documents, programs)]
     unread.doubt_unread_files(documents, programs, drafts)
     unread.doubt_unread_folders(documents, programs, drafts)
-    drafts += kubernetes.other_workloads(programs, drafts)
+    drafts += kubernetes.find_other_workloads(programs, drafts)
     drafts += list(unread.find_resources(documents, drafts))
     clusters = group_members(drafts, programs)
     clusters += ([draft] for draft in unread.find_servers(programs, drafts))

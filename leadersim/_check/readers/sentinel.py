@@ -24,8 +24,8 @@ from leadersim._check.readers.documents import (
     printable,
 )
 from leadersim._check.readers.draft import EVERY_KEY, Draft, hosts_in, is_placeholder
-from leadersim._check.readers.placement import drop_local, shared_pods
-from leadersim._check.readers.processes import ConfigEntry, ConfiguredProcess, running
+from leadersim._check.readers.placement import count_shared_pods, drop_local
+from leadersim._check.readers.processes import ConfigEntry, ConfiguredProcess, count_running
 from protocols.api import SECOND
 
 SPACED = "{name} {value}"
@@ -80,12 +80,14 @@ def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) ->
         document: list(_include(document, documents)) for document in documents if document.syntax == "text"
     }
     documents = [document for document in documents if not document.used]  # as one that another includes is
-    statements = {document: list(_statements(document, texts.get(document, []))) for document in documents}
+    statements = {
+        document: list(_find_statements(document, texts.get(document, []))) for document in documents
+    }
     files = {
         document: found
         for document in documents
         if not statements[document]
-        and any(map(_SERVER.fullmatch, found := _directives(texts.get(document, []))))
+        and any(map(_SERVER.fullmatch, found := _parse_directives(texts.get(document, []))))
     }
     sentinels = [p for p in processes if p.runs("(redis|valkey)-sentinel") or p.flag("sentinel")]
     places = [process.location for process in sentinels]
@@ -95,14 +97,20 @@ def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) ->
     for document, lines in statements.items():
         if lines:
             own = {d: found for d, found in files.items() if document in d.nearest(monitors)}
-            drafts += _of_statements(
-                document, lines, _directives(texts.get(document, [])), _of_servers(document, own, servers)
+            drafts += _read_masters(
+                document,
+                lines,
+                _parse_directives(texts.get(document, [])),
+                _collect_servers(document, own, servers),
             )
         resources = (trail for trail in document.trails if trail[-1][1]["kind"].text == "RedisFailover")
-        drafts += (_of_resource(document, trail) for trail in resources)
+        drafts += (_read_resource(document, trail) for trail in resources)
     drafts = _drop_edits(drafts)
     if not drafts:
-        drafts = [_of_container(each, _of_servers(each.document, files, servers)) for each in sentinels]
+        drafts = [
+            _read_container(sentinel, _collect_servers(sentinel.document, files, servers))
+            for sentinel in sentinels
+        ]
     for draft in drafts:
         _count(draft, drafts, sentinels, servers)
     for document, directives in files.items():
@@ -114,29 +122,31 @@ def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) ->
     return iter(drafts)
 
 
-def _near(document: ConfigDocument, processes: list[ConfiguredProcess]) -> list[ConfiguredProcess]:
+def _find_near(document: ConfigDocument, processes: list[ConfiguredProcess]) -> list[ConfiguredProcess]:
     documents = document.nearest([process.document for process in processes])
     return [process for process in processes if process.document in documents]
 
 
-def _of_servers(
+def _collect_servers(
     document: ConfigDocument, files: Mapping[ConfigDocument, Directives], servers: list[ConfiguredProcess]
 ) -> list[Directives]:
     """Return the directives of the servers that a sentinel monitors, from their files and their flags."""
     near = document.nearest(list(files))
     # In a bundle of several installations, each sentinel has the redis.conf of its own ConfigMap.
-    near = [each for each in near if each.owner == document.owner] or near
-    servers, found = _near(document, servers), list[Directives]()
+    near = [file for file in near if file.owner == document.owner] or near
+    servers, found = _find_near(document, servers), list[Directives]()
     for file in near:  # the flags of a server override the file that it reads
         directives = files[file] | _mark_unread(file.location) if file.doubt else files[file]
-        found += [directives | _flags(server) for server in servers if _is_read_by(server, file)] or [
+        found += [directives | _read_flags(server) for server in servers if _is_read_by(server, file)] or [
             directives
         ]
     for server in servers:
         server.has_contributed = True
         if not any(_is_read_by(server, file) for file in near):
             has_more = server.subcommand or server.more_flags or server.doubt or "bitnami" in server.image
-            found.append(_flags(server) | _mark_unread(server.location) if has_more else _flags(server))
+            found.append(
+                _read_flags(server) | _mark_unread(server.location) if has_more else _read_flags(server)
+            )
     return found
 
 
@@ -149,8 +159,8 @@ def _mark_unread(location: Location) -> Directives:
     return {"include": ConfigEntry("include", ConfigNode(UNKNOWN, location))}
 
 
-def _flags(server: ConfiguredProcess) -> Directives:
-    return {_normal(flag.name): flag._replace(template=SPACED) for flag in server.flags}
+def _read_flags(server: ConfiguredProcess) -> Directives:
+    return {_normalise(flag.name): flag._replace(template=SPACED) for flag in server.flags}
 
 
 def _drop_edits(drafts: list[Draft]) -> list[Draft]:
@@ -177,14 +187,16 @@ def _count(
     """Count the sentinels and replicas that run beside a draft, unless some may belong to another master."""
     near = draft.document.nearest([other.document for other in drafts])
     if all(other.cluster == draft.cluster for other in drafts if other.document in near):
-        sentinels, servers = _near(draft.document, sentinels), _near(draft.document, servers)
-        if not any(each.source == "workload" for each in draft.counts):
-            draft.count(running(sentinels), "workload", sentinels[0].location if sentinels else None)
-        if (count := running(servers) or 1) > 1:
-            unrelated = [each for each in servers if _replicates_nothing(each)][1:]  # one may be the master
+        sentinels, servers = _find_near(draft.document, sentinels), _find_near(draft.document, servers)
+        if not any(count.source == "workload" for count in draft.counts):
+            draft.count(count_running(sentinels), "workload", sentinels[0].location if sentinels else None)
+        if (count := count_running(servers) or 1) > 1:
+            unrelated = [server for server in servers if _replicates_nothing(server)][
+                1:
+            ]  # one may be the master
             _count_replicas(draft, count - len(unrelated))
         if sentinels and servers:
-            draft.shared_machines = draft.shared_machines or shared_pods(sentinels, servers)
+            draft.shared_machines = draft.shared_machines or count_shared_pods(sentinels, servers)
 
 
 def _replicates_nothing(server: ConfiguredProcess) -> bool:
@@ -199,7 +211,7 @@ def _count_replicas(draft: Draft, servers: int | None) -> None:
         draft.replica_counts.append(Count(servers - 1, "workload", draft.location))
 
 
-def _normal(name: str) -> str:
+def _normalise(name: str) -> str:
     return name.lstrip("-").lower().replace("slave", "replica")
 
 
@@ -209,7 +221,7 @@ def _include(document: ConfigDocument, others: list[ConfigDocument], depth: int 
     for line in document.line_nodes:
         # Even the name of a directive may be quoted.
         line.text = re.sub(r"""(?<!\S)(["'])([\w-]+)\1(?!\S)""", r"\2", line.text.strip())
-        words = _words(line) if re.match(r"(?i)include\s", line.text) else []
+        words = _split(line) if re.match(r"(?i)include\s", line.text) else []
         included = document.find_file(words[-1].text, others) if words and depth < _INCLUDES_MAX else None
         if included:
             others.remove(included)  # so that the work is limited
@@ -219,26 +231,26 @@ def _include(document: ConfigDocument, others: list[ConfigDocument], depth: int 
             yield line
 
 
-def _words(line: ConfigNode) -> list[ConfigNode]:
+def _split(line: ConfigNode) -> list[ConfigNode]:
     with suppress(ValueError):  # an unbalanced quote
-        return [line.saying(word) for word in shlex.split(line.text[:1000])]
+        return [line.with_text(word) for word in shlex.split(line.text[:1000])]
     return []
 
 
-def _directives(lines: Iterable[ConfigNode]) -> Directives:
-    split = (_words(line) for line in lines if re.match(r"[A-Za-z-]+\s", line.text))
+def _parse_directives(lines: Iterable[ConfigNode]) -> Directives:
+    split = (_split(line) for line in lines if re.match(r"[A-Za-z-]+\s", line.text))
     return {
-        _normal(words[0].text): ConfigEntry(words[0].text.lower(), words[1], SPACED)
+        _normalise(words[0].text): ConfigEntry(words[0].text.lower(), words[1], SPACED)
         for words in split
         if words[1:]
     }
 
 
-def _command_lines(container: ConfigNode) -> Iterator[ConfigNode]:
+def _list_command_lines(container: ConfigNode) -> Iterator[ConfigNode]:
     """Yield the lines of a container's command, each with its line in the file."""
-    words = [word for key in COMMAND_KEYS for word in container[key].each]
+    words = [word for key in COMMAND_KEYS for word in container[key].as_list]
     if words and not any(word.source for word in words):
-        yield words[0].saying(" ".join(word.text for word in words))
+        yield words[0].with_text(" ".join(word.text for word in words))
         return
     for word in words:
         for index, text in enumerate(word.source or [word.text]):
@@ -247,20 +259,20 @@ def _command_lines(container: ConfigNode) -> Iterator[ConfigNode]:
                 yield ConfigNode(text.strip(), word.location.below(index))
 
 
-def _statements(document: ConfigDocument, lines: list[ConfigNode]) -> Iterator[list[ConfigNode]]:
+def _find_statements(document: ConfigDocument, lines: list[ConfigNode]) -> Iterator[list[ConfigNode]]:
     """Yield the words after `sentinel` of each directive, in a file or in a command that writes one."""
-    lines = lines + [line for trail in document.trails for line in _command_lines(trail[-1][1])]
-    for line in (each for each in lines if not each.text.startswith("#")):
+    lines = lines + [line for trail in document.trails for line in _list_command_lines(trail[-1][1])]
+    for line in (line for line in lines if not line.text.startswith("#")):
         for match in _SENTINEL.finditer(line.text):
             rest = re.sub(r"\$+\([^()]*\)", UNKNOWN, line.text[match.start(1) :])
             is_whole_line = match.start(1) == 0 and document.syntax == "text"
-            words = _words(line.saying(rest if is_whole_line else _END_OF_ARGUMENTS.split(rest)[0]))
+            words = _split(line.with_text(rest if is_whole_line else _END_OF_ARGUMENTS.split(rest)[0]))
             if len(words) > 2:
                 words[-1].problem = "" if is_whole_line else "is set by a command; pass the file that results"
                 yield words[1:]
 
 
-def _by_master(
+def _group_by_master(
     statements: list[list[ConfigNode]],
 ) -> tuple[dict[str, list[list[ConfigNode]]], list[ConfigNode]]:
     """Return the directives of each master, and apart from them the names that are surely not monitored."""
@@ -274,13 +286,13 @@ def _by_master(
     return masters, strays
 
 
-def _of_statements(
+def _read_masters(
     document: ConfigDocument,
     statements: list[list[ConfigNode]],
     directives: Directives,
     servers: list[Directives],
 ) -> Iterator[Draft]:
-    masters, strays = _by_master(statements)
+    masters, strays = _group_by_master(statements)
     for master, lines in masters.items():
         name = printable(master).strip(".")
         draft = Draft.of("sentinel", document, name, lines[0][0].location)
@@ -309,7 +321,7 @@ def _of_statements(
 def _read_options(draft: Draft, lines: list[list[ConfigNode]]) -> dict[str, ConfigEntry]:
     entries: dict[str, ConfigEntry] = {}
     for option, _, *arguments in lines:
-        word = _normal(option.text)
+        word = _normalise(option.text)
         if word.startswith("known-"):
             continue
         if len(arguments) != (3 if word == "monitor" else 1) and not any(map(is_placeholder, arguments)):
@@ -347,7 +359,7 @@ def _count_known(draft: Draft, lines: list[list[ConfigNode]]) -> None:
     known: dict[str, dict[tuple[str, str], ConfigNode]] = defaultdict(dict)
     for option, _, host, port, *_ in (words for words in lines if len(words) > 3):
         if "$" not in host.text + port.text:
-            known[_normal(option.text)][host.text, port.text] = host
+            known[_normalise(option.text)][host.text, port.text] = host
     draft.peers = hosts_in(*known["known-sentinel"].values())
     draft.addresses = hosts_in(*known["monitor"].values(), *known["known-replica"].values())
     if others := list(known["known-sentinel"].values()):
@@ -357,13 +369,13 @@ def _count_known(draft: Draft, lines: list[list[ConfigNode]]) -> None:
         draft.replica_counts.append(Count(len(replicas), "peers", replicas[0].location))
 
 
-def _of_resource(document: ConfigDocument, trail: Trail) -> Draft:
+def _read_resource(document: ConfigDocument, trail: Trail) -> Draft:
     """Read a RedisFailover."""
     spec = trail[-1][1]["spec"]
     sentinel, redis = spec["sentinel"], spec["redis"]
     draft = Draft.of("sentinel", document, document.label(trail), trail[-1][1].location)
     draft.shared_machines = Count(0, "workload")
-    written, sentinels = _directives(sentinel["customConfig"].items), sentinel["replicas"].count or 3
+    written, sentinels = _parse_directives(sentinel["customConfig"].items), sentinel["replicas"].count or 3
     entries = {key: written[name] for key, name in _NAMES.items() if name in written}
     defaults = _OF_OPERATOR | {"quorum": sentinels // 2 + 1}
     if not is_placeholder(sentinel["replicas"]):
@@ -372,10 +384,10 @@ def _of_resource(document: ConfigDocument, trail: Trail) -> Draft:
         _count_replicas(draft, redis["replicas"].count or 3)
     if not sentinel["customConfig"]:  # the operator then supplies its own
         defaults |= {"down_after_milliseconds": 5 * SECOND, "failover_timeout": 10 * SECOND}
-    return _read(draft, entries, _NAMES, SPACED, [_directives(redis["customConfig"].items)], defaults)
+    return _read(draft, entries, _NAMES, SPACED, [_parse_directives(redis["customConfig"].items)], defaults)
 
 
-def _of_container(process: ConfiguredProcess, servers: list[Directives]) -> Draft:
+def _read_container(process: ConfiguredProcess, servers: list[Directives]) -> Draft:
     draft = Draft.of("sentinel", process)
     draft.cluster = process.location.file
     draft.doubt(process.doubt)
@@ -407,7 +419,7 @@ def _read(
         if entry and (number := re.fullmatch(r"(\d+)([a-z]+)", entry.node.text)):
             if number[2] != "ms":
                 draft.report("unit-ignored", entry.location, setting=printable(entry.name))
-            entry = entry._replace(node=entry.node.saying(number[1]))
+            entry = entry._replace(node=entry.node.with_text(number[1]))
         draft.take(key, entry, usual)
         draft.settings[key] = replace(draft.settings[key], name=usual.name, template=template)
     _read_servers(draft, servers)
@@ -418,7 +430,7 @@ def _read_servers(draft: Draft, servers: list[Directives]) -> None:
     server = {name: entry for found in reversed(servers) for name, entry in found.items()}
     for key, usual in OF_SERVER.items():
         draft.take(key, server.get(usual.name), usual.as_guess(not servers), may_be_zero=True)
-    _persistence(draft, server, PERSISTENCE.as_guess(not servers))
+    _read_persistence(draft, server, PERSISTENCE.as_guess(not servers))
     if "include" in server:
         reason = f"{server['include'].location} may give Redis other values; pass all files that it reads"
         draft.doubt(reason, _DIRECTIVES_OF_SERVER)
@@ -433,7 +445,7 @@ def _read_servers(draft: Draft, servers: list[Directives]) -> None:
             draft.report("setting-not-simulated", server[name].location, setting=name, value=stock)
 
 
-def _persistence(draft: Draft, server: Directives, usual: FileSetting) -> None:
+def _read_persistence(draft: Draft, server: Directives, usual: FileSetting) -> None:
     texts = {name: entry.node.text.lower() for name, entry in server.items()}
     if texts.get("appendonly") in ("yes", "true"):
         value = 3 if texts.get("appendfsync") == "always" else 2

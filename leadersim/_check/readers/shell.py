@@ -238,12 +238,12 @@ class Shell:
                 if modifier or text.startswith("(") or values.keys() & re.findall(r"\$\{?(\w+)", text):
                     values[name] = replace(word, text=UNKNOWN, problem=_IN_SCRIPT)
                 else:
-                    (values[name],) = self._expand(word.saying(f"''{text}"), splits=False)
+                    (values[name],) = self._expand(word.with_text(f"''{text}"), splits=False)
         return values
 
     def _expand(self, word: ConfigNode, splits: bool = True) -> list[ConfigNode]:
         """Return the arguments that a word becomes, without its quotes."""
-        result = word.saying("")
+        result = word.with_text("")
         fields: list[list[str]] = [[]]
         for part in _PART_OF_WORD.findall(word.text):
             if part.startswith("'"):
@@ -260,7 +260,7 @@ class Shell:
                 fields[-1].append(part.partition("{")[0] + UNKNOWN)
             elif part != "\\\n":
                 fields[-1].append(self._substitute(part, result))
-        return [result.saying("".join(pieces)) for pieces in fields if pieces]
+        return [result.with_text("".join(pieces)) for pieces in fields if pieces]
 
     def _substitute(self, part: str, result: ConfigNode) -> str:
         """Return the text of an escape, an expansion or a literal, and note in `result` what it rests on."""

@@ -108,7 +108,10 @@ class KubernetesWorkload:
 
     def file(self, name: str) -> ConfigNode:
         """Return the content of a file in one of its ConfigMaps."""
-        found = (self.objects.get("ConfigMap", each, self.owner)["data"][name] for each in self.config_maps)
+        found = (
+            self.objects.get("ConfigMap", config_map, self.owner)["data"][name]
+            for config_map in self.config_maps
+        )
         return next(filter(None, found), ConfigNode())
 
     @property
@@ -117,7 +120,7 @@ class KubernetesWorkload:
         return any(
             (
                 "leader" in role["metadata"]["name"].text
-                or "leases" in (each.text for each in rule["resources"].items)
+                or "leases" in (resource.text for resource in rule["resources"].items)
             )
             and any(verb.text in ("update", "patch", "*") for verb in rule["verbs"].items)
             for role in self._roles()
@@ -129,7 +132,9 @@ class KubernetesWorkload:
         for kind in ("Role", "ClusterRole"):
             yield self.objects.get(kind, account, self.owner)  # its binding may be in another file
             for binding in self.objects.by_kind[f"{kind}Binding"]:
-                subjects = (each for each in binding["subjects"].items if each["name"].text == account)
+                subjects = (
+                    subject for subject in binding["subjects"].items if subject["name"].text == account
+                )
                 if any(_may_share_namespace(subject, self.owner["metadata"]) for subject in subjects):
                     role = binding["roleRef"]
                     yield self.objects.get(role["kind"].text, role["name"].text, binding)

@@ -63,21 +63,21 @@ _PROPERTY = re.compile(r"\s*([^#!\s=:][^\s=:]*)\s*[=:]?\s*(.*)")
 
 def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) -> Iterator[Draft]:
     """Yield a draft for each server's configuration."""
-    files = {document: _properties(document) for document in documents}
+    files = {document: _parse_properties(document) for document in documents}
     static = [
         d
         for d, found in files.items()
         if found.keys() & {"tickTime", "initLimit", "syncLimit"} or {"dataDir", "clientPort"} <= found.keys()
     ]
-    dynamic = [d for d, found in files.items() if d not in static and _servers(found)]
+    dynamic = [d for d, found in files.items() if d not in static and _list_servers(found)]
     for document in static:
         found, draft = files[document], Draft.of("zookeeper", document)
-        servers = _servers(found)
+        servers = _list_servers(found)
         if path := found.get("dynamicConfigFile"):
             if listing := document.find_file(path.text, dynamic):
                 draft.use(listing)
                 found = found | files[listing]
-                servers = _servers(found)
+                servers = _list_servers(found)
             else:
                 servers = [UNKNOWN]
                 draft.doubt(
@@ -88,35 +88,35 @@ def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) ->
         if any(re.match(r"(group|weight)\.", key) for key in found):
             draft.refuse("unsupported", "quorums of groups or weights are not simulated; only majorities are")
         entries = {key: ConfigEntry(name, found[name]) for key, name in _PROPERTIES.items() if name in found}
-        draft.ignore_misspelled((ConfigEntry(*each) for each in found.items()), _PROPERTIES.values())
+        draft.ignore_misspelled((ConfigEntry(*pair) for pair in found.items()), _PROPERTIES.values())
         inserted = [f"{key}=" for key in found if key.startswith("$")]  # whole lines
         elsewhere = "may be set by a variable; pass the file that results" if inserted else ""
         yield _read(draft, entries, servers + inserted, _PROPERTIES, ASSIGNED, {}, elsewhere=elsewhere)
     for document in dynamic:
         if not document.used:
             draft = Draft.of("zookeeper", document)
-            _count(draft, _servers(files[document]))
+            _count(draft, _list_servers(files[document]))
             yield draft.refuse("unresolved", "this file lists only the servers; pass zoo.cfg too")
     for process in processes:
         is_server = process.runs(r"(cp-|start-)?zookeeper") or "ZOO_MY_ID" in process.variables
         if is_server and not any(map(process.hosts, static)) and not process.files(static):
-            yield _of_container(process)
+            yield _read_container(process)
     yield from filter(
-        None, (_of_resource(document, trail) for document in documents for trail in document.trails)
+        None, (_read_resource(document, trail) for document in documents for trail in document.trails)
     )
 
 
-def _properties(document: ConfigDocument) -> dict[str, ConfigNode]:
+def _parse_properties(document: ConfigDocument) -> dict[str, ConfigNode]:
     """Return Java properties. A comment after a value is part of the value."""
     matches = enumerate(map(_PROPERTY.match, document.lines if document.syntax == "text" else ()))
     return {match[1]: ConfigNode(match[2].strip(), document.at(index)) for index, match in matches if match}
 
 
-def _servers(properties: dict[str, ConfigNode]) -> list[str]:
+def _list_servers(properties: dict[str, ConfigNode]) -> list[str]:
     return [f"{key}={node.text}" for key, node in properties.items() if re.match(r"server\.[\d$_{%]", key)]
 
 
-def _of_resource(document: ConfigDocument, trail: Trail) -> Draft | None:
+def _read_resource(document: ConfigDocument, trail: Trail) -> Draft | None:
     """Read the same keys in YAML, as operators take them. Their defaults are not known."""
     node = trail[-1][1]
     entries = {
@@ -129,7 +129,7 @@ def _of_resource(document: ConfigDocument, trail: Trail) -> Draft | None:
     return _read(draft, entries, [UNKNOWN], _PROPERTIES, KEYED, SAMPLE, is_known=False)
 
 
-def _of_container(process: ConfiguredProcess) -> Draft:
+def _read_container(process: ConfiguredProcess) -> Draft:
     draft = Draft.of("zookeeper", process)
     draft.doubt(process.doubt)
     image = next(
@@ -143,7 +143,7 @@ def _of_container(process: ConfiguredProcess) -> Draft:
     extra = process.variables.get("ZOO_CFG_EXTRA", ConfigNode())
     for key, name in _PROPERTIES.items():
         for value in re.findall(rf"\b{name}=(\S+)", extra.text):
-            entries[key] = ConfigEntry(name, extra.saying(value))
+            entries[key] = ConfigEntry(name, extra.with_text(value))
     listed = process.variables.get(f"{prefix}SERVERS", ConfigNode()).text
     servers = [word for word in re.split(r"[\s,;]", listed) if word.count(":") > 1]
     if len(servers) > 1:  # each container may list itself under another address
@@ -186,7 +186,7 @@ def _read(
     for key, (_, unit) in SETTINGS.items():
         entry = entries.get(key)
         stock = ZooKeeperParameters(**BUILT_IN | draft.values)
-        value = defaults.get(key) or getattr(stock, key) or _session_bounds(stock)[key]
+        value = defaults.get(key) or getattr(stock, key) or _derive_session_bounds(stock)[key]
         is_missing = unit == "count" and key not in defaults and not entry  # the limits have no default
         if is_missing and len(servers) > 1 and not elsewhere:
             draft.refuse("invalid", f"an ensemble needs {names[key]}; add it")
@@ -202,14 +202,14 @@ def _read(
     return draft
 
 
-def _session_bounds(parameters: ZooKeeperParameters) -> dict[str, int]:
+def _derive_session_bounds(parameters: ZooKeeperParameters) -> dict[str, int]:
     return dict(zip(("min_session_timeout", "max_session_timeout"), parameters.session_bounds, strict=True))
 
 
 def _verify(draft: Draft, defaults: dict[str, int]) -> None:
     tick = draft.settings["tick_time"]
     # `--set` may have stated another tick since the bounds were derived.
-    for key, bound in _session_bounds(ZooKeeperParameters(tick_time=tick.value)).items():
+    for key, bound in _derive_session_bounds(ZooKeeperParameters(tick_time=tick.value)).items():
         if not draft.settings[key].is_chosen and key not in draft.doubts and key not in defaults:
             draft.settings[key] = replace(draft.settings[key], value=bound)
     if any(check_ensemble(ZooKeeperParameters(**draft.values))):  # limits of the model, and not of ZooKeeper

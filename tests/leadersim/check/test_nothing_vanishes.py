@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from leadersim._check.readers import read
-from leadersim._check.readers.programs import known
+from leadersim._check.readers.programs import identify_program
 from tests.leadersim.check.test_database_readers import MONITOR
 from tests.leadersim.check.test_readers import pod, summary, told
 from tests.leadersim.check.test_statements import GUESSES, TIMERS, codes, deployment, read_text, write
@@ -102,9 +102,9 @@ def test_the_cause_is_named(text: str, code: str, words: str) -> None:
 
 def test_a_prefix_makes_another_program_unless_it_is_that_of_a_mirror() -> None:
     for image in ("a/nfs-subdir-external-provisioner", "vm-snapshot-controller", "a/provider-keda"):
-        assert not known(image).name
+        assert not identify_program(image).name
     for image in ("rancher/mirrored-sig-storage-csi-attacher", "a/kubernetes-csi_external-resizer"):
-        assert known(image).name == "CSI sidecar"
+        assert identify_program(image).name == "CSI sidecar"
 
 
 def test_a_digest_has_no_version() -> None:
