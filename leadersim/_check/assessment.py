@@ -17,6 +17,7 @@ from leadersim._check.measurements import LimitKey, Measurement, measure
 from leadersim._check.requirements import Requirement, figures_of, recommend
 from leadersim._check.runner import ExperimentRunner
 from leadersim._check.systems.base import (
+    HARMS,
     MACHINE_FAILURES,
     MACHINE_FIGURES,
     TIMES,
@@ -70,8 +71,11 @@ class Assessment:
 
     @property
     def goals(self) -> list[Requirement]:
-        """The requirements that are simulated, and that a recommendation is to meet."""
-        return [*self.pending, *self.on_guesses]
+        """The requirements that a recommendation is to meet.
+
+        A search against outages or lost writes takes minutes, which is not spent on guesses.
+        """
+        return [*self.pending, *(goal for goal in self.on_guesses if goal.figure.group not in HARMS)]
 
     @property
     def recommended(self) -> list[str]:
@@ -227,7 +231,7 @@ def _measure(runner: ExperimentRunner, found: Assessment, deployment: Deployment
     names, limits = _plan(system, found.detail)
     cases = system.cases() if found.detail == "full" else []
     on_screen = {name: () for name in names if not deployment.is_unknown(name)}
-    wanted = on_screen | figures_of(found.goals)
+    wanted = on_screen | figures_of([*found.pending, *found.on_guesses])
     limits = [limit for limit in limits if not deployment.is_unknown(FigureName("survives", limit[0]))]
     measured = measure(runner, system, wanted, cases, limits)
     found.verdicts |= _verdicts(found.pending, measured)
@@ -294,6 +298,7 @@ def _report_guess(
     found: Assessment, deployment: Deployment, requirement: Requirement, measured: Measurement
 ) -> FileFinding:
     keys, figure = deployment.guesses_behind(requirement.figure), measured.figures[requirement.figure]
+    has_advice = requirement in found.goals and not requirement.is_met_by(figure)
     return deployment.finding(
         "requirement-rests-on-guess",
         missing=keys,
@@ -301,7 +306,7 @@ def _report_guess(
         keys=list(keys),
         value=figure.text,
         answer="met" if requirement.is_met_by(figure) else "not met",
-        advice="" if requirement.is_met_by(figure) else _advise(found, deployment, requirement, measured),
+        advice=_advise(found, deployment, requirement, measured) if has_advice else "",
     )
 
 

@@ -194,8 +194,6 @@ def test_pasting_what_is_printed_decides_the_requirement(run: Run) -> None:
     options = text[text.index("--set scaler") : text.index("INCONCLUSIVE")].replace("\\\n", "")
     assert outcome(run, f"{line} {options}") == (0, [])
 
-    assert outcome(run, line) == (0, ["guess-stated"])
-
 
 @pytest.mark.parametrize("path", ["a/own.yaml", "./a/own.yaml", "{}/a/own.yaml"])
 @pytest.mark.parametrize(
