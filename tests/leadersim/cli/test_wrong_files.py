@@ -67,9 +67,9 @@ def test_each_command_names_the_right_one(command: str, capsys: pytest.CaptureFi
         code = status(command.format(file).split())
         text, errors = capsys.readouterr()
 
-        if command.startswith("check"):  # there it is a finding, and a directory may have no election
-            expected = (0, "", False) if Path(file).is_dir() else (2, "", True)
-            assert (code, errors, RIGHT[file] in text.splitlines()[0]) == expected, text
+        if command.startswith("check"):  # there it is a finding
+            assert (code, errors) == (2, ""), text
+            assert RIGHT[file] in text.splitlines()[0]
             continue
         assert code == 2, (file, text, errors)
         assert text == "", (file, text, errors)
