@@ -133,8 +133,7 @@ def test_each_case(
 
 
 def test_the_screen_says_how_many_sentinels_a_failover_needs(run: Run) -> None:
-    # The requirement rests on a guess, so nothing is simulated.
-    text = run(str(CASES / "sentinel-dead-peers.conf"), "--require", "lost_writes.any <= 0")[1]
+    text = run(str(CASES / "sentinel-dead-peers.conf"), "--require", "outage.process_dead < 1h")[1]
 
     assert "needs 4 of the 6 sentinels. All are assumed" in text
 
