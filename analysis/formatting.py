@@ -150,10 +150,10 @@ def format_share(fraction: float) -> str:
     return format_percent(fraction if rounded == 1 else rounded)
 
 
-def counted(number: int, singular: str, plural: str = "") -> str:
+def format_count(number: int, singular: str, plural: str = "") -> str:
     """Return a number with its noun. The plural is the singular with an "s" unless it is given.
 
-    >>> counted(1, "write"), counted(1200, "write"), counted(2, "process", "processes")
+    >>> format_count(1, "write"), format_count(1200, "write"), format_count(2, "process", "processes")
     ('1 write', '1,200 writes', '2 processes')
     """
     if number == 1:
@@ -161,10 +161,10 @@ def counted(number: int, singular: str, plural: str = "") -> str:
     return f"{number:,} {plural or singular + 's'}"
 
 
-def listed(items: Sequence[str], conjunction: str = "and") -> str:
+def join_words(items: Sequence[str], conjunction: str = "and") -> str:
     """Join words as a sentence does.
 
-    >>> listed(["n1"]), listed(["n1", "n2", "n3"], "or")
+    >>> join_words(["n1"]), join_words(["n1", "n2", "n3"], "or")
     ('n1', 'n1, n2 or n3')
     """
     if len(items) < 2:
@@ -172,12 +172,12 @@ def listed(items: Sequence[str], conjunction: str = "and") -> str:
     return f"{', '.join(items[:-1])} {conjunction} {items[-1]}"
 
 
-def filled(
+def fill_lines(
     words: Iterable[str], width: int, gap: str = " ", width_of: Callable[[str], int] = len
 ) -> list[str]:
     """Put words on as few lines of this width as keep each of them whole. Without words, one line is empty.
 
-    >>> filled(["= paused", "? candidate", "# leader"], 25, gap="   ")
+    >>> fill_lines(["= paused", "? candidate", "# leader"], 25, gap="   ")
     ['= paused   ? candidate', '# leader']
     """
     lines = [""]
@@ -190,7 +190,7 @@ def filled(
     return lines
 
 
-def capitalised(text: str) -> str:
+def capitalise(text: str) -> str:
     """Begin a sentence with a capital, unless its first word may be the name of a setting or a program."""
     return text[0].upper() + text[1:] if text.startswith(("the ", "a ", "this ", "no ", "with ")) else text
 

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any
 from analysis.measures.assumptions import bounds
 from analysis.measures.columns import frame, with_columns
 from analysis.measures.metrics import Metrics
-from analysis.measures.state_history import started
+from analysis.measures.state_history import get_start
 from analysis.render import Answer, Block, Displayed, Finding, Lanes, Step, html
 from analysis.render.lanes.element import Excerpt, close_up_of
 from analysis.summary.details import of_one_run
@@ -102,22 +102,22 @@ class Result(Run, Displayed):
     @property
     def name(self) -> str:
         """The name of the scenario."""
-        return started(self.records).scenario
+        return get_start(self.records).scenario
 
     @property
     def description(self) -> str:
         """The description of the scenario."""
-        return started(self.records).description
+        return get_start(self.records).description
 
     @property
     def protocol(self) -> str:
         """The name of the protocol."""
-        return started(self.records).protocol
+        return get_start(self.records).protocol
 
     @property
     def seed(self) -> int:
         """The seed from which all randomness in the run was derived."""
-        return started(self.records).seed
+        return get_start(self.records).seed
 
     @cached_property
     def metrics(self) -> Metrics:
@@ -136,7 +136,7 @@ class Result(Run, Displayed):
     @cached_property
     def summary(self) -> Summary:
         """The findings of the run in order of severity, which every output renders."""
-        start = started(self.records)
+        start = get_start(self.records)
         summary = Summary(
             self.name,
             self.protocol,
@@ -378,7 +378,7 @@ class Result(Run, Displayed):
 
 def usual_remedy(result: Result) -> str:
     """Return the advice that is known to prevent the harm of a run without any search, or ""."""
-    if not result.metrics["stale_writes"] or started(result.records).fenced:
+    if not result.metrics["stale_writes"] or get_start(result.records).fenced:
         return ""
     is_service = result.scenario is not None and result.scenario.protocol.spec.is_service
     remedy = _FENCE_THE_SERVICE if is_service else _FENCE
@@ -493,7 +493,7 @@ def scenario_values(saved: Mapping[str, object]) -> dict[str, object]:
 def _read_saved_result(path: Path, records: Sequence[Record]) -> dict[str, Any]:
     """Return the contents of a `result.json`, or {} if it is missing or belongs to another run."""
     saved = _read_json(path)
-    start = started(records)
+    start = get_start(records)
     same = {"scenario": start.scenario, "protocol": start.protocol, "seed": start.seed}
     return saved if isinstance(saved, dict) and same.items() <= saved.items() else {}
 
@@ -522,7 +522,7 @@ def _level(details: Sequence[Record]) -> str:
 
 def tally_of(records: Sequence[Record], details: Sequence[Record]) -> OperationTally:
     """Compute the totals over the client commands in a trace, as the run itself would."""
-    start, first_ns = started(records), next((r.at_ns for r in records if type(r) is Served), inf)
+    start, first_ns = get_start(records), next((r.at_ns for r in records if type(r) is Served), inf)
     tally = OperationTally(start.client_timeout_ns, from_ns=first_ns, until_ns=start.duration_ns)
     operations = sorted((r for r in details if type(r) is Operation), key=attrgetter("at_ns"))
     for operation in operations:

@@ -13,8 +13,8 @@ from analysis.compare.three_results import warnings_of
 from analysis.compare.tuning import LEADERS_LOST, Tuning, disqualification_for_tuning
 from analysis.confidence import FEWEST_FOR_A_MEAN
 from analysis.formatting import (
-    counted,
-    listed,
+    format_count,
+    join_words,
 )
 from analysis.grouping import group_by
 from analysis.measures.metrics import list_headlines
@@ -98,7 +98,7 @@ class Comparison(Displayed):
         return self._names[summary]
 
     def _join_names(self, summaries: Sequence[Summary]) -> str:
-        return listed([self.name(summary) for summary in summaries])
+        return join_words([self.name(summary) for summary in summaries])
 
     def _describe(self, summaries: Sequence[Summary]) -> str:
         """Return some configurations in few words, such as "raft with loss from 1% to 10%"."""
@@ -134,7 +134,7 @@ class Comparison(Displayed):
     def _reasons(self, excluded: Sequence[Summary]) -> str:
         """Return the titles of the findings for which configurations are not ranked."""
         findings = (self.disqualification(summary) or Finding("goal-not-measured") for summary in excluded)
-        return listed(list(dict.fromkeys(finding.title for finding in findings)))
+        return join_words(list(dict.fromkeys(finding.title for finding in findings)))
 
     def _best_of(self, group: Sequence[Summary]) -> list[Summary]:
         best = [summary for summary in group if self.is_ranked(summary)]
@@ -269,11 +269,11 @@ class Comparison(Displayed):
         title, subject = first.title, []
         scenarios = len({summary.scenario for summary in self.summaries})
         if scenarios > 1:
-            title = counted(scenarios, "scenario")
+            title = format_count(scenarios, "scenario")
         elif first.description:
             subject.append(Paragraph(first.description))
         subject.append(
-            Paragraph(f"{counted(len(names), 'configuration')}, each with {first.seeds}", minor=True)
+            Paragraph(f"{format_count(len(names), 'configuration')}, each with {first.seeds}", minor=True)
         )
         goals = {"sweep": [], "compare": [self._goal], "tune": [self._goal, LEADERS_LOST]}[self.purpose]
         marks = self._marks()
@@ -393,7 +393,7 @@ class Comparison(Displayed):
         if len(sound) == 1:
             yield f"Only {sound[0]} passes in every case."
         elif sound:
-            yield f"{listed(sound)} pass in every case."
+            yield f"{join_words(sound)} pass in every case."
 
     def _best_by_case(self) -> Iterator[str]:
         """Yield which protocols are the best with which scenarios and settings."""
@@ -403,18 +403,18 @@ class Comparison(Displayed):
         for labels, groups in winners.items():
             where = self._where([summary for group in groups for summary in group], self.summaries)
             if len(labels) > 1:
-                yield f"{opening}{listed(labels)} tie for the lowest {self._goal.label} {where}."
+                yield f"{opening}{join_words(labels)} tie for the lowest {self._goal.label} {where}."
             else:
                 yield f"{opening}{labels[0]} has the lowest {self._goal.label} {where}."
             opening = ""
         if equals := [summary for group in self._groups for summary in self._find_ties_with_warnings(group)]:
             titles = dict.fromkeys(title for summary in equals for title in warnings_of(summary).values())
-            yield f"{self._describe(equals)}: as good, but with a warning of {listed(list(titles))}."
+            yield f"{self._describe(equals)}: as good, but with a warning of {join_words(list(titles))}."
         if unranked and winners:
             yield f"No protocol can be ranked {self._where(unranked, self.summaries)}."
         if warned := [summary for summary in self.best if warnings_of(summary)]:
             titles = dict.fromkeys(title for summary in warned for title in warnings_of(summary).values())
-            yield f"Mind the warnings for {self._describe(warned)}: {listed(list(titles))}."
+            yield f"Mind the warnings for {self._describe(warned)}: {join_words(list(titles))}."
 
     def _find_ties_with_warnings(self, group: Sequence[Summary]) -> list[Summary]:
         """Return the configurations that only a further warning keeps out of a tie for the first place."""
@@ -458,7 +458,7 @@ class Comparison(Displayed):
         if len(best) > 1 and avoided:
             sentences.append(f"{self._join_names(equals)}: as good, but with a warning of {avoided[0]}.")
         if len(best) == 1 and (warnings := warnings_of(best[0])):
-            sentences.append(f"Mind the warnings for {name}: {listed([*warnings.values()])}.")
+            sentences.append(f"Mind the warnings for {name}: {join_words([*warnings.values()])}.")
         if excluded:
             sentences.append(exclusion)
         return " ".join(sentences)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
-from analysis.formatting import listed, setting_name
+from analysis.formatting import join_words, setting_name
 from analysis.grouping import group_by
 from analysis.summary.summary import Summary
 from analysis.summary.varied import NOT_VARIED, SETTINGS, Number
@@ -49,11 +49,11 @@ class Dimension:
         values = self.values
         chosen = [text for text in values if text in texts]
         if not self.name:
-            return listed(chosen)
+            return join_words(chosen)
         are_adjacent = values.index(chosen[-1]) - values.index(chosen[0]) == len(chosen) - 1
         if self.numbers and are_adjacent and len(chosen) > 2:
             return f"{self.name} from {chosen[0]} to {chosen[-1]}"
-        return self.label(listed(chosen, "or"))
+        return self.label(join_words(chosen, "or"))
 
 
 def dimensions(summaries: Sequence[Summary]) -> list[Dimension]:

@@ -12,7 +12,7 @@ from functools import cached_property
 from itertools import permutations
 from typing import NamedTuple
 
-from analysis.formatting import listed
+from analysis.formatting import join_words
 from analysis.render import Finding
 from analysis.render.finding import MODEL_LIMIT
 from analysis.summary.findings import UNTESTED
@@ -153,7 +153,7 @@ class Tuning:
         verb = "Keep" if best.candidate.is_own else "Set"
         sentences = [f"{verb} {self.name(best)}. Its {self.goal.label} is {self.goal.text(best)}."]
         if tied:
-            sentences.append(f"There is no significant difference to {listed([*map(self.name, tied)])}.")
+            sentences.append(f"There is no significant difference to {join_words([*map(self.name, tied)])}.")
         sentences += [self._against(best, other) for other in self._alternatives(best)]
         sentences += self._on_messages(best)
         if _is_longer_than_own(best) and not best.times("failover_time"):
@@ -198,8 +198,8 @@ class Tuning:
         ]:
             clauses.append(f"has a warning of {avoided[0]}")
         if clauses and (self.goal.is_worse(best, other) or LEADERS_LOST.is_worse(best, other)):
-            return f"{name} gives {figure}, but {listed(clauses)}."
-        return f"{name} {listed([f'gives {figure}', *clauses])}."
+            return f"{name} gives {figure}, but {join_words(clauses)}."
+        return f"{name} {join_words([f'gives {figure}', *clauses])}."
 
 
 def _differs_in(name: str, ours: Summary, theirs: Summary) -> bool:

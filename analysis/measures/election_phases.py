@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 from operator import attrgetter
 from typing import NamedTuple
 
-from analysis.measures.state_history import started
+from analysis.measures.state_history import get_start
 from analysis.measures.succession import Leader
 from analysis.measures.timeline import Timeline
 from protocols.common.quorum import majority
@@ -76,7 +76,7 @@ class Campaigns:
 
 def _announcements(records: Sequence[Record]) -> Iterator[LeaderKnown]:
     """Yield each event with which a majority of the contenders came to know a leader."""
-    contenders = started(records).contenders
+    contenders = get_start(records).contenders
     informed: defaultdict[tuple[str, int], set[str]] = defaultdict(set)
     needed = majority(len(contenders))
     for record in records:

@@ -30,7 +30,7 @@ from analysis.measures.distribution import Observed
 from analysis.measures.election_phases import Campaigns, Phases
 from analysis.measures.fault_history import FaultHistory
 from analysis.measures.onset import Onsets
-from analysis.measures.state_history import started
+from analysis.measures.state_history import get_start
 from analysis.measures.succession import Leader
 from analysis.measures.timeline import Timeline
 from protocols.api import SECOND
@@ -46,7 +46,7 @@ def find_leader_changes(
     for replacement in timeline.replacements:
         old, new, lost_ns = replacement
         onset = onsets.find(replacement)
-        if onset.at_ns > started(records).duration_ns:
+        if onset.at_ns > get_start(records).duration_ns:
             continue  # a run is extended only to finish what has begun
 
         # The end of the run stands in for an instant that never came.

@@ -15,7 +15,7 @@ from analysis.measures.interruptions import Interruption
 from analysis.measures.leaderships import Leadership, find_leaderships
 from analysis.measures.outages import Outage, find_outages
 from analysis.measures.split_brain import SplitBrain, find_split_brain, is_split
-from analysis.measures.state_history import started
+from analysis.measures.state_history import get_start
 from analysis.measures.timeline import Timeline, build_timeline
 from sim.trace.records import AnomalyTotal, FaultStarted, Record, RunEnded, WriteJudged
 from sim.trace.run_data import Run
@@ -28,7 +28,7 @@ class Facts:
 
     def __init__(self, run: Run) -> None:
         self.run = run
-        self.start = started(run.records)
+        self.start = get_start(run.records)
         self.duration_ns: int = run.records[-1].at_ns  # including any extension of the run
         self._by_kind: defaultdict[type, list[Record]] = defaultdict(list)
         for record in run.records:

@@ -19,7 +19,7 @@ from typing import NamedTuple
 
 from analysis.measures.fault_effects import Impairment
 from analysis.measures.fault_history import FaultHistory, FaultSpan
-from analysis.measures.state_history import started
+from analysis.measures.state_history import get_start
 from analysis.measures.succession import Leader, Replacement
 from analysis.measures.timeline import Timeline
 from sim.trace.records import FaultStarted, LastContact, Record, RunStarted, Stalled
@@ -44,7 +44,7 @@ class Onsets:
     """Finds the onsets of the leader changes of one run."""
 
     def __init__(self, records: Sequence[Record], timeline: Timeline, history: FaultHistory) -> None:
-        self._start, self._timeline, self._history = started(records), timeline, history
+        self._start, self._timeline, self._history = get_start(records), timeline, history
         contacts = (record for record in records if type(record) is LastContact)
         self._contacts_ns = {(contact.at_ns, contact.node): contact.contact_ns for contact in contacts}
         # Only a stall of the protocol's own log shows that the leader has lost touch with its quorum.

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from statistics import median_low
 from typing import NamedTuple
 
-from analysis.measures.state_history import started
+from analysis.measures.state_history import get_start
 from protocols.api import RELEASED
 from sim.trace.cluster_state import State
 from sim.trace.records import FaultStarted, Followed, Led, Record
@@ -34,7 +34,7 @@ class LockRelease(NamedTuple):
 
 def find_releases(records: Sequence[Record]) -> dict[tuple[int, str], LockRelease]:
     """Return a `LockRelease` for each event with which a leader gave up on purpose, by its time and node."""
-    start, waits = started(records), list(_find_waits(records))
+    start, waits = get_start(records), list(_find_waits(records))
     allowed_ns = start.acquire_bound_ns
     if not start.clients:  # clients would not wait for longer than the bound
         allowed_ns += USUAL_WAITS * _measure_usual_wait_ns(records, waits)

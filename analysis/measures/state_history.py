@@ -19,7 +19,7 @@ from sim.trace.records import (
 )
 
 
-def started(records: Sequence[Record]) -> RunStarted:
+def get_start(records: Sequence[Record]) -> RunStarted:
     """Return the `RunStarted` event, which names the nodes.
 
     Raises:
@@ -33,12 +33,12 @@ def started(records: Sequence[Record]) -> RunStarted:
 def end_ns(records: Sequence[Record]) -> int:
     """Return when the run ended or, for an incomplete trace, when it was due to end."""
     last = records[-1]
-    return last.at_ns if isinstance(last, RunEnded) else started(records).duration_ns
+    return last.at_ns if isinstance(last, RunEnded) else get_start(records).duration_ns
 
 
 def nodes_of(records: Sequence[Record]) -> list[str]:
     """Return the contenders and then the servers, without duplicates."""
-    start = started(records)
+    start = get_start(records)
     return list(dict.fromkeys((*start.contenders, *start.servers)))
 
 
@@ -86,7 +86,7 @@ def state_spans(records: Sequence[Record]) -> list[StateSpan]:
 
     The state "partitioned" means that the node is cut off from the servers that it needs.
     """
-    nodes = _Nodes(nodes_of(records), State(started(records)))
+    nodes = _Nodes(nodes_of(records), State(get_start(records)))
     changes = {node: {0: now} for node, now in nodes.now.items()}  # the state and term, by their start
     for at_ns, simultaneous in instants(records):
         for node, now in nodes.after(simultaneous):

@@ -36,7 +36,7 @@ from analysis.measures.interruptions import Interruption
 from analysis.measures.late_requests import LateRequests
 from analysis.measures.outage_reasons import OutageReason, find_reason, is_obstructed
 from analysis.measures.released_locks import LockRelease, find_releases
-from analysis.measures.state_history import started
+from analysis.measures.state_history import get_start
 from analysis.measures.succession import Leader, Replacement, Succession
 from sim.trace.cluster_state import State
 from sim.trace.records import FaultStarted, Record
@@ -101,7 +101,7 @@ class _Replay:
     def __init__(self, records: Sequence[Record]) -> None:
         releases = find_releases(records)
         self._end_ns: int = records[-1].at_ns
-        self._cluster = State(started(records))  # who runs, who leads, and which links are cut
+        self._cluster = State(get_start(records))  # who runs, who leads, and which links are cut
         self._succession = Succession(self._cluster, releases)  # who replaced whom
         self._effects = FaultEffects(self._cluster, self._measure_reach)  # which fault did what
         self._late = LateRequests(records)  # whose requests take too long

@@ -8,7 +8,7 @@ from pathlib import Path
 import pandas as pd
 
 from analysis.formatting import (
-    counted,
+    format_count,
     setting_name,
 )
 from analysis.measures.columns import AT_LEAST
@@ -70,7 +70,7 @@ class Captions:
         values = runs.filter([name + bound for name in metrics for bound in ("", AT_LEAST)])
         absent = runs[values.isna().all(axis=1).to_numpy()]
         errors = absent.filter(["error"]).fillna("").ne("").any(axis=1).sum()
-        quantity, total = metrics[0].replace("_", " "), counted(len(runs), "run")
+        quantity, total = metrics[0].replace("_", " "), format_count(len(runs), "run")
         others = len(absent) - errors
         if errors:
             yield f"Left out: {errors:,} of {total}, which ended with an error."

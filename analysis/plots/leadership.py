@@ -6,7 +6,7 @@ from matplotlib.artist import Artist
 from matplotlib.axes import Axes
 from matplotlib.lines import Line2D
 
-from analysis.formatting import counted
+from analysis.formatting import format_count
 from analysis.measures.state_history import nodes_of
 from analysis.plots.style import (
     ANOMALY,
@@ -122,4 +122,4 @@ def lanes(source: Source, ax: Axes | None = None) -> Axes:
     ax.set_title(title(run.records), pad=7 + draw_faults(ax, run.records))
     time_axis(ax, facts.duration_ns / 1e9, facts.start.time_of_day_ns)
     total = found[0].summary.runs
-    return footnote(ax, [f"Only the worst of {counted(total, 'run')} is shown."] if total > 1 else [])
+    return footnote(ax, [f"Only the worst of {format_count(total, 'run')} is shown."] if total > 1 else [])

@@ -27,7 +27,7 @@ from matplotlib.transforms import ScaledTranslation
 
 from analysis.formatting import format_time_of_day, format_value, round_steps
 from analysis.measures.columns import Row
-from analysis.measures.state_history import started
+from analysis.measures.state_history import get_start
 from analysis.render.lanes import Strike, strikes
 from analysis.render.lanes.element import asset
 from analysis.sweep import Sweep
@@ -166,7 +166,7 @@ def rows_of(table: pd.DataFrame) -> list[Row]:
 
 def title(records: Sequence[Record]) -> str:
     """Return the title for a run: the title or name of its scenario, its protocol and its seed."""
-    start = started(records)
+    start = get_start(records)
     return f"{truncate(start.title or start.scenario, 60)}, {truncate(start.protocol)}, seed {start.seed}"
 
 

@@ -26,7 +26,7 @@ from analysis.compare.dimensions import (
     join_dimensions,
 )
 from analysis.compare.three_results import Spread, election_time, per_run, warnings_of
-from analysis.formatting import counted, format_percent, format_seconds, listed
+from analysis.formatting import format_count, format_percent, format_seconds, join_words
 from analysis.grouping import group_by
 from analysis.measures.distribution import Observed, format_observed
 from analysis.plots.style import (
@@ -356,7 +356,7 @@ def _set_limits(axes: Sequence[Axes], summaries: Sequence[Summary]) -> None:
 
 def _title(summaries: Sequence[Summary]) -> str:
     scenarios = {summary.scenario for summary in summaries}
-    title = summaries[0].title if len(scenarios) == 1 else counted(len(scenarios), "scenario")
+    title = summaries[0].title if len(scenarios) == 1 else format_count(len(scenarios), "scenario")
     return truncate(escape(title), 90)
 
 
@@ -381,7 +381,7 @@ def _notes(summaries: Sequence[Summary], panels: Sequence[_Panel], axis: _Axis) 
 
     if len({summary.scenario for summary in summaries}) == 1:
         yield from _on_the_scenario(summaries)
-    seeds = listed(list(dict.fromkeys(summary.seeds for summary in summaries)), "or")
+    seeds = join_words(list(dict.fromkeys(summary.seeds for summary in summaries)), "or")
     reading = f"Each point summarises the runs with {seeds}, simulated by leadersim."
     if periods := [period for summary in summaries for period in summary.values("period_s").values()]:
         reading += f" Availability refers to up to {format_seconds(max(periods))} of a run."
@@ -392,7 +392,7 @@ def _notes(summaries: Sequence[Summary], panels: Sequence[_Panel], axis: _Axis) 
         yield "Bars reach from the lowest to the highest value."
     if unsafe := [summary for summary in summaries if summary.unsafe]:
         titles = dict.fromkeys(finding.title for summary in unsafe for finding in summary.unsafe)
-        yield f"Unsafe, because of {listed(list(titles), 'or')}: {where(unsafe)}."
+        yield f"Unsafe, because of {join_words(list(titles), 'or')}: {where(unsafe)}."
     if any(summary.runs_with("split_brain_time") for summary in summaries):
         yield "Split brain can raise the availability, since clients of either leader count as served."
     yield from on_slow_requests(summaries)
@@ -416,7 +416,7 @@ def _on_the_scenario(summaries: Sequence[Summary]) -> Iterator[str]:
     if summaries[0].description:
         yield " ".join(summaries[0].description.split())
     elif faults:
-        yield f"Faults: {listed(list(faults))}."
+        yield f"Faults: {join_words(list(faults))}."
     if all(summary.setting("fencing") == "fenced" for summary in summaries):
         yield "The store checks fencing tokens."
 
@@ -460,5 +460,5 @@ def _describe_unmeasured(
     if any(len(summary.times("election_time")) > 1 for summary in summaries):
         yield "Where leaders changed in several ways, the median is that of the slowest frequent one."
     if errors := sum(bool(run["error"]) for summary in summaries for run in summary.rows("runs")):
-        total = counted(sum(summary.runs for summary in summaries), "run")
+        total = format_count(sum(summary.runs for summary in summaries), "run")
         yield f"Left out: {errors:,} of {total}, which ended with an error."

@@ -11,13 +11,13 @@ from string import Formatter
 from typing import Any
 
 from analysis.formatting import (
-    capitalised,
-    counted,
+    capitalise,
+    format_count,
     format_frequency,
     format_percent,
     format_seconds,
     format_share,
-    listed,
+    join_words,
 )
 
 
@@ -92,9 +92,9 @@ _FORMATS: dict[str, Callable[[Any], str]] = {
     "percent": format_percent,
     "share": format_share,
     "often": format_frequency,
-    "and": listed,
-    "or": lambda items: listed(items, "or"),
-    "sentence": capitalised,
+    "and": join_words,
+    "or": lambda items: join_words(items, "or"),
+    "sentence": capitalise,
     "title": lambda code: catalogue()[code].title,
     "measured": lambda value: "not measured" if value is None else str(value),
 }
@@ -104,7 +104,7 @@ class _Slots(Formatter):
     def format_field(self, value: Any, format_spec: str) -> str:
         """Format a value as `str.format` does, with the further formats of the catalogue."""
         if "|" in format_spec:
-            return counted(value, *format_spec.split("|"))
+            return format_count(value, *format_spec.split("|"))
         if format_spec in _FORMATS:
             return _FORMATS[format_spec](value)
         return format(value, format_spec)

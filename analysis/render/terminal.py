@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from analysis.formatting import filled
+from analysis.formatting import fill_lines
 from analysis.render.blocks import Block, Code, Column, Lanes, Paragraph, Section, Table
 from analysis.render.catalogue import Severity
 from analysis.render.finding import Finding
@@ -218,7 +218,7 @@ class _Writer:
         room = self._look.width - len(label)
         lines = [command]
         if self._look.watched and _width(command) > room:
-            lines = filled(_SHELL_WORD.findall(command), room - len(" \\"), width_of=_width)
+            lines = fill_lines(_SHELL_WORD.findall(command), room - len(" \\"), width_of=_width)
         first, *rest = [*(f"{line} \\" for line in lines[:-1]), lines[-1]]
         continued = (self._line((" " * len(label) + line, "")) for line in rest)
         return self._line((label, "dim"), (first, "")) + "".join(continued)
@@ -237,7 +237,7 @@ def _tie_units(text: str) -> str:
 
 def _wrap(text: str, width: int) -> list[str]:
     """Break text between words. Unlike `textwrap`, this counts wide characters as two columns."""
-    return filled(_words(text, width), width, width_of=_width)
+    return fill_lines(_words(text, width), width, width_of=_width)
 
 
 def _words(text: str, width: int) -> Iterator[str]:

@@ -12,14 +12,14 @@ from operator import attrgetter
 
 from analysis.findings import ANOMALY_CODES
 from analysis.formatting import (
-    capitalised,
-    counted,
+    capitalise,
+    format_count,
     format_duration,
     format_instant,
     format_percent,
     format_seconds,
     format_share,
-    listed,
+    join_words,
 )
 from analysis.measures.facts import Facts
 from analysis.measures.metrics import Metrics
@@ -188,7 +188,7 @@ def _downtime(metrics: Metrics) -> Iterator[Block]:
     if outages and not outages[-1].recovered:
         total = f"The downtime was at least {format_duration(facts.availability.downtime_ns)}"
     if outages:
-        total += f", in {counted(len(outages), 'outage')}"
+        total += f", in {format_count(len(outages), 'outage')}"
     share = format_percent(metrics["availability"])
     if facts.has_workload:
         yield Paragraph(f"{total}. The service was available {share} of the time {period}.")
@@ -241,9 +241,9 @@ def _harm(metrics: Metrics, findings: Sequence[Finding]) -> Iterator[Block]:
         elif metrics[name] == 0 or (metrics[name] is None and name in ("stale_writes", "lost_writes")):
             unchecked.append(title)
     if absent:
-        yield Paragraph(f"Checked, and not found: {listed(absent)}.")
+        yield Paragraph(f"Checked, and not found: {join_words(absent)}.")
     if unchecked:
-        yield Paragraph(f"This simulation cannot tell whether there were {listed(unchecked, 'or')}.")
+        yield Paragraph(f"This simulation cannot tell whether there were {join_words(unchecked, 'or')}.")
 
 
 def _in_own_names(finding: Finding, metrics: Metrics) -> str:
@@ -253,12 +253,16 @@ def _in_own_names(finding: Finding, metrics: Metrics) -> str:
         return f"{finding} It had confirmed them over a period of {format_seconds(period)}."
     if finding.code == "stale-write" and facts.stale_writes:
         writes = facts.stale_writes
-        nodes = listed(list(dict.fromkeys(write.node for write in writes)))
-        accepted = f"{facts.start.store_name(writes[0].resource)} accepted {counted(len(writes), 'write')}"
-        return capitalised(f"{accepted} from {nodes}, which had already been replaced as leader.")
+        nodes = join_words(list(dict.fromkeys(write.node for write in writes)))
+        accepted = (
+            f"{facts.start.store_name(writes[0].resource)} accepted {format_count(len(writes), 'write')}"
+        )
+        return capitalise(f"{accepted} from {nodes}, which had already been replaced as leader.")
     is_overlap = finding.fields.get("property") == "exclusive_leadership"
     if facts.split_brain and (is_overlap or finding.code == "split-brain"):
-        nodes = listed(list(dict.fromkeys(node for incident in facts.split_brain for node in incident.nodes)))
+        nodes = join_words(
+            list(dict.fromkeys(node for incident in facts.split_brain for node in incident.nodes))
+        )
         duration = format_seconds(metrics["split_brain_time"] or 0)
         return f"For {duration}, more than one node acted as leader (split brain): {nodes}."
     return str(finding)

@@ -11,7 +11,7 @@ import yaml
 
 from analysis import plots
 from analysis.compare.comparison import Comparison
-from analysis.formatting import counted
+from analysis.formatting import format_count
 from analysis.measures.distribution import Distribution
 from analysis.render import (
     Answer,
@@ -98,7 +98,7 @@ def _comparison(sweep: Sweep, comparison: Comparison) -> Iterator[Answer]:
     blocks = [*answer.blocks, *plotted]
     if len(worst) < len(names):
         blocks.append(
-            Paragraph(f"The table has {counted(len(names) - len(worst), 'further configuration')}.")
+            Paragraph(f"The table has {format_count(len(names) - len(worst), 'further configuration')}.")
         )
     yield replace(answer, subject=subject, figures=figures, blocks=blocks)
     for summary, name in names.items():
@@ -170,7 +170,7 @@ def _distributions(names: Mapping[Summary, str]) -> Iterator[Plot | Section]:
             title, curve = title[:1].upper() + title[1:], name or row.cause
             figures.setdefault(title, {})[curve] = row
             if absent := summary.runs - row.runs:
-                total = counted(summary.runs, "run")
+                total = format_count(summary.runs, "run")
                 left_out[title, curve] = (
                     f"{curve}: {absent:,} of {total} left out, which did not measure this"
                 )

@@ -10,11 +10,11 @@ from math import inf, isclose
 from operator import attrgetter
 
 from analysis.formatting import (
-    counted,
+    format_count,
     format_duration,
     format_instant,
     format_seconds,
-    listed,
+    join_words,
 )
 from analysis.grouping import group_by
 from analysis.measures.election_time import LeaderChange
@@ -230,11 +230,11 @@ def _voters(facts: Facts) -> Iterator[Event]:
     """Yield the changes of the voters, without which it would seem that a quorum was lost for no reason."""
     settled = (change for change in facts.of(MembersChanged) if not change.outgoing)
     for before, after in pairwise(settled):
-        effect = f"{counted(len(after.voters), 'voter')} now"
+        effect = f"{format_count(len(after.voters), 'voter')} now"
         if lost := [node for node in before.voters if node not in after.voters]:
-            yield Event(after.at_ns, f"{listed(lost)} lost the right to vote", (effect,), SECOND)
+            yield Event(after.at_ns, f"{join_words(lost)} lost the right to vote", (effect,), SECOND)
         if gained := [node for node in after.voters if node not in before.voters]:
-            yield Event(after.at_ns, f"{listed(gained)} got the right to vote", (effect,), 1)
+            yield Event(after.at_ns, f"{join_words(gained)} got the right to vote", (effect,), 1)
 
 
 def _programs(facts: Facts) -> Iterator[Event]:
@@ -254,12 +254,12 @@ def _programs(facts: Facts) -> Iterator[Event]:
 def _harms(facts: Facts) -> Iterator[Event]:
     for number, incident in enumerate(facts.split_brain):
         nodes, duration = list(dict.fromkeys(incident.nodes)), incident.duration_ns / SECOND
-        effect = f"{listed(nodes)} led for {format_seconds(duration)}"
+        effect = f"{join_words(nodes)} led for {format_seconds(duration)}"
         weight = inf if number < _ALIKE_MAX else incident.duration_ns
         yield Event(incident.from_ns, "split brain began", (effect,), weight)
     for lost in facts.of(AnomalyDetected):
         if lost.anomaly == "updates_lost" and lost.since_ns >= 0:
-            effect = f"{counted(lost.amount, 'write was', 'writes were')} lost"
+            effect = f"{format_count(lost.amount, 'write was', 'writes were')} lost"
             yield Event(
                 lost.since_ns, f"{lost.node} confirmed the first write that was later lost", (effect,), inf
             )
@@ -280,7 +280,9 @@ def _stale_writes(facts: Facts) -> Iterator[Event]:
     places = {(record.node, record.term): record.made_at for record in reversed(located)}
     by_leadership = group_by(facts.stale_writes, attrgetter("node", "term"))
     for number, ((node, term), writes) in enumerate(by_leadership.items()):
-        effects = [f"{facts.start.store_name(writes[0].resource)} accepted {counted(len(writes), 'write')}"]
+        effects = [
+            f"{facts.start.store_name(writes[0].resource)} accepted {format_count(len(writes), 'write')}"
+        ]
         if place := places.get((node, term)):
             effects.append(f"made at {place}")
         weight = inf if number < _ALIKE_MAX else SECOND

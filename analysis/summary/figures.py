@@ -15,7 +15,7 @@ from statistics import fmean, median
 from typing import NamedTuple
 
 from analysis.findings import ANOMALY_CODES
-from analysis.formatting import counted, format_percent, format_seconds, format_share
+from analysis.formatting import format_count, format_percent, format_seconds, format_share
 from analysis.grouping import group_by
 from analysis.measures.columns import Row, times_of
 from analysis.measures.distribution import Distribution, Observed, format_observed
@@ -109,7 +109,8 @@ def _split_brain(runs: Runs) -> str:
     if run["split_brain_time"]:
         duration = format_observed(Observed(run["split_brain_time"], bool(run["detail.at_end.split_brain"])))
         if run["fencing"] == "fenced":
-            return f"{duration}, fenced; the store rejected {counted(run['detail.writes.refused'], 'write')}"
+            writes = format_count(run["detail.writes.refused"], "write")
+            return f"{duration}, fenced; the store rejected {writes}"
         return f"{duration}, unfenced"
     if not run["stale_leader_time"]:
         return "none"
@@ -178,7 +179,7 @@ def _writes(runs: Runs) -> Iterator[str]:
     if run["lost_write_period"]:
         yield f"the loss covers {format_seconds(run['lost_write_period'])} of confirmed writes (RPO)"
     if run["detail.writes.refused"] and not run["split_brain_time"]:
-        yield f"fencing rejected {counted(run['detail.writes.refused'], 'outdated write')}"
+        yield f"fencing rejected {format_count(run['detail.writes.refused'], 'outdated write')}"
     if run["failed_writes"]:
         share, timeout = format_share(run["failed_writes"]), format_seconds(run["timeout_s"])
         if lost:

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from statistics import fmean
 from textwrap import wrap
 
-from analysis.formatting import format_seconds, listed
+from analysis.formatting import format_seconds, join_words
 from analysis.measures.distribution import Distribution
 from analysis.measures.outage_reasons import OutageReason
 from analysis.render import Block, Column, Paragraph, Table
@@ -129,7 +129,7 @@ def on_slow_requests(summaries: Sequence[Runs]) -> Iterator[str]:
     with_clients = (runs for runs in summaries if runs.setting("has_workload"))
     affected = [runs for runs in with_clients if any(row["reason"] in slow for row in runs.rows("outages"))]
     if timeouts := sorted({runs.setting("timeout_s") for runs in affected}):
-        limits = listed([*map(format_seconds, timeouts)], "or")
+        limits = join_words([*map(format_seconds, timeouts)], "or")
         yield f"Some downtime is due to requests that failed or took longer than client_timeout ({limits})."
 
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import Literal
 
 from analysis.findings import model_limit
-from analysis.formatting import listed
+from analysis.formatting import join_words
 from analysis.render.finding import MODEL_LIMIT
 from leadersim._check import rules
 from leadersim._check.deployment import Deployment, deployments_of
@@ -276,9 +276,9 @@ def _advise(
         fix = "None of the settings that were tried meets all requirements."
     elif isinstance(best, LeaseSystem) and best.margin_ns is None:
         why = best.explanation(FigureName("no_split_brain", "partition"))
-        fix = f"Set {listed(found.recommended)}. With that, a partition can leave a stale leader. {why}"
+        fix = f"Set {join_words(found.recommended)}. With that, a partition can leave a stale leader. {why}"
     else:
-        fix = f"Set {listed(found.recommended)}."
+        fix = f"Set {join_words(found.recommended)}."
     return f"{fix.strip()} {system.explanation(requirement.figure)}".strip()
 
 

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
-from analysis.formatting import counted, format_duration
+from analysis.formatting import format_count, format_duration
 from leadersim._check.election import (
     ConfiguredElection,
     Count,
@@ -62,7 +62,7 @@ class Deployment:
     @property
     def size_text(self) -> str:
         """The number of members in the product's words. The simulation has at most `MEMBERS_MAX`."""
-        return counted(self.election.size.known.number, self.system.member_noun)
+        return format_count(self.election.size.known.number, self.system.member_noun)
 
     @property
     def is_whole(self) -> bool:
@@ -151,7 +151,7 @@ def deployment_of(election: ConfiguredElection, metrics: Sequence[EtcdMetrics]) 
         system = replace(system, health_check_ns=options.health_check or 0, config=election.config)
     if election.system == "sentinel":
         system = system.changed({"replicas": numbers["replicas"]})
-        replicas = counted(election.numbers["replicas"].number, "replica")
+        replicas = format_count(election.numbers["replicas"].number, "replica")
         assumed.append(f"{replicas} of the master (--replicas)")
     return _validated(Deployment(election, system, settings, tuple(guessed), tuple(assumed), tuple(notes)))
 

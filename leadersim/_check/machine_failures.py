@@ -12,7 +12,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from analysis.formatting import counted
+from analysis.formatting import format_count
 from analysis.measures.metrics import Metrics
 from leadersim._check.systems.base import ORDERS, Deviations, System
 from leadersim._run.loading import from_dict
@@ -44,10 +44,10 @@ class Failures(NamedTuple):
         count, leader = len(self.nodes), system.leader_noun
         if count == 1:
             return f"1 {system.server_noun} fails" if self.are_servers else f"the {leader} fails"
-        followers = counted(count - 1, system.follower_noun)
+        followers = format_count(count - 1, system.follower_noun)
         if self.are_servers:
             order = "at once" if self.is_at_once else "one after the other"
-            return f"{counted(count, system.server_noun)} fail {order}"
+            return f"{format_count(count, system.server_noun)} fail {order}"
         if self.is_at_once:
             return f"the {leader} and {followers} fail at once"
         return f"{followers} and then the {leader} fail"

@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from analysis.formatting import counted, listed
+from analysis.formatting import format_count, join_words
 from analysis.render import (
     LABELS,
     Answer,
@@ -217,11 +217,11 @@ class Check:
         counts = Counter(finding.severity for finding in self.findings)
         statuses = Counter(election.status for election in self._files.elections)
         skipped = statuses["skipped"] + statuses["unsupported"]
-        elections = counted(statuses.total() - statuses["disabled"] - skipped, "election")
-        errors = counted(counts[Severity.ERROR], "error")
-        yield f"Found {elections}, {errors} and {counted(counts[Severity.WARNING], 'warning')}."
+        elections = format_count(statuses.total() - statuses["disabled"] - skipped, "election")
+        errors = format_count(counts[Severity.ERROR], "error")
+        yield f"Found {elections}, {errors} and {format_count(counts[Severity.WARNING], 'warning')}."
         if skipped:
-            yield f"Skipped {counted(skipped, 'possible election')}."
+            yield f"Skipped {format_count(skipped, 'possible election')}."
         if self._verdicts:
             met, unmet, unknown = map(self._verdicts.count, (True, False, None))
             yield f"Requirements: {met} met, {unmet} not met, {unknown} unknown."
@@ -231,7 +231,7 @@ class Check:
             titles = dict.fromkeys(
                 finding.title for finding in self.findings if finding.verdict == "inconclusive"
             )
-            yield f"See the findings on {listed(list(titles))}."
+            yield f"See the findings on {join_words(list(titles))}."
 
     def _overview(self) -> Answer:
         return replace(self._ending(), title="leadersim check", findings=self._shown)

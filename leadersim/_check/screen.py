@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import chain
 
-from analysis.formatting import counted, listed
+from analysis.formatting import format_count, join_words
 from analysis.render import Answer, Block, Column, Paragraph, Section, Table
 from analysis.render.finding import MODEL_LIMIT
 from leadersim._check.assessment import Assessment
@@ -94,7 +94,7 @@ def _failover(deployment: Deployment, measured: Measurement) -> Iterator[str]:
     system = deployment.system
     typical, slow = system.failover_figures
     if typical not in measured.figures:
-        yield f"The failover time is unknown without {listed(deployment.guesses_behind(typical))}."
+        yield f"The failover time is unknown without {join_words(deployment.guesses_behind(typical))}."
         return
     leader, median, proviso = system.leader_noun, measured.figures[typical], _proviso(deployment, typical)
     tail = f"{slow.subject} {measured.figures[slow].text}"
@@ -115,11 +115,11 @@ def _tolerance(found: Assessment, deployment: Deployment, measured: Measurement)
     system, leader, figures = deployment.system, deployment.system.leader_noun, measured.figures
     names = [name for name in system.concerns if name.group == "survives"]
     if not set(names) <= figures.keys():
-        yield f"What the leader survives is unknown without {listed(deployment.guesses_behind(*names))}."
+        yield f"What the leader survives is unknown without {join_words(deployment.guesses_behind(*names))}."
         return
     survived = [name for name in names if figures[name].value]
     if limits := [f"{figures[name].text} of {system.noun(name.subject)}" for name in survived]:
-        yield f"The {leader} survives {listed(limits)}{_proviso(deployment, *names)}."
+        yield f"The {leader} survives {join_words(limits)}{_proviso(deployment, *names)}."
     for name in names:
         _, beyond, number, _ = measured.limits[name.subject, "survives"]
         case = FaultCase(name.subject, beyond)
@@ -130,7 +130,7 @@ def _tolerance(found: Assessment, deployment: Deployment, measured: Measurement)
             yield f"At {case.size_text}, it lost its role in {demoted} of {len(sample.outcomes)} runs."
         yield system.explanation(name)
         for changes, figure in _safeguards(found, deployment, measured, name):
-            yield f"With {listed(changes)}, it survives {figure.text}."
+            yield f"With {join_words(changes)}, it survives {figure.text}."
 
 
 def _safeguards(
@@ -165,11 +165,11 @@ def _loss(
         yield f"They span {period.text} (RPO)."
     yield system.explanation(name)
     for changes, figure in _safeguards(found, deployment, measured, name):
-        yield f"With {listed(changes)}, it loses {_writes(figure)}."
+        yield f"With {join_words(changes)}, it loses {_writes(figure)}."
 
 
 def _writes(lost: MeasuredFigure) -> str:
-    return f"up to {counted(int(lost.value), 'confirmed write')}" if lost.value else "no confirmed write"
+    return f"up to {format_count(int(lost.value), 'confirmed write')}" if lost.value else "no confirmed write"
 
 
 def _split_brain(deployment: Deployment, system: LeaseSystem, measured: Measurement) -> Iterator[str]:
@@ -247,7 +247,7 @@ def _tables(found: Assessment, deployment: Deployment, measured: Measurement) ->
     if found.detail != "full":
         return
     if keys := deployment.guesses_behind(*measured.figures):
-        yield Paragraph(f"Some of the following figures rest on guesses for {listed(keys)}.")
+        yield Paragraph(f"Some of the following figures rest on guesses for {join_words(keys)}.")
     if isinstance(deployment.system, DatabaseSystem):
         yield _harms(measured)
     else:

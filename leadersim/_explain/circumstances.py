@@ -6,7 +6,7 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator
 from dataclasses import replace
 
-from analysis.formatting import listed
+from analysis.formatting import join_words
 from analysis.measures.facts import Facts
 from analysis.measures.fault_history import FaultSpan
 from analysis.measures.interruptions import Interruption, is_told_by
@@ -77,7 +77,7 @@ def _tell_effects(facts: Facts, span: FaultSpan, from_ns: int, to_ns: int) -> It
     """Yield a fault's end, and its crashes and pauses in a period, or else its last one before it."""
     interruptions = facts.interruptions_by(span.start)
     if is_told_by(span.start, interruptions):
-        yield from _tell_return(interruptions[0], listed(span.start.targets))
+        yield from _tell_return(interruptions[0], join_words(span.start.targets))
         return
     begun = [hit for hit in interruptions if hit.from_ns <= to_ns]
     during = [hit for hit in begun if hit.to_ns is None or hit.to_ns >= from_ns]

@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterator, Mapping
 from dataclasses import Field, dataclass, fields, replace
 from typing import Any
 
-from analysis.formatting import format_duration, format_seconds, listed
+from analysis.formatting import format_duration, format_seconds, join_words
 from analysis.measures.outage_reasons import OutageReason
 from analysis.render import Severity
 from analysis.render.downtime import NOTABLE
@@ -65,7 +65,7 @@ class Mitigation:
     failover_s: tuple[float, float] | None = None
 
     def __str__(self) -> str:
-        return listed(self.settings)
+        return join_words(self.settings)
 
     @property
     def paths(self) -> tuple[str, ...]:

@@ -13,7 +13,7 @@ from itertools import groupby
 from operator import attrgetter
 from typing import Any
 
-from analysis.formatting import listed
+from analysis.formatting import join_words
 from analysis.measures.facts import Facts
 from analysis.render.catalogue import fill
 from leadersim._explain.step import ChainStep, chain_step
@@ -130,7 +130,7 @@ def _clause(step: Narrated, clients: Mapping[str, str]) -> _Clause:
             sentence = sentence.replace(f"{{{name}}}", f"{{{short}:seconds}}")
             fields[short] = value / SECOND
         elif isinstance(value, list):
-            fields[name] = listed([str(each) for each in value])
+            fields[name] = join_words([str(each) for each in value])
         elif value is not None or name != "lasts_ns":
             fields[name] = value
     return _Clause(step.at_ns, step.events_before - 0.5, step.node, _NARRATED, sentence, fields)
@@ -218,7 +218,9 @@ def _combined(clauses: Iterable[_Clause]) -> Iterator[_Clause]:
         if len(differing) > 1 or not all(isinstance(first.fields[name], str) for name in differing):
             yield from similar
             continue
-        lists = {name: listed(sorted({str(each.fields.get(name)) for each in similar})) for name in differing}
+        lists = {
+            name: join_words(sorted({str(each.fields.get(name)) for each in similar})) for name in differing
+        }
         yield replace(first, fields={**first.fields, **lists})
 
 

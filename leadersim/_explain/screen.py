@@ -7,7 +7,7 @@ from dataclasses import dataclass, fields
 from itertools import pairwise
 from typing import Any
 
-from analysis.formatting import counted, format_duration, format_instant, format_seconds, listed
+from analysis.formatting import format_count, format_duration, format_instant, format_seconds, join_words
 from analysis.render import (
     Answer,
     Block,
@@ -185,7 +185,7 @@ def _remedies(incident: Result, explained: Explained) -> Iterator[Block]:
         assert incident.scenario is not None  # `explain` has loaded it
         yield from _meanings(incident.scenario, advice)
         if advice.remaining:
-            yield Paragraph(f"It does not prevent the following: {listed(advice.remaining)}.")
+            yield Paragraph(f"It does not prevent the following: {join_words(advice.remaining)}.")
 
 
 def _meanings(scenario: Scenario, advice: Mitigation) -> Iterator[Paragraph]:
@@ -271,14 +271,14 @@ def _reruns(explained: Explained) -> Paragraph:
 
 
 def _of_runs(count: int, runs: int) -> str:
-    return f"{count:,} of {counted(runs, 'run')}"
+    return f"{count:,} of {format_count(runs, 'run')}"
 
 
 def _label(faults: Sequence[InjectedFault], ablation: Ablation) -> tuple[str, str]:
     """Return the number and the name of a row."""
     numbers = [str(index + 1) for index in ablation.faults]
     if len(numbers) > 1:
-        return "", f"faults {listed(numbers)} together"
+        return "", f"faults {join_words(numbers)} together"
     fault = faults[ablation.faults[0]]
     return numbers[0], f"{fault.name} ({fault.timing})"
 
@@ -303,10 +303,12 @@ def _conditions(diagnosis: Diagnosis) -> Iterator[Section]:
         blocks.append(Table([Column("if"), Column("happens in", "number")], rows))
     elif diagnosis.other_classes:
         blocks.append(
-            Paragraph(f"It does not depend on any single one of these: {listed(diagnosis.other_classes)}.")
+            Paragraph(
+                f"It does not depend on any single one of these: {join_words(diagnosis.other_classes)}."
+            )
         )
     if diagnosis.untested_classes and len(diagnosis.fault_classes) < 2:
-        names = listed(diagnosis.untested_classes)
+        names = join_words(diagnosis.untested_classes)
         if diagnosis.significant:
             blocks.append(Paragraph(f"There was no time to test these conditions: {names}."))
         else:
@@ -317,7 +319,7 @@ def _conditions(diagnosis: Diagnosis) -> Iterator[Section]:
 
 def _short(mitigation: Mitigation) -> str:
     """Return the settings of a mitigation as the product names them."""
-    return listed([setting.removeprefix("protocol.") for setting in mitigation.settings])
+    return join_words([setting.removeprefix("protocol.") for setting in mitigation.settings])
 
 
 def _prevention(explained: Explained) -> Iterator[Section]:
@@ -328,7 +330,7 @@ def _prevention(explained: Explained) -> Iterator[Section]:
         rows = [[_short(each), format_seconds(each.outage_s), each.cost] for each in diagnosis.mitigations]
         blocks.append(Table([Column("setting"), Column("longest\noutage", "number"), Column("cost")], rows))
         threshold = format_seconds(explained.finding.fields["threshold"])
-        runs = counted(min(diagnosis.mitigations.values()), "run")
+        runs = format_count(min(diagnosis.mitigations.values()), "run")
         text = f"The table has the outage of this run. In all of {runs}, it stayed below {threshold}."
         blocks.append(Paragraph(text, minor=True))
     elif diagnosis.mitigations:
@@ -346,7 +348,7 @@ def _prevention(explained: Explained) -> Iterator[Section]:
         blocks.append(Paragraph("No change of a setting was tested."))
     if diagnosis.untried:
         settings = (setting for each in diagnosis.untried for setting in each.settings)
-        names = listed([*dict.fromkeys(setting.removeprefix("protocol.") for setting in settings)])
+        names = join_words([*dict.fromkeys(setting.removeprefix("protocol.") for setting in settings)])
         blocks.append(Paragraph(f"The search ended before it had tried {names}.", minor=True))
     title = "What shortens it" if is_outage else "What prevents it"
     yield Section("What hides it" if is_bug else title, blocks)
@@ -373,7 +375,7 @@ def _conclusion(incident: Result, explained: Explained) -> Conclusion:
         else:
             sentences.append(f"This setting prevents it: {setting}.")
         if setting.remaining:
-            sentences.append(f"The run then still fails, because of {listed(setting.remaining)}.")
+            sentences.append(f"The run then still fails, because of {join_words(setting.remaining)}.")
     return Conclusion(summary.status, label, " ".join(sentences))
 
 
@@ -400,17 +402,17 @@ def _causes(explained: Explained, named: Sequence[str]) -> Iterator[str]:
     elif len(singles) == 1:
         yield f"This needs the following fault: {singles[0]}."
     elif singles and is_complete:
-        yield f"It took these faults together: {listed(singles)}."
+        yield f"It took these faults together: {join_words(singles)}."
     elif singles:
-        yield f"This needs all of these faults: {listed(singles)}."
+        yield f"This needs all of these faults: {join_words(singles)}."
     for index, group in enumerate(groups):
         names = [named[fault] for fault in group.faults]
         if group.any_is_enough:
-            yield f"Each of these faults can cause this by itself: {listed(names)}."
+            yield f"Each of these faults can cause this by itself: {join_words(names)}."
         elif singles or index:
-            yield f"It also needs at least one of these: {listed(names, 'or')}."
+            yield f"It also needs at least one of these: {join_words(names, 'or')}."
         else:
-            yield f"This needs at least one of these faults: {listed(names, 'or')}."
+            yield f"This needs at least one of these faults: {join_words(names, 'or')}."
 
 
 def _without_cause(explained: Explained) -> str:

@@ -10,7 +10,7 @@ from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from analysis.formatting import counted, listed
+from analysis.formatting import format_count, join_words
 from analysis.render import (
     LABELS,
     Answer,
@@ -265,7 +265,7 @@ class FuzzResult(Displayed):
             sections = list(failure_sections(self.failures))
             blocks = [*sections, *apart, *self._skipped()]
             findings = ()  # the sections show them
-            text = f"{self.protocol} broke a promise; found {counted(len(sections), 'counterexample')}."
+            text = f"{self.protocol} broke a promise; found {format_count(len(sections), 'counterexample')}."
             conclusion, steps = Conclusion("fail", LABELS["fail"], text), self._next_steps()
             has_raised = any("exception" in each.fields for each in self.failures[0].findings)
             if not (self.stats.elections or has_raised):
@@ -288,7 +288,7 @@ class FuzzResult(Displayed):
         if self.coverage is not None:
             yield covered(self.coverage)
         if self.target.ignore:
-            yield Paragraph(f"Ignored: {listed(self.target.ignore)}.", minor=True)
+            yield Paragraph(f"Ignored: {join_words(self.target.ignore)}.", minor=True)
         if EXCEPTION in self.target.ignore:
             yield Paragraph("An exception still ends its test case.", minor=True)
 
@@ -296,11 +296,11 @@ class FuzzResult(Displayed):
         if not self.ok:
             return Conclusion(self.status, LABELS[self.status], "", self._inconclusive_reason)
         text = (
-            f"No counterexample was found in {counted(self.stats.cases, 'test case')}. "
+            f"No counterexample was found in {format_count(self.stats.cases, 'test case')}. "
             f"Only the guarantees of {self.protocol} were checked, within its fault model."
         )
         if self.coverage is not None:
-            faults = listed(["a crash", *(f"a {kind}" for kind in self.coverage.tolerated)])
+            faults = join_words(["a crash", *(f"a {kind}" for kind in self.coverage.tolerated)])
             text = (
                 "No test case broke a promise: progress after the faults, no programming error, and one "
                 f"leader despite {faults}. Only the calls that it made were "
@@ -321,9 +321,11 @@ class FuzzResult(Displayed):
         count = len(self.scenario["steps"])
         if self.replay is not None and count <= DRAWN_MAX:
             answer = self.replay._answer()
-            yield Section(f"A counterexample of {counted(count, 'step')}", [*answer.subject, *answer.blocks])
+            yield Section(
+                f"A counterexample of {format_count(count, 'step')}", [*answer.subject, *answer.blocks]
+            )
         else:
-            yield Paragraph(f"The counterexample has {counted(count, 'step')}. Its replay draws them.")
+            yield Paragraph(f"The counterexample has {format_count(count, 'step')}. Its replay draws them.")
         if self.file is None:
             yield Section("The step file", [Code(to_yaml(self.scenario))])
 

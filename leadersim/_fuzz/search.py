@@ -21,7 +21,7 @@ from pathlib import Path
 from typing import Literal
 from uuid import UUID, uuid4  # noqa: TID251  tells apart equal searches on the same workers
 
-from analysis.formatting import counted, format_duration
+from analysis.formatting import format_count, format_duration
 from leadersim._cases.oracle import (
     CaseFinding,
     Trial,
@@ -108,7 +108,7 @@ class FuzzStats:
     missed: list[Path] = field(default_factory=list)
 
     def __str__(self) -> str:
-        return f"{counted(self.cases, 'test case')} with {counted(self.elections, 'election')}"
+        return f"{format_count(self.cases, 'test case')} with {format_count(self.elections, 'election')}"
 
 
 @dataclass(slots=True)

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import fields
 from typing import Any
 
-from analysis.formatting import listed
+from analysis.formatting import join_words
 from analysis.render import Finding
 from analysis.render.catalogue import catalogue
 from protocols.api import SECOND, BrokenRule
@@ -32,7 +32,7 @@ def finding_of(rule: BrokenRule, parameters: Any, spelled: Sequence[str] | None 
         spelled = [setting.removeprefix("protocol.") for setting in settings]
     units = {field.name: field.metadata["unit"] for field in fields(parameters)}
     fix = {name: value / SECOND if units[name] == "duration" else value for name, value in rule.fix.items()}
-    remedy = f"Set {listed(spelled)}." if spelled else "No setting can mend this."
+    remedy = f"Set {join_words(spelled)}." if spelled else "No setting can mend this."
     values = {"parameters": list(rule.parameters), "fix": fix, "set": list(settings), "source": rule.source}
     return Finding(rule.code, {**rule.fields, **values, "remedy": remedy})
 

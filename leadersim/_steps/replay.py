@@ -9,7 +9,7 @@ from pathlib import Path
 from traceback import walk_stack
 from typing import Any
 
-from analysis.formatting import counted, listed
+from analysis.formatting import format_count, join_words
 from analysis.render import (
     LABELS,
     Answer,
@@ -206,9 +206,9 @@ class Replayer:
             advice.append(Step("next", hint))
         else:
             taken = len(file.steps) - len(self._impossible)
-            status, text = "pass", f"No guarantee was violated in {counted(taken, 'step')}."
+            status, text = "pass", f"No guarantee was violated in {format_count(taken, 'step')}."
             if self._impossible:
-                text += f" The file lists the {counted(len(self._impossible), 'other')} as prevented."
+                text += f" The file lists the {format_count(len(self._impossible), 'other')} as prevented."
         findings = () if deciding is None else (deciding,)
         blocks: list[Block] = [self._diagram.drawn()]
         if self._calls:
@@ -228,7 +228,7 @@ class Replayer:
         shown = [f"{key} {yaml_document.inline(value)}".replace('"', "") for key, value in settings.items()]
         yield Paragraph(", ".join([name, *shown]), minor=True)
         if self._file.ignore:
-            yield Paragraph(f"Ignored: {listed(self._file.ignore)}.", minor=True)
+            yield Paragraph(f"Ignored: {join_words(self._file.ignore)}.", minor=True)
 
 
 def _is_built_in(module: str) -> bool:

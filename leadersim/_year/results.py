@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from analysis.findings import ANOMALY_CODES
-from analysis.formatting import counted, format_frequency, listed
+from analysis.formatting import format_count, format_frequency, join_words
 from analysis.measures.columns import AT_LEAST, Row
 from analysis.render import LABELS, Answer, Conclusion, Displayed, Finding, Paragraph, Step, by_severity
 from analysis.sweep_files import Span
@@ -266,10 +266,10 @@ class Year(Displayed):
     def _answer(self) -> Answer:
         scenario, start = self.scenario, topology_of(self.scenario).start_record
         subject = [Paragraph(scenario.description)] if scenario.description else []
-        incidents = counted(len(self.rows), "simulated incident")
+        incidents = format_count(len(self.rows), "simulated incident")
         subject.append(Paragraph(f"{start.system or start.protocol}; {incidents}", minor=True))
         if faults := [cause.name for cause in self.incidents.arrivals.causes]:
-            subject.append(Paragraph(f"Faults: {listed(faults)}", minor=True))
+            subject.append(Paragraph(f"Faults: {join_words(faults)}", minor=True))
         title = scenario.title or scenario.name
         if not self.has_figures:
             return Answer(title, subject)
@@ -280,7 +280,7 @@ class Year(Displayed):
 
     def _conclusion(self, status: str, deciding: Finding | None) -> Conclusion:
         if status == "pass":
-            incidents = counted(len(self.rows), "simulated incident")
+            incidents = format_count(len(self.rows), "simulated incident")
             text = f"Nothing unsafe happened in {incidents}."
             if deciding is not None:
                 text = f"Nothing unsafe happened in {incidents}, but there are warnings."

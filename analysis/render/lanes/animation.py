@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from operator import attrgetter
 from typing import Any, NamedTuple
 
-from analysis.measures.state_history import end_ns, nodes_of, started
+from analysis.measures.state_history import end_ns, get_start, nodes_of
 from analysis.render.lanes.messages import HIDDEN, MAX_LABEL
 from sim.trace.records import (
     Campaigned,
@@ -67,7 +67,7 @@ def animation(
         max_messages: The window shrinks if it would have more messages than this.
         at_us: A time that stays in the window if it shrinks.
     """
-    start = started(records)
+    start = get_start(records)
     nodes = list(dict.fromkeys((*nodes_of(records), *start.resources, *start.clients)))
     index = {node: number for number, node in enumerate(nodes)}
     arrived = (
@@ -231,7 +231,7 @@ def terms(trace: Sequence[Record], from_us: int) -> list[Change]:
 
 
 def _terms(trace: Sequence[Record]) -> Iterator[Change]:
-    start = started(trace)
+    start = get_start(trace)
     holders = start.contenders if _lock_service(start) else ()
     for record in trace:
         at_us = record.at_ns // 1000

@@ -20,7 +20,7 @@ from analysis.measures.facts import Facts
 from analysis.measures.fault_history import fault_spans
 from analysis.measures.leaderships import Leadership, find_leaderships
 from analysis.measures.metrics import Metrics
-from analysis.measures.state_history import end_ns, nodes_of, started, state_spans
+from analysis.measures.state_history import end_ns, get_start, nodes_of, state_spans
 from analysis.render.downtime import downtime_of, remarks_on
 from analysis.render.finding import CODE_OF_ANOMALY, Finding
 from sim.trace.records import (
@@ -127,7 +127,7 @@ def _split(part: LaneSegment, heard: Sequence[tuple[int, int]]) -> Iterator[Lane
 
 def roles(records: Sequence[Record]) -> list[str]:
     """Return the entries of a legend that say what the nodes are, such as "contenders: n1..n3"."""
-    start = started(records)
+    start = get_start(records)
     by_role = {
         "contenders": start.contenders,
         "coordination servers": [
@@ -142,7 +142,7 @@ def roles(records: Sequence[Record]) -> list[str]:
 def _find_named_clients(records: Sequence[Record]) -> list[str]:
     """Return the clients that a fault names."""
     targeted = {node for span in fault_spans(records) for node in span.start.targets}
-    return [node for node in started(records).clients if node in targeted]
+    return [node for node in get_start(records).clients if node in targeted]
 
 
 def _abridge(nodes: Sequence[str]) -> str:

@@ -12,7 +12,7 @@ from typing import Any, Literal
 
 from analysis.grouping import group_by
 from analysis.measures.metrics import Metrics
-from analysis.measures.state_history import nodes_of, started
+from analysis.measures.state_history import get_start, nodes_of
 from analysis.render.lanes.animation import animation, window
 from analysis.render.lanes.data import NOBODY, STALE, build_drawing
 from analysis.render.lanes.messages import HIDDEN, messages
@@ -53,7 +53,7 @@ def element(
             )
         violations = list(_violation_excerpts(run, {excerpts[index][1] for index in messages_by_index}))
         # Client messages are included, since many invariants are about what clients saw.
-        nodes = {*_cluster(run), *started(run.records).clients}
+        nodes = {*_cluster(run), *get_start(run.records).clients}
         for excerpt in violations[:MAX_EXCERPTS]:
             messages_by_index[len(excerpts)] = messages(_between(run.details, excerpt[2], excerpt[3]), nodes)
             excerpts.append(excerpt)
@@ -95,7 +95,7 @@ def _between(details: Sequence[Record], from_us: int, to_us: int) -> list[Record
 
 def _cluster(run: Run) -> set[str]:
     """Return the names of all nodes except the clients."""
-    start = started(run.records)
+    start = get_start(run.records)
     return {*start.contenders, *start.servers, *start.resources}
 
 

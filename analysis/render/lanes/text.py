@@ -6,11 +6,11 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import groupby, pairwise
 
-from analysis.formatting import filled, format_duration, format_time_of_day, round_steps
+from analysis.formatting import fill_lines, format_duration, format_time_of_day, round_steps
 from analysis.grouping import group_by
 from analysis.measures.facts import Facts
 from analysis.measures.fault_history import FaultSpan, fault_spans
-from analysis.measures.state_history import end_ns, nodes_of, started
+from analysis.measures.state_history import end_ns, get_start, nodes_of
 from analysis.render.finding import violation_code
 from analysis.render.lanes import NOBODY, LaneSegment, parts, roles
 from sim.trace.records import FaultStarted, LinksCut, Record, Violated
@@ -74,7 +74,7 @@ class Scale:
     @classmethod
     def of(cls, records: Sequence[Record], columns: int) -> Scale:
         """Return the scale that covers a whole run, up to the time at which it actually ended."""
-        return cls(end_ns(records), columns, started(records).time_of_day_ns)
+        return cls(end_ns(records), columns, get_start(records).time_of_day_ns)
 
     def column(self, at_ns: int) -> int:
         """Return the column of a time. The end of the run falls into the last column."""
@@ -261,4 +261,4 @@ def plain_picture(facts: Facts) -> str:
 
 def _legend(entries: Sequence[str], width: int) -> list[Line]:
     """Return the entries side by side, in as few lines as keep each of them whole."""
-    return [[(line, "dim")] for line in filled(entries, width, gap="   ") if line]
+    return [[(line, "dim")] for line in fill_lines(entries, width, gap="   ") if line]

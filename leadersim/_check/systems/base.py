@@ -8,7 +8,7 @@ from dataclasses import dataclass, fields, replace
 from functools import cached_property
 from typing import Any, ClassVar, Literal, NamedTuple, Self
 
-from analysis.formatting import counted
+from analysis.formatting import format_count
 from leadersim._run.loading import from_dict
 from protocols import registry
 from protocols.api import MS, SECOND, BrokenRule, Environment, ProtocolSpec
@@ -188,7 +188,7 @@ class System(ABC):
     @property
     def size_text(self) -> str:
         """The number of members in the product's words, such as "2 replicas"."""
-        return counted(self.members, self.member_noun)
+        return format_count(self.members, self.member_noun)
 
     @property
     def server_noun(self) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from analysis.formatting import counted
+from analysis.formatting import format_count
 from leadersim._check.systems.base import FaultRow, FigureName, Values, numbered
 from leadersim._check.systems.coordination import (
     OF_COORDINATOR,
@@ -146,7 +146,7 @@ class VaultOnConsul(LeaseSystem):
         """Return what Vault's file does not say about Consul, and what the failover time leaves out."""
         multiplier = "" if "raft_multiplier" in self.values else " with raft_multiplier 5 (pass their file)"
         return [
-            f"{counted(self.servers, self.server_noun)}{multiplier}",
+            f"{format_count(self.servers, self.server_noun)}{multiplier}",
             "a Consul agent on each Vault machine",
             "every Vault server is unsealed",
             "Consul's lock-delay of 15 s, for which Vault has no setting",

@@ -6,7 +6,7 @@ import json
 from collections.abc import Iterable
 from typing import Any
 
-from analysis.formatting import counted
+from analysis.formatting import format_count
 from leadersim._check.systems.base import Alternative, FaultCase, FaultRow, FigureName, Values, numbered
 from leadersim._check.systems.database import FAULTS, LAGGING, NO_REPLICA, DatabaseSystem
 from protocols.api import SECOND
@@ -165,7 +165,7 @@ class Patroni(DatabaseSystem):
             return NO_REPLICA
         if self.has_synchronous_standby:
             return "Only a synchronous standby is promoted."
-        lag = counted(self.values["maximum_lag_on_failover"], "byte")
+        lag = format_count(self.values["maximum_lag_on_failover"], "byte")
         return f"Only a standby within {lag} of the primary is promoted."
 
     def settings_behind(self, figure: FigureName) -> Iterable[str]:
@@ -217,7 +217,7 @@ class Patroni(DatabaseSystem):
 
         found = [
             f"Patroni {version('patroni')}",
-            f"{counted(self.servers, self.server_noun)} {self.placement}",
+            f"{format_count(self.servers, self.server_noun)} {self.placement}",
             "a promotion or a crash recovery takes under a second",
         ]
         if self.values.get("watchdog") == 1:

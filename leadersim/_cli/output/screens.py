@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from analysis.compare.side_by_side import merge_findings
-from analysis.formatting import counted
+from analysis.formatting import format_count
 from analysis.measures.distribution import format_observed
 from analysis.render import (
     LABELS,
@@ -72,7 +72,7 @@ def overview(summaries: Sequence[Summary], planned: int, skipped: Sequence[Findi
     steps = [Step("replay", command=s.replay(s.worst_seed)) for s in summaries if not s.ok]
     conclusion = conclusion.qualify(findings)
     subject = [Paragraph("Each ran once.", minor=True)]
-    return Answer(counted(len(summaries), "scenario"), subject, figures, (), findings, conclusion, steps)
+    return Answer(format_count(len(summaries), "scenario"), subject, figures, (), findings, conclusion, steps)
 
 
 def verdict_of_all(statuses: Sequence[str]) -> Conclusion:

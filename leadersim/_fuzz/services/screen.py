@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from analysis.formatting import counted, format_seconds, listed
+from analysis.formatting import format_count, format_seconds, join_words
 from analysis.grouping import group_by
 from analysis.render import Block, Code, Column, Paragraph, Section, Table
 from leadersim._fuzz.services.search import Coverage, Failure, request_of
@@ -28,9 +28,9 @@ def covered(coverage: Coverage) -> Paragraph:
         return Paragraph("No faults at requests were tried. The runs without them must end and pass first.")
     origin = ", the longest wait for a leader that was measured" if coverage.is_lease_measured else ""
     return Paragraph(
-        f"Tried {coverage.tried:,} of {counted(coverage.planned, 'fault')} at "
-        f"{counted(coverage.requests, 'distinct request')}, and "
-        f"{counted(coverage.random, 'random scenario')}, "
+        f"Tried {coverage.tried:,} of {format_count(coverage.planned, 'fault')} at "
+        f"{format_count(coverage.requests, 'distinct request')}, and "
+        f"{format_count(coverage.random, 'random scenario')}, "
         f"for a lease of {format_seconds(coverage.lease_s)}{origin}."
     )
 
@@ -44,7 +44,7 @@ def failure_sections(failures: Sequence[Failure]) -> Iterator[Section]:
             rows = [[_faults(each), str(each.file or "")] for each in others]
             blocks += [Table([Column("the same follows from"), Column("file" if first.file else "")], rows)]
         title = _TITLES.get(first.cause.property, f"A violation of {first.cause.property}")
-        cases = counted(sum(each.cases for each in (first, *others)), "test case")
+        cases = format_count(sum(each.cases for each in (first, *others)), "test case")
         yield Section(f"{number}. {title}, in {cases}", blocks)
 
 
@@ -97,6 +97,6 @@ def not_failures(coverage: Coverage) -> Iterator[Section]:
         blocks += [Table([Column("cases", "number"), Column()], rows), Paragraph(advice, minor=True)]
     if coverage.exceptions:
         names = [f"{name} ({cases:,})" for name, cases in coverage.exceptions.most_common()]
-        blocks.append(Paragraph(f"Exceptions, with their numbers of test cases: {listed(names)}."))
+        blocks.append(Paragraph(f"Exceptions, with their numbers of test cases: {join_words(names)}."))
     if blocks:
         yield Section("Seen, but no broken promise", blocks)

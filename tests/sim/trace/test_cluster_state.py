@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 import pytest
 
-from analysis.measures.state_history import instants, started
+from analysis.measures.state_history import get_start, instants
 from protocols.quorum_rules import IndependentServers
 from sim.trace.cluster_state import State
 from sim.trace.records import (
@@ -124,4 +124,4 @@ def test_instants_groups_by_time() -> None:
 def test_records_must_begin_with_the_start_of_the_run() -> None:
     """Only `RunStarted` says which nodes take part."""
     with pytest.raises(ValueError, match="begin with RunStarted"):
-        started(recorded()[1:])
+        get_start(recorded()[1:])
