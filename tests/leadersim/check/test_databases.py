@@ -220,7 +220,8 @@ def test_the_check_of_patroni_agrees_with_the_real_one(run: Run) -> None:
 def test_earlier_files_are_compared_under_the_same_faults(sentinel: Run) -> None:
     Path("redis.conf").write_text("min-replicas-to-write 1")
     wanted = ("--require", "outage.replicas_down < 1h")
-    code, text, _ = sentinel(*wanted, "--before", "sentinel.conf", "--format=markdown")
+    code, _, _ = sentinel(*wanted, "--before", "sentinel.conf", "--out", "a.md")
+    text = Path("a.md").read_text()
     verdicts = {line.split()[1]: line.split()[-2] for line in text.splitlines() if line.startswith("| ")}
 
     assert code == 0
