@@ -111,10 +111,10 @@ def trusts_the_ignorant(self: ByOwner, admitted: Any, term: int, claim: int | No
 
 
 WRONG: dict[str, tuple[Any, str, Any, range]] = {
-    "expects what it heard last": (Claim, "expected", expects_what_it_heard_last, range(1, 21)),
+    "expects what it heard last": (Claim, "get_predecessor", expects_what_it_heard_last, range(1, 21)),
     "trusts the ignorant": (ByOwner, "passes", trusts_the_ignorant, range(1, 21)),
     # Mostly that locks the rightful leader out; it lets a deposed one in with the only one of 600 seeds.
-    "compares as numbers": (resource, "fence_for", lambda fenced, ordered: AsNumbers(), range(399, 400)),
+    "compares as numbers": (resource, "choose_fence", lambda fenced, ordered: AsNumbers(), range(399, 400)),
 }
 
 
