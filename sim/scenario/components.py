@@ -12,6 +12,7 @@ from sim.syntax import quantities
 from sim.syntax.base import (
     Context,
     Names,
+    UnknownKey,
     collect_errors,
     list_required_fields,
     nearest,
@@ -205,8 +206,11 @@ def _check_modelled(spec: ProtocolSpec, unknown: list[str]) -> None:
     reasons = dict(spec.not_modelled)
     if any(role.name == "server" for role in spec.roles):
         reasons.setdefault("servers", f"`leadersim show {spec.name}` lists its settings")
-    if errors := [((key,), f"unknown key '{key}'; {reasons[key]}") for key in unknown if key in reasons]:
-        raise validation_error(errors)
+    with collect_errors() as at:
+        for key in unknown:
+            with at(key):
+                if key in reasons:
+                    raise UnknownKey(f"unknown key '{key}'; {reasons[key]}")
 
 
 def _check_effects(parameters: Any, written: Container[str]) -> None:

@@ -14,7 +14,7 @@ from protocols.registry import BUILT_IN
 from sim.invariants import PROPERTIES
 from sim.invariants.registry import OF_LIVENESS, OF_LOGS, OF_OWN_WRITES, OPT_IN
 from sim.syntax import quantities
-from sim.syntax.base import Context, collect_errors, nearest
+from sim.syntax.base import BadKey, Context, collect_errors, nearest
 from sim.syntax.quantities import Syntax, describe
 from sim.trace.expectation import (
     DETAIL,
@@ -175,11 +175,11 @@ def read_figure(name: str, metrics: Mapping[str, MetricInfo]) -> tuple[str, str]
     prefixed = name if name.startswith(DETAIL) else DETAIL + name
     candidates = sorted(known for known in metrics if known == prefixed or known.startswith(f"{prefixed}."))
     if 0 < len(candidates) <= 12:
-        raise ValueError(f"unknown metric '{name}'; choose from {', '.join(candidates)}")
+        raise BadKey(f"unknown metric '{name}'; choose from {', '.join(candidates)}")
     with_percentile = [
         f"{known}.{percentile}" for known in metrics if percentile and not known.startswith(DETAIL)
     ]
-    raise ValueError(f"unknown metric '{name}'{nearest(name, [*metrics, *with_percentile])}")
+    raise BadKey(f"unknown metric '{name}'{nearest(name, [*metrics, *with_percentile])}")
 
 
 def _check_watched(condition: Condition, context: Context) -> None:

@@ -22,7 +22,18 @@ from sim.scenario.expectations import parse_conditions
 from sim.scenario.hardware import Clocks, Disk
 from sim.scenario.model import DEFAULT_NAME, NAME_MAX, Scenario
 from sim.syntax import yaml_document as documents
-from sim.syntax.base import Context, Model, block_context, collect_errors, find_synonyms, keys_of, nearest
+from sim.syntax.base import (
+    BadKey,
+    Context,
+    Model,
+    UnknownKey,
+    block_context,
+    collect_errors,
+    find_synonyms,
+    get_reason,
+    keys_of,
+    nearest,
+)
 from sim.syntax.links import Network
 from sim.syntax.quantities import describe
 from sim.syntax.trust import Trust
@@ -138,21 +149,18 @@ def _expand_shorthand(document: Document) -> None:
             document.values[block] = {"name": name}
 
 
-# Errors that begin with one of these point at the key instead of its value.
-_ABOUT_THE_KEY = ("unknown key", "unknown metric", "unknown distribution", "found nothing after this key")
-
-
 def _list_problems(error: ValidationError, document: Document) -> list[Problem]:
     """Return the parser's problems, and the validation errors for values that it did not already reject."""
     problems = dict.fromkeys(document.problems)
     for detail in error.errors(include_url=False, include_input=False):
         path, existing = _locate(detail["loc"], document.values)
         if existing not in document.refused:
-            place, text = document.place(path), detail["msg"]
-            at_key = path != existing or text.startswith(_ABOUT_THE_KEY)
+            place, reason = document.place(path), get_reason(detail)
+            text = str(reason)
+            at_key = path != existing or isinstance(reason, BadKey)
             # `nodes` is a top-level block too, but a number there is meant as the size of the cluster.
             is_node_count = path == ("nodes",) and type(document.values["nodes"]) is int
-            is_misplaced = is_node_count or (len(path) == 1 and text.startswith("unknown key"))
+            is_misplaced = is_node_count or (len(path) == 1 and isinstance(reason, UnknownKey))
             if is_misplaced and (nested := _find_nested_key(str(path[0]), document.values)):
                 text = f"{text.partition(';')[0]}; did you mean '{nested}'?"
             line, column = (place.line, place.column) if at_key else (place.value_line, place.value_column)

@@ -127,12 +127,14 @@ class Model(BaseModel):
         # A key without a value is always an error, but pydantic would accept it for an optional field.
         empty = [key for key, value in data.items() if value is None] if isinstance(data, Mapping) else []
         message = "found nothing after this key; give it a value or leave it out"
-        errors: list[ErrorAt] = [((key,), message) for key in empty]
+        errors: list[ErrorAt] = [((key,), BadKey(message)) for key in empty]
         try:
             valid = handler(data)
         except ValidationError as error:
             errors += [
-                (path, text) for path, text in _reword_details(cls, error) if not path or path[0] not in empty
+                (path, reason)
+                for path, reason in _reword_details(cls, error)
+                if not path or path[0] not in empty
             ]
         if errors:
             raise validation_error(errors)
@@ -157,18 +159,18 @@ def _reword_details(model: type[Model], error: ValidationError) -> list[ErrorAt]
     ]
 
 
-def _word_error(model: type[Model], detail: ErrorDetails) -> str:
+def _word_error(model: type[Model], detail: ErrorDetails) -> Reason:
     kind, location = detail["type"], detail["loc"]
     fields_by_key = keys_of(model)
     if kind == _WORDED:
-        return str(detail["msg"])
+        return get_reason(detail)
     if kind == "value_error":
         return str(detail["ctx"]["error"])
     if kind == "missing":
         return "this key is missing"
     if kind == "extra_forbidden":
         key = str(location[-1])
-        return f"unknown key '{key}'{nearest(key, fields_by_key)}"
+        return UnknownKey(f"unknown key '{key}'{nearest(key, fields_by_key)}")
     if kind == "too_short":
         expected = f"at least {detail['ctx']['min_length']}"
     elif kind == "string_pattern_mismatch":
@@ -225,7 +227,8 @@ def block_context(document: Document, metrics: Mapping[str, MetricInfo]) -> Iter
     with _collect_into(errors):
         yield Context(document, Trust(None, True), metrics, is_start_known=False)
     problems = list(document.problems)
-    for path, text in errors:
+    for path, reason in errors:
+        text = str(reason)
         # The tags of `either` are in angle brackets, and are not keys of the file.
         steps = [str(step) for step in path if not str(step).startswith("<")]
         if len(steps) == 1:  # name the argument, not the key
@@ -240,23 +243,40 @@ def block_context(document: Document, metrics: Mapping[str, MetricInfo]) -> Iter
 # Errors -----------------------------------------------------------------------------------------
 
 
-ErrorAt = tuple[Path, str]
-"""An error message, and the path of the value that it is about."""
+class BadKey(ValueError):
+    """An error that is shown at a key of the file, and not at its value."""
+
+
+class UnknownKey(BadKey):
+    """A key that its mapping cannot have, although another block might."""
+
+
+Reason = str | ValueError
+"""Why a value is rejected: a message, or the exception that has it."""
+
+ErrorAt = tuple[Path, Reason]
+"""A reason, and the path of the value that it is about."""
 
 _WORDED = "scenario"  # the pydantic error type of messages that are already worded
 
 
-def validation_error(errors: Iterable[tuple[Sequence[str | int], str]]) -> ValidationError:
-    """Return one ValidationError for several (path, message) pairs, relative to the validated value."""
+def validation_error(errors: Iterable[tuple[Sequence[str | int], Reason]]) -> ValidationError:
+    """Return one ValidationError for several (path, reason) pairs, relative to the validated value."""
     return ValidationError.from_exception_data(
         _WORDED,
         [
             InitErrorDetails(
-                type=PydanticCustomError(_WORDED, "{text}", {"text": text}), loc=tuple(path), input=None
+                type=PydanticCustomError(_WORDED, "{reason}", {"reason": reason}), loc=tuple(path), input=None
             )
-            for path, text in errors
+            for path, reason in errors
         ],
     )
+
+
+def get_reason(detail: ErrorDetails) -> Reason:
+    """Return the reason that `validation_error` was given for an error, or else pydantic's message."""
+    reason: Reason = detail["ctx"]["reason"] if detail["type"] == _WORDED else detail["msg"]
+    return reason
 
 
 @contextmanager
@@ -284,9 +304,11 @@ def _collect_into(errors: list[ErrorAt], *path: str | int) -> Iterator[None]:
     try:
         yield
     except ValidationError as error:
-        errors.extend(((*path, *detail["loc"]), detail["msg"]) for detail in error.errors(include_url=False))
+        errors.extend(
+            ((*path, *detail["loc"]), get_reason(detail)) for detail in error.errors(include_url=False)
+        )
     except ValueError as error:
-        errors.append((path, str(error)))
+        errors.append((path, error))
 
 
 # Each key or word of the scenario format, and what other tools call it. Earlier entries take precedence.
@@ -388,7 +410,7 @@ def read_fields(
         for key, value in written.items():
             with at(key):
                 if key not in declared:
-                    raise ValueError(f"unknown key '{key}'{nearest(key, [*suggested, *others])}")
+                    raise UnknownKey(f"unknown key '{key}'{nearest(key, [*suggested, *others])}")
                 values[key] = read(declared[key], value)
         for name in list_required_fields(cls):
             with at(name):

@@ -18,7 +18,7 @@ from sim.rng.distributions import (
     Uniform,
 )
 from sim.syntax import histograms, quantities
-from sim.syntax.base import Context, collect_errors, list_required_fields, nearest, read_fields
+from sim.syntax.base import BadKey, Context, collect_errors, list_required_fields, nearest, read_fields
 from sim.syntax.csv_tables import read_column
 from sim.syntax.quantities import Quantity, Syntax, build_mapping_schema, describe
 
@@ -55,7 +55,7 @@ def read(value: object, unit: Quantity[int], context: Context, default_metric: s
                 raise ValueError("found a histogram, which only latencies and durations can have")
             return histograms.read(content, context, default_metric)
         if name not in NAMES:
-            raise ValueError(f"unknown distribution '{name}'{nearest(name, NAMES)}")
+            raise BadKey(f"unknown distribution '{name}'{nearest(name, NAMES)}")
         return _read_by_fields(BY_FIELDS[name], content, unit)
 
 
