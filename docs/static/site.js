@@ -16,7 +16,8 @@ addEventListener('DOMContentLoaded', () => {
   }
 });
 
-// Several runs in one place, with a row of buttons that select one. docs/lanes.py puts a button into each figure.
+// Several runs in one place, with a row of buttons that select one.
+// docs/_extensions/lanes.py puts a button into each figure.
 addEventListener('DOMContentLoaded', () => {
   for (const runs of document.querySelectorAll('.runs')) {
     const figures = [...runs.querySelectorAll('figure')], buttons = figures.map((figure) => figure.querySelector('button'));
