@@ -12,12 +12,11 @@ from importlib.metadata import PackageNotFoundError, version
 from math import inf
 from operator import attrgetter
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, get_args
 
 from analysis.measures.assumptions import bounds
 from analysis.measures.columns import frame, with_columns
 from analysis.measures.metrics import Metrics
-from analysis.measures.state_history import get_start
 from analysis.render import Answer, Block, Displayed, Finding, Lanes, Step, html
 from analysis.render.lanes.element import Excerpt, close_up_of
 from analysis.summary.details import of_one_run
@@ -30,14 +29,15 @@ from sim.errors import TraceError
 from sim.trace.client_stats import Costs, OperationTally
 from sim.trace.expectation import Condition
 from sim.trace.records import (
-    TRACE_EVENTS,
     Message,
     Operation,
     Record,
     RunStarted,
     Served,
+    TraceEvent,
     Violated,
     WriteJudged,
+    get_start,
 )
 from sim.trace.run_data import Run
 from sim.untrusted.file_kinds import TRACE_FILE, FileKind, mismatch
@@ -57,7 +57,7 @@ _FENCE_THE_SERVICE = (
     "let the store check a fencing token, name it with `leading(token=...)`, "
     "and add --set workload.fenced=true"
 )
-_ALWAYS_RECORDED = frozenset(TRACE_EVENTS)
+_ALWAYS_RECORDED = frozenset(get_args(TraceEvent))
 
 
 @dataclass(eq=False, repr=False)

@@ -12,11 +12,10 @@ from collections.abc import Iterator, Sequence
 from operator import attrgetter
 from typing import NamedTuple
 
-from analysis.measures.state_history import get_start
 from analysis.measures.succession import Leader
 from analysis.measures.timeline import Timeline
 from protocols.common.quorum import majority
-from sim.trace.records import Answered, Campaigned, LeaderKnown, Led, Record
+from sim.trace.records import Answered, Campaigned, LeaderKnown, Led, Record, get_start
 
 
 class Phases(NamedTuple):
@@ -74,14 +73,14 @@ class Campaigns:
         )
 
 
-def _announcements(records: Sequence[Record]) -> Iterator[LeaderKnown]:
+def _announcements(records: Sequence[Record]) -> Iterator[Led | LeaderKnown]:
     """Yield each event with which a majority of the contenders came to know a leader."""
     contenders = get_start(records).contenders
     informed: defaultdict[tuple[str, int], set[str]] = defaultdict(set)
     needed = majority(len(contenders))
     for record in records:
-        if type(record) in (Led, LeaderKnown) and record.node in contenders:
-            leader = record.node if type(record) is Led else record.leader
+        if isinstance(record, (Led, LeaderKnown)) and record.node in contenders:
+            leader = record.node if isinstance(record, Led) else record.leader
             nodes = informed[leader, record.term]
             if record.node not in nodes:
                 nodes.add(record.node)
@@ -89,7 +88,9 @@ def _announcements(records: Sequence[Record]) -> Iterator[LeaderKnown]:
                     yield record
 
 
-def _delay(events: Sequence[Record], since_ns: int, term: int) -> int | None:
+def _delay(
+    events: Sequence[Led | LeaderKnown | Answered | Campaigned], since_ns: int, term: int
+) -> int | None:
     """Return the time from `since_ns` to the next event whose term is at least `term`, if there is one."""
     first = bisect_left(events, since_ns, key=attrgetter("at_ns"))
     later = (events[index] for index in range(first, len(events)))

@@ -30,11 +30,10 @@ from analysis.measures.distribution import Observed
 from analysis.measures.election_phases import Campaigns, Phases
 from analysis.measures.fault_history import FaultHistory
 from analysis.measures.onset import Onsets
-from analysis.measures.state_history import get_start
 from analysis.measures.succession import Leader
 from analysis.measures.timeline import Timeline
 from protocols.api import SECOND
-from sim.trace.records import FaultStarted, Record
+from sim.trace.records import FaultStarted, Record, get_start
 
 
 def find_leader_changes(

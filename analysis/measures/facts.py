@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from functools import cached_property
-from typing import TypeVar
+from typing import TypeVar, cast
 
 from analysis.grouping import group_by
 from analysis.measures import linearizability
@@ -15,9 +15,8 @@ from analysis.measures.interruptions import Interruption
 from analysis.measures.leaderships import Leadership, find_leaderships
 from analysis.measures.outages import Outage, find_outages
 from analysis.measures.split_brain import SplitBrain, find_split_brain, is_split
-from analysis.measures.state_history import get_start
 from analysis.measures.timeline import Timeline, build_timeline
-from sim.trace.records import AnomalyTotal, FaultStarted, Record, RunEnded, WriteJudged
+from sim.trace.records import AnomalyTotal, FaultStarted, Record, RunEnded, WriteJudged, get_start
 from sim.trace.run_data import Run
 
 _Kind = TypeVar("_Kind")
@@ -36,7 +35,7 @@ class Facts:
 
     def of(self, kind: type[_Kind]) -> list[_Kind]:
         """Return the trace events of one record class, in time order."""
-        return self._by_kind[kind]
+        return cast("list[_Kind]", self._by_kind[kind])
 
     @cached_property
     def end(self) -> RunEnded:

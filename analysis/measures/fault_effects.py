@@ -12,6 +12,7 @@ from collections import defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass
 from operator import attrgetter
+from typing import TypeGuard
 
 from analysis.measures.interruptions import Interruption
 from sim.trace.cluster_state import DISTURBANCES, State
@@ -50,19 +51,18 @@ class FaultEffects:
 
     def apply(self, record: Record) -> None:
         """Take note of a record, before it is applied to the cluster."""
-        kind = type(record)
-        if kind is NodeAssessed:
+        if type(record) is NodeAssessed:
             self.impairments.update(record, self._cause, is_exit=record.node == self._exited)
-        elif kind is FaultStarted and not record.missed:
+        elif type(record) is FaultStarted and not record.missed:
             self._faults.append(record)
             self._acting = record
-        elif kind is FaultContinued:
+        elif type(record) is FaultContinued:
             self._acting = self._find_start(record)
         # A leader that crashes steps down first, and that is when its clients lose it.
-        if kind in DISTURBANCES or (kind is Followed and record.reason == "crashed"):
+        if type(record) in DISTURBANCES or (type(record) is Followed and record.reason == "crashed"):
             self._attribute_to(self._find_cause(record), record.at_ns)
             self._exited = record.node if _is_own_exit(record) else ""
-        if kind in (Crashed, Paused, Started, Resumed):
+        if isinstance(record, (Crashed, Paused, Started, Resumed)):
             self._note_interruption(record)
 
     def end_instant(self, at_ns: int) -> None:
@@ -111,7 +111,7 @@ class FaultEffects:
             self.interruptions.append(interruption)
 
 
-def _is_own_exit(record: Record) -> bool:
+def _is_own_exit(record: Record) -> TypeGuard[Crashed]:
     return type(record) is Crashed and record.cause in ("exit", "watchdog")
 
 

@@ -39,7 +39,7 @@ def find_leaderships(records: Sequence[Record]) -> list[Leadership]:
     current: dict[str, Led] = {}
     found = []
     for record in records:
-        if type(record) not in (Led, Followed, Crashed):
+        if not isinstance(record, (Led, Followed, Crashed)):
             continue
         led = current.get(record.node)
         if led and not (type(record) is Led and record.term == led.term):

@@ -19,10 +19,9 @@ from typing import NamedTuple
 
 from analysis.measures.fault_effects import Impairment
 from analysis.measures.fault_history import FaultHistory, FaultSpan
-from analysis.measures.state_history import get_start
 from analysis.measures.succession import Leader, Replacement
 from analysis.measures.timeline import Timeline
-from sim.trace.records import FaultStarted, LastContact, Record, RunStarted, Stalled
+from sim.trace.records import FaultStarted, LastContact, Record, RunStarted, Stalled, get_start
 
 
 class Onset(NamedTuple):

@@ -10,10 +10,9 @@ from collections.abc import Iterator, Sequence
 from statistics import median_low
 from typing import NamedTuple
 
-from analysis.measures.state_history import get_start
 from protocols.api import RELEASED
 from sim.trace.cluster_state import State
-from sim.trace.records import FaultStarted, Followed, Led, Record
+from sim.trace.records import FaultStarted, Followed, Led, Record, get_start
 
 USUAL_WAITS = 3
 """How many times the usual wait for a released lock is allowed, in addition to the acquire bound."""

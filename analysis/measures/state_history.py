@@ -15,19 +15,8 @@ from sim.trace.records import (
     Led,
     Record,
     RunEnded,
-    RunStarted,
+    get_start,
 )
-
-
-def get_start(records: Sequence[Record]) -> RunStarted:
-    """Return the `RunStarted` event, which names the nodes.
-
-    Raises:
-        ValueError: The records do not begin with RunStarted.
-    """
-    if not records or not isinstance(records[0], RunStarted):
-        raise ValueError("the records of a run begin with RunStarted")
-    return records[0]
 
 
 def end_ns(records: Sequence[Record]) -> int:

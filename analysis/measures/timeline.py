@@ -36,10 +36,9 @@ from analysis.measures.interruptions import Interruption
 from analysis.measures.late_requests import LateRequests
 from analysis.measures.outage_reasons import OutageReason, find_reason, is_obstructed
 from analysis.measures.released_locks import LockRelease, find_releases
-from analysis.measures.state_history import get_start
 from analysis.measures.succession import Leader, Replacement, Succession
 from sim.trace.cluster_state import State
-from sim.trace.records import FaultStarted, Record
+from sim.trace.records import FaultStarted, Record, get_start
 
 Interval = tuple[int, int]
 """A start and an end in nanoseconds. The end is not part of it."""

@@ -27,13 +27,12 @@ from matplotlib.transforms import ScaledTranslation
 
 from analysis.formatting import format_time_of_day, format_value, round_steps
 from analysis.measures.columns import Row
-from analysis.measures.state_history import get_start
 from analysis.render.lanes import Strike, strikes
 from analysis.render.lanes.element import asset
 from analysis.sweep import Sweep
 from protocols.api import SECOND
 from sim.errors import UserError
-from sim.trace.records import Record
+from sim.trace.records import Record, get_start
 
 COLORS: dict[str, str] = dict(re.findall(r"--([\w-]+): light-dark\((#[0-9a-f]{6})", asset("lanes.css")))
 """The colours of the light theme, by name."""

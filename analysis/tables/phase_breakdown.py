@@ -207,7 +207,7 @@ class DiskWaits:
 def writes_under_way(records: Sequence[Record], details: Sequence[Record]) -> dict[str, list[Interval]]:
     """Return, for each node, the maximal intervals in which it had writes that were not yet durable."""
     crashes = [record for record in records if type(record) is Crashed]
-    writes = [record for record in details if type(record) in (Saved, Synced)]
+    writes = [record for record in details if isinstance(record, (Saved, Synced))]
     pending: dict[str, int] = {}
     since: dict[str, int] = {}
     intervals: dict[str, list[Interval]] = {}

@@ -140,6 +140,7 @@ def _recorded(facts: Facts, position: int, record: Record) -> Iterator[_Clause]:
     """Yield what a trace event says that its node did, if it is a step."""
 
     def clause(key: str, sentence: str, **fields: Any) -> _Clause:
+        assert hasattr(record, "node")
         return _Clause(record.at_ns, position, record.node, f"chain-{key}", sentence, fields)
 
     match record:

@@ -42,7 +42,7 @@ from sim.engine.run_limits import OutOfTime, cpu_s, time_limit
 from sim.errors import UserError
 from sim.rng.streams import Seed
 from sim.steps.file import has_steps
-from sim.trace.records import Led, ServiceLed
+from sim.trace.records import Led, ServiceLed, get_start
 
 BATCH = 8
 """The smallest number of families in a batch. Batches grow with the search, to occupy more workers."""
@@ -257,7 +257,7 @@ def _run(target: FuzzTarget, trial: Trial) -> CaseOutcome:
         finding, false_alarm = confirmed(trial, attempt)
     except OutOfTime:
         return CaseOutcome(trial, first_finding(attempt) if attempt else None, is_cut_short=True)
-    elections = sum(type(record) in (Led, ServiceLed) for record in attempt.run.records)
+    elections = sum(isinstance(record, (Led, ServiceLed)) for record in attempt.run.records)
     if attempt.broken_assumption:
         return CaseOutcome(trial, finding, elections, attempt.broken_assumption)
     if trial.source and (unchecked := _unchecked(trial, attempt)):
@@ -270,7 +270,7 @@ def _run(target: FuzzTarget, trial: Trial) -> CaseOutcome:
 def _unchecked(trial: Trial, attempt: Attempt) -> str:
     """Return which part of a user's scenario did not run, or "" if all of it did."""
     ended_ns = attempt.run.records[-1].at_ns
-    if ended_ns + 1 >= min(attempt.run.records[0].duration_ns, liveness_end_ns(trial.case) or inf):
+    if ended_ns + 1 >= min(get_start(attempt.run.records).duration_ns, liveness_end_ns(trial.case) or inf):
         return ""
     if attempt.error:
         return f"all that follows {format_duration(ended_ns)}, where it raised {attempt.error}"

@@ -27,7 +27,7 @@ from leadersim._hosted.stdlib.patches import WALL_OFFSET_NS, own, running
 from leadersim._hosted.writes import count_calls
 from protocols.api import MS, RELEASED, SECOND, Handler, Stop
 from sim.errors import NotSimulated, UserError
-from sim.trace.records import GAVE_UP, ProcessWaiting
+from sim.trace.records import GAVE_UP, ProcessWaiting, get_start
 from sim.workloads.application import Calls
 from sim.workloads.hosted_writes import NEVER_LED, Origin, WriteChecker
 from sim.workloads.registry import RESOURCE
@@ -262,7 +262,7 @@ class HostedProcess:
             self._expiry.set(belief.remaining_ns)
         if belief.token is not None:
             return belief.token
-        if self._node.trace.events[0].fenced:
+        if get_start(self._node.trace.events).fenced:
             raise UserError(
                 "workload.fenced: this service has no fencing tokens; name them with `leading(token=...)`"
             )

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Any
 
-from analysis.measures.state_history import get_start
 from analysis.render.lanes.animation import countdowns, merge_records, terms
 from analysis.render.lanes.messages import messages
 from analysis.result import Result
+from sim.trace.records import get_start
 
 
 def close_up(result: Result, from_us: int, to_us: int) -> dict[str, Any]:

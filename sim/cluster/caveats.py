@@ -38,6 +38,7 @@ from sim.trace.records import (
     Record,
     RunEnded,
     WriteJudged,
+    get_start,
 )
 
 HEAVY_LOSS = 0.05
@@ -80,7 +81,9 @@ def add_caveats(topology: Topology, records: list[Record]) -> list[Record]:
         note
         for disturbance in run.disturbances
         if disturbance.fault is not None
-        for note in find_notes(scenario, records[0], disturbance.fault, disturbance.targets, has_stale_writes)
+        for note in find_notes(
+            scenario, get_start(records), disturbance.fault, disturbance.targets, has_stale_writes
+        )
     )
     ended = replace(records[-1], deviations=tuple(met.items()), notes=tuple(dict.fromkeys(notes)))
     return [*records[:-1], ended]

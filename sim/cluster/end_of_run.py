@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from protocols.api import RELEASED
 from sim.trace.cluster_state import State
-from sim.trace.records import FaultEnded, FaultStarted, Followed, Led, Record
+from sim.trace.records import FaultEnded, FaultStarted, Followed, Led, Record, get_start
 from sim.workloads.client import RetryingClient
 
 if TYPE_CHECKING:
@@ -35,7 +35,7 @@ class RunEnd:
         self._faults = faults
         self._extension_ns = extension_ns
         self._is_stalled = is_stalled  # whether that leader has a write pending beyond the client timeout
-        self._state = State(world.trace.events[0])
+        self._state = State(get_start(world.trace.events))
         self._seen = 0
         self._random_faults: Counter[int] = Counter()  # the occurrences in progress, by index
         self._was_released = False  # whether a lock was held and released again during the extension
@@ -64,7 +64,7 @@ class RunEnd:
     def _current_state(self) -> State:
         events = self._world.trace.events
         for record in events[self._seen :]:
-            if type(record) in (Led, Followed):
+            if isinstance(record, (Led, Followed)):
                 self._was_released = self._is_late_release(record, self._state)
             if self._state.apply(record):
                 self._state.raise_fence()

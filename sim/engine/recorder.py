@@ -20,7 +20,7 @@ from typing import Any, Literal
 
 from protocols.api import NOTES
 from sim.engine.kernel import Kernel
-from sim.trace.records import Narrated, Noted, Record, Saved, Synced, kind_of
+from sim.trace.records import Narrated, NodeEvent, Noted, Record, Saved, Synced, kind_of
 
 Level = Literal["off", "digest", "summary", "full"]
 LEVELS: tuple[Level, ...] = ("off", "digest", "summary", "full")
@@ -136,7 +136,7 @@ class Trace:
         for listener in (self._by_node.get(node) or self.of_node(node))[kind]:
             listener(node, *values)
 
-    def announce(self, record: Record, *values: object) -> None:
+    def announce(self, record: NodeEvent, *values: object) -> None:
         """Keep a node's trace event, and call the listeners to its kind with `values`."""
         self.add_event(record)
         self.emit(kind_of(record.__class__), record.node, *values)
@@ -162,7 +162,8 @@ class Trace:
 
 def _integers(record: Record) -> list[int]:
     """Return a record as integers: its kind, then each field."""
-    code, values = _fields_of(record.__class__)
+    kind: type = type(record)
+    code, values = _fields_of(kind)
     return [code, *[v if v.__class__ is int else _code_of_value(v) for v in values(record)]]
 
 

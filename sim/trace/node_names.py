@@ -52,10 +52,11 @@ class NodeNames:
         return [self._in_record(record) for record in records]
 
     def _in_record(self, record: Record) -> Record:
-        changes = {name: self.in_value(getattr(record, name)) for name in _renamed_fields(record.__class__)}
+        kind: type = type(record)
+        changes = {name: self.in_value(getattr(record, name)) for name in _list_fields_to_rename(kind)}
         return replace(record, **changes)
 
 
 @cache
-def _renamed_fields(cls: type) -> Iterable[str]:
+def _list_fields_to_rename(cls: type) -> Iterable[str]:
     return [field.name for field in fields(cls) if not field.metadata.get("verbatim")]

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Self
 
 from protocols.api import Handler, Host, NodeId, message, record
 from protocols.common.tcp import Connection, Connections
-from sim.trace.records import AnomalyDetected, AnomalyTotal, Led, WriteJudged, WritePending
+from sim.trace.records import AnomalyDetected, AnomalyTotal, Led, WriteJudged, WritePending, get_start
 from sim.workloads.fencing import NONE_ADMITTED, Admitted, OwnerQuery, OwnerReply, choose_fence
 from sim.workloads.registry import ExtraNode
 
@@ -211,7 +211,8 @@ def report_write(world: World, write: WriteJudged, fenced: bool) -> None:
 
 def report_pending_write(world: World, resource: NodeId, node: NodeId, term: int) -> None:
     """At the end of a run, record a write that is still on its way, if it would arrive as a stale write."""
-    start, *events = world.trace.events
+    events = world.trace.events
+    start = get_start(events)
     is_rejected = start.fenced and resource not in world.group.servers  # a hosted server may ignore tokens
     if not is_rejected and any(type(event) is Led and event.term > term for event in events):
         world.trace.add_event(WritePending(world.now, resource, node, term))

@@ -175,8 +175,8 @@ def test_one_demanded_violation_does_not_excuse_another() -> None:
 
 def test_a_demanded_level_of_split_brain_covers_its_properties() -> None:
     """Two leaders of one term: what the checker calls election_safety."""
-    twin = [Led(20, "b", 1), Followed(30, "b", 1, "x")]
-    later = [Led(20, "b", 2), Followed(30, "b", 2, "x")]
+    twin: list[Record] = [Led(20, "b", 1), Followed(30, "b", 1, "x")]
+    later: list[Record] = [Led(20, "b", 2), Followed(30, "b", 2, "x")]
 
     assert verdict(*twin, violated("election_safety"), expect="same_term >= 1").status == EXPECTED
     assert verdict(*twin, violated("log_matching"), expect="same_term >= 1").status == "fail"

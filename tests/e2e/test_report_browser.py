@@ -12,7 +12,7 @@ from analysis.examples import split_brain
 from analysis.report.page import report
 from analysis.sweep import gather
 from leadersim import run
-from sim.trace.records import Violated
+from sim.trace.records import RunStarted, Violated
 from tests.e2e.browsing import Page
 from tests.support.paths import ROOT
 
@@ -91,8 +91,7 @@ def test_a_violation_can_be_opened(browser: Any, tmp_path: Path) -> None:
 def test_names_of_a_scenario_stay_text(browser: Any, tmp_path: Path) -> None:
     """A trace may hold anything: in the title, in a record, in what a fault is about."""
     evil = run("leader-crash", trace="full", overrides=["duration=2s", "faults=[]"])
-    start = type(evil.records[0])
-    evil.records[0] = start(0, EVIL, EVIL, 1, 2 * 10**9, (EVIL, *NODES), (EVIL, *NODES), (), (), 10**9)
+    evil.records[0] = RunStarted(0, EVIL, EVIL, 1, 2 * 10**9, (EVIL, *NODES), (EVIL, *NODES), (), (), 10**9)
     path = tmp_path / "evil.html"
     path.write_text(report([evil]))
     opened = Report(browser, path.as_uri())

@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from leadersim import run
-from sim.trace.records import FaultEnded, FaultStarted, Followed, Message, Noted
+from sim.trace.records import FaultEnded, FaultStarted, Followed, Message, Noted, get_start
 
 Values = Mapping[str, Any]
 
@@ -19,7 +19,7 @@ def transcript(scenario: Mapping[str, Any], title: str, *, quiet: Sequence[str] 
     """Return the story of a scenario under seed 1; messages of the classes in `quiet` are left out."""
     result = run(scenario, seed=1, trace="full")
     # The story ends when the scenario says, even if the run had to wait for a leader.
-    end_ns = result.records[0].duration_ns
+    end_ns = get_start(result.records).duration_ns
     events, written = (
         [each for each in records if each.at_ns < end_ns] for records in (result.records, result.details)
     )
@@ -29,7 +29,7 @@ def transcript(scenario: Mapping[str, Any], title: str, *, quiet: Sequence[str] 
     # What is done to the servers comes before what they do in the same instant.
     story = sorted([*faults, *details, *deposed], key=lambda record: record.at_ns)
     lines = [text for record in story if (text := _line(record, quiet))]
-    ends = [f"{node}: {_log(written, node)}" for node in result.records[0].servers]
+    ends = [f"{node}: {_log(written, node)}" for node in get_start(result.records).servers]
     return "\n".join([title, "", *lines, "", "Logs at the end, as they were appended:", *ends]) + "\n"
 
 

@@ -32,6 +32,7 @@ from sim.trace.records import (
     Served,
     Stalled,
     Started,
+    get_start,
 )
 from tests.support.handmade_runs import assessed, crash_fault, fault, run
 
@@ -87,8 +88,8 @@ class Truth:
     """What holds at one moment of a run, by looking at everything up to it."""
 
     def __init__(self, records: list[Record], moment: int) -> None:
-        self.has_log = records[0].contenders == SERVERS
-        self.nodes = set(records[0].contenders)
+        self.has_log = get_start(records).contenders == SERVERS
+        self.nodes = set(get_start(records).contenders)
         self.past = [record for record in records if record.at_ns <= moment]
         self.stalled = {
             (r.node, r.term) for r in records if type(r) is Stalled and r.since_ns <= moment < r.until_ns
@@ -96,13 +97,15 @@ class Truth:
 
     def latest(self, name: str, *kinds: type) -> Record | None:
         """Return the last record of these kinds about a node."""
-        return next((r for r in reversed(self.past) if type(r) in kinds and r.node == name), None)
+        return next(
+            (r for r in reversed(self.past) if type(r) in kinds and getattr(r, "node", "") == name), None
+        )
 
     def runs(self, name: str) -> bool:
         """Started, not crashed, not paused."""
         life = self.latest(name, Started, Crashed)
         pace = self.latest(name, Started, Crashed, Paused, Resumed)
-        return type(life) is Started and type(pace) in (Started, Resumed)
+        return type(life) is Started and isinstance(pace, (Started, Resumed))
 
     def belief(self, name: str) -> int | None:
         """Return the term that the node believes to lead."""
@@ -111,7 +114,7 @@ class Truth:
 
     def cut(self, one: str, other: str) -> bool:
         """Return whether the link carries nothing."""
-        changes = [r for r in self.past if type(r) in (LinksCut, LinksHealed) and (one, other) in r.links]
+        changes = [r for r in self.past if isinstance(r, (LinksCut, LinksHealed)) and (one, other) in r.links]
         return bool(changes) and type(changes[-1]) is LinksCut
 
     def quorate(self, name: str) -> bool:

@@ -55,7 +55,7 @@ def comparable_times(ours: Metrics, theirs: Metrics) -> tuple[list[float], list[
 
 def leaderships(metrics: Metrics) -> list[Record]:
     """Return the events with which a leadership began or ended."""
-    return [record for record in metrics.facts.run.records if type(record) in (Led, Followed)]
+    return [record for record in metrics.facts.run.records if isinstance(record, (Led, Followed))]
 
 
 def struck_a_single_leader(metrics: Metrics) -> bool:
@@ -107,7 +107,7 @@ def without_repeated_announcements(records: Iterable[Record]) -> Iterator[Record
             if record.node in leaders:
                 continue
             leaders.add(record.node)
-        elif type(record) in (Followed, Crashed):
+        elif isinstance(record, (Followed, Crashed)):
             leaders.discard(record.node)
         yield record
 

@@ -34,7 +34,7 @@ from leadersim._play.playground import Playground
 from protocols.api import SECOND
 from sim.cluster.cluster import Cluster
 from sim.faults import FAULTS
-from sim.trace.records import Crashed, Operation, Served, Started
+from sim.trace.records import Crashed, Operation, Served, Started, get_start
 from tests.property import generated_scenarios as generated
 from tests.property import write_oracle
 from tests.property.generated_scenarios import CLIENT_TIMEOUT_S, WRITE_INTERVAL_S, Written
@@ -91,9 +91,11 @@ def runs(path: Path, seeds: int, **changes: Any) -> list[Result]:
 
 def has_no_leader_at_the_end(result: Result) -> bool:
     """Return whether the trace alone shows that the run ended without a leader."""
-    is_up = {each.node: type(each) is Started for each in result.records if type(each) in (Started, Crashed)}
-    are_all_down = not any(is_up.get(node) for node in result.records[0].contenders)
-    return are_all_down or result.records[-1].reason == "no leader"
+    is_up = {
+        each.node: type(each) is Started for each in result.records if isinstance(each, (Started, Crashed))
+    }
+    are_all_down = not any(is_up.get(node) for node in get_start(result.records).contenders)
+    return are_all_down or result.metrics.facts.end.reason == "no leader"
 
 
 def findings(results: Sequence[Result]) -> set[Codes]:
@@ -197,7 +199,7 @@ def test_1_outputs_of_one_run_agree(number: int, save: Save) -> None:
     assert command("run", path, "--seeds", "3..3", "--json").json == document.json
     assert metrics["split_brain_incidents"] == len(result.split_brain)
     if metrics["availability"] is not None and metrics["startup_time"] is not None:
-        period_s = result.records[0].duration_ns / SECOND - metrics["startup_time"]
+        period_s = get_start(result.records).duration_ns / SECOND - metrics["startup_time"]
         assert metrics["downtime"] == pytest.approx((1 - metrics["availability"]) * period_s, abs=1e-6)
     for text in (screen.text, screens.visible(result._repr_html_())):
         if metrics["split_brain_incidents"] == 1:
@@ -266,7 +268,7 @@ def test_3_downtime_is_what_a_client_sees(number: int, save: Save) -> None:
         if type(each) is Operation
     ]
     seen = write_oracle.observe(
-        writes, WRITE_INTERVAL_S, CLIENT_TIMEOUT_S, result.records[0].duration_ns / SECOND
+        writes, WRITE_INTERVAL_S, CLIENT_TIMEOUT_S, get_start(result.records).duration_ns / SECOND
     )
 
     if seen is None:

@@ -11,7 +11,7 @@ import pytest
 
 from leadersim._run.loading import from_dict
 from sim.run import simulate
-from sim.trace.records import Led, Violated, WriteJudged
+from sim.trace.records import Led, Violated, WriteJudged, get_start
 from sim.workloads import resource
 from sim.workloads.fencing import ByOwner, Claim
 from tests.mutants.leases import AsNumbers
@@ -45,7 +45,7 @@ def trial(protocols: tuple[str, ...], fenced: bool, seed: int) -> Trial:
     result = simulate(from_dict(lease_swarm(seed, protocols, fenced)), seed)
     records = result.records
     return Trial(
-        records[0].protocol,
+        get_start(records).protocol,
         frozenset(record.property for record in records if type(record) is Violated),
         sum(type(record) is Led for record in records),
         result.writes_accepted,

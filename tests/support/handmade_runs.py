@@ -28,6 +28,7 @@ from sim.trace.records import (
     RunStarted,
     Served,
     Started,
+    get_start,
 )
 
 BOUND = 5
@@ -84,7 +85,7 @@ def recorded(
 
 def assessed(records: Sequence[Record], rules: QuorumRules = TO_SERVE) -> list[Record]:
     """Return trace events with the answers of the `rules` among them, as a run would have recorded them."""
-    assessor, result = Assessor(records[0], rules), []
+    assessor, result = Assessor(get_start(records), rules), []
     for record in records:
         result.append(record)
         if assessor.apply(record):

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from operator import attrgetter
 from typing import Any, NamedTuple
 
-from analysis.measures.state_history import end_ns, get_start, nodes_of
+from analysis.measures.state_history import end_ns, nodes_of
 from analysis.render.lanes.messages import HIDDEN, MAX_LABEL
 from sim.trace.records import (
     Campaigned,
@@ -27,6 +27,7 @@ from sim.trace.records import (
     TimerFired,
     TimerSet,
     WriteJudged,
+    get_start,
 )
 from sim.trace.run_data import Run
 

@@ -20,7 +20,7 @@ from analysis.measures.facts import Facts
 from analysis.measures.fault_history import fault_spans
 from analysis.measures.leaderships import Leadership, find_leaderships
 from analysis.measures.metrics import Metrics
-from analysis.measures.state_history import end_ns, get_start, nodes_of, state_spans
+from analysis.measures.state_history import end_ns, nodes_of, state_spans
 from analysis.render.downtime import downtime_of, remarks_on
 from analysis.render.finding import CODE_OF_ANOMALY, Finding
 from sim.trace.records import (
@@ -40,6 +40,7 @@ from sim.trace.records import (
     Started,
     Violated,
     WriteJudged,
+    get_start,
 )
 
 Role = Literal["leads", "follows", "campaigns", "serves", "none"]
@@ -81,7 +82,7 @@ def parts(records: Sequence[Record]) -> list[LaneSegment]:
         if type(record) is LeaderKnown and record.leader != record.node:
             place = places.get((record.leader, record.term), NOBODY)
             heard.setdefault(record.node, []).append((record.at_ns, place))
-        elif type(record) in (LeaderKnown, Campaigned, Crashed):
+        elif isinstance(record, (LeaderKnown, Campaigned, Crashed)):
             heard.setdefault(record.node, []).append((record.at_ns, NOBODY))
     segments: list[LaneSegment] = []
     for span in state_spans(records):
@@ -262,14 +263,14 @@ def build_drawing(metrics: Metrics) -> dict[str, Any]:
         "links": [
             [_us(r.at_ns), type(r) is LinksCut, r.links]
             for r in records
-            if type(r) in (LinksCut, LinksHealed)
+            if isinstance(r, (LinksCut, LinksHealed))
         ],
         "changes": [
             *([r.node, "rate", _us(r.at_ns), 1 + r.rate_ppm / 1e6] for r in facts.of(ClockChanged)),
             *(
                 [r.node, "condition", _us(r.at_ns), _CONDITIONS[type(r)]]
                 for r in records
-                if type(r) in _CONDITIONS and r.node not in lane
+                if isinstance(r, (Crashed, Paused, Resumed, Started)) and r.node not in lane
             ),
         ],
         "leaderships": [

@@ -12,11 +12,11 @@ from typing import Any, Literal
 
 from analysis.grouping import group_by
 from analysis.measures.metrics import Metrics
-from analysis.measures.state_history import get_start, nodes_of
+from analysis.measures.state_history import nodes_of
 from analysis.render.lanes.animation import animation, window
 from analysis.render.lanes.data import NOBODY, STALE, build_drawing
 from analysis.render.lanes.messages import HIDDEN, messages
-from sim.trace.records import Message, Record, Violated
+from sim.trace.records import Message, Record, Violated, get_start
 from sim.trace.run_data import Run
 
 Excerpt = Callable[[int, int], Sequence[Record]]

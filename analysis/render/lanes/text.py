@@ -10,10 +10,10 @@ from analysis.formatting import fill_lines, format_duration, format_time_of_day,
 from analysis.grouping import group_by
 from analysis.measures.facts import Facts
 from analysis.measures.fault_history import FaultSpan, fault_spans
-from analysis.measures.state_history import end_ns, get_start, nodes_of
+from analysis.measures.state_history import end_ns, nodes_of
 from analysis.render.finding import violation_code
 from analysis.render.lanes import NOBODY, LaneSegment, parts, roles
-from sim.trace.records import FaultStarted, LinksCut, Record, Violated
+from sim.trace.records import FaultStarted, LinksCut, Record, Violated, get_start
 
 
 @dataclass(frozen=True, slots=True)

@@ -27,7 +27,7 @@ def phases(*events: Record) -> Phases:
 
 
 def test_a_split_vote_counts_as_a_failed_round() -> None:
-    known = [LeaderKnown(59, "c", "b", 5), Served(61, "b", 5), Answered(64, "k", "b", 5)]
+    known: list[Record] = [LeaderKnown(59, "c", "b", 5), Served(61, "b", 5), Answered(64, "k", "b", 5)]
 
     assert phases(*ELECTION, *known) == Phases(
         detection_ns=3, failed_rounds_ns=7, candidacy_ns=2, votes_ns=5, announced_ns=19, answered_ns=24,

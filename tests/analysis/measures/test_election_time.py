@@ -172,8 +172,12 @@ def test_a_run_reports_its_longest_failure_and_its_longest_handover_separately()
 
 def test_a_graceful_stop_is_planned_only_if_it_is_the_leader_that_is_stopped() -> None:
     """Stopping its peers makes it fail. They exit at 24, and b is back at 30."""
-    leader = [fault(20, 0, "stop", "a"), Followed(24, "a", 1, "released"), Crashed(24, "a", "stop", True)]
-    peers = [
+    leader: list[Record] = [
+        fault(20, 0, "stop", "a"),
+        Followed(24, "a", 1, "released"),
+        Crashed(24, "a", "stop", True),
+    ]
+    peers: list[Record] = [
         fault(20, 0, "stop", "b", "c"), Crashed(24, "b", "stop", True), Crashed(24, "c", "stop", True),
         Followed(28, "a", 1, "no majority"), Started(30, "b", 1),
     ]  # fmt: skip
@@ -252,7 +256,7 @@ def test_a_full_disk_impairs_a_leader_when_it_dies_of_it() -> None:
 
 def test_an_exit_of_the_leader_is_not_an_onset() -> None:
     """A leader's own exit is no onset, even if a fault starts at that instant."""
-    events = [UNRELATED, fault(30, 0, "disk", "b"), Crashed(30, "a", "exit", True)]
+    events: list[Record] = [UNRELATED, fault(30, 0, "disk", "b"), Crashed(30, "a", "exit", True)]
 
     assert change(*events, LastContact(30, "a", 22), *SUCCESSOR).onset_ns == 22
 

@@ -223,8 +223,8 @@ def test_a_change_without_a_known_fault_can_censor_the_times_of_a_run() -> None:
 def test_a_time_that_the_end_of_the_run_cut_off_has_a_lower_limit() -> None:
     """A longer one that was over raises the bound, but may not be the longest."""
     short, long = crash_fault(98, "a", 1), crash_fault(40, "a", 1)
-    served = [Led(6, "a", 1), Served(7, "a", 1)]
-    back = [Started(70, "a", 1), Led(72, "a", 2), Served(73, "a", 2), *crash_fault(90, "a", 2)]
+    served: list[Record] = [Led(6, "a", 1), Served(7, "a", 1)]
+    back: list[Record] = [Started(70, "a", 1), Led(72, "a", 2), Served(73, "a", 2), *crash_fault(90, "a", 2)]
     names = ("failover_time", "election_time", "longest_outage")
     isolated, known = (Metrics(run(recorded(*served, *events))) for events in (short, [*long, *back]))
 

@@ -86,7 +86,7 @@ def incidents(*events: Record) -> list[SplitBrain]:
 def test_an_incident_has_its_cause_and_its_writes() -> None:
     """One write arrives after a has stepped down. Another is from a leadership outside the incident."""
     partition = fault(10, 1, "partition", "a")
-    events = [
+    events: list[Record] = [
         Led(1, "a", 1), partition, LinksCut(10, isolation("a")), Led(20, "b", 2),
         WriteJudged(25, "r", "a", 1, False, 2), FaultEnded(30, 1, "partition", ("a",)),
         Followed(33, "a", 1, "x"), WriteJudged(35, "r", "a", 1, True, 2),
@@ -141,9 +141,19 @@ def test_the_cause_of_an_incident_is_named_only_if_it_is_known(events: list[Reco
 
 def test_an_incident_has_the_fault_of_the_last_change_between_its_leaders() -> None:
     """b replaces a twice, and is replaced itself after the incident. Another change is due at the end."""
-    first = [*crash_fault(5, "a", 1), Started(6, "a", 1), Led(7, "b", 2), Followed(8, "b", 2, "x")]
-    second = [Led(9, "a", 3), fault(10, 1, "transfer", "a"), Led(20, "b", 4), Followed(25, "a", 3, "x")]
-    later = [*crash_fault(30, "b", 4), Led(35, "a", 5), *crash_fault(40, "a", 5)]
+    first: list[Record] = [
+        *crash_fault(5, "a", 1),
+        Started(6, "a", 1),
+        Led(7, "b", 2),
+        Followed(8, "b", 2, "x"),
+    ]
+    second: list[Record] = [
+        Led(9, "a", 3),
+        fault(10, 1, "transfer", "a"),
+        Led(20, "b", 4),
+        Followed(25, "a", 3, "x"),
+    ]
+    later: list[Record] = [*crash_fault(30, "b", 4), Led(35, "a", 5), *crash_fault(40, "a", 5)]
     (incident,) = incidents(Led(1, "a", 1), *first, *second, *later)
 
     assert (incident.from_ns, incident.cause) == (20, "transfer")
@@ -169,7 +179,7 @@ def test_leaders_that_take_turns_are_no_incident() -> None:
 
 def test_two_leaders_in_one_term_count_even_one_after_the_other() -> None:
     """`same_term` counts two nodes in one term, but not one node that leads twice."""
-    first = [Led(1, "a", 1), Followed(3, "a", 1, "x")]
+    first: list[Record] = [Led(1, "a", 1), Followed(3, "a", 1, "x")]
 
     assert run(recorded(*first, Led(5, "b", 1), Led(6, "c", 1))).metrics["same_term"] == 1
     assert run(recorded(*first, Led(5, "a", 1))).metrics["same_term"] == 0

@@ -11,7 +11,7 @@ from analysis.measures.released_locks import LockRelease
 from analysis.measures.succession import Leader, Replacement
 from analysis.measures.timeline import Timeline, build_timeline
 from protocols.quorum_rules import QuorumRules
-from sim.trace.records import Crashed, Followed, Paused, Record, Resumed, Started
+from sim.trace.records import Crashed, FaultStarted, Followed, Paused, Record, Resumed, Started
 from tests.support.handmade_runs import (
     END,
     TO_ELECT,
@@ -161,6 +161,7 @@ def test_a_recovery_that_lasts_no_time_does_not_end_an_impairment() -> None:
     """One partition replaces another at 20."""
     events = [*isolate_fault(10, "a"), *isolation_ends(20, "a"), *isolate_fault(20, "a", number=1)]
 
+    assert isinstance(events[0], FaultStarted)
     assert replayed(*events).impairments.latest("a", 30) == Impairment(10, events[0], is_exit=False)
 
 
@@ -169,4 +170,5 @@ def test_a_leader_that_ends_its_own_process_is_not_impaired_by_that(cause: str) 
     """It exits because it finds that it has lost its lease during the pause."""
     events: list[Record] = [*pause_fault(10, 15, "a"), Crashed(16, "a", cause, True), Started(17, "a", 1)]
 
+    assert isinstance(events[0], FaultStarted)
     assert replayed(*events).impairments.latest("a", 16) == Impairment(10, events[0], is_exit=False, to_ns=15)

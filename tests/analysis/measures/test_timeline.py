@@ -61,7 +61,7 @@ def test_a_new_term_has_to_serve_first() -> None:
 
 def test_crash_pause_and_partition_of_the_leader_end_service() -> None:
     """The gap lasts until the leader is back, or another one serves."""
-    successor = [Led(25, "b", 2), Served(27, "b", 2)]
+    successor: list[Record] = [Led(25, "b", 2), Served(27, "b", 2)]
 
     assert gaps(*crash(20, "a", 1), *successor) == [(20, 27)]
     assert gaps(Paused(20, "a"), Resumed(24, "a")) == [(20, 24)]
@@ -93,7 +93,7 @@ def test_a_stall_counts_from_when_the_command_was_issued() -> None:
 
 def test_a_stall_counts_against_its_leader_only() -> None:
     """a, cut off, hangs on a command while b serves."""
-    events = [LinksCut(20, isolation("a")), Led(25, "b", 2), Served(27, "b", 2)]
+    events: list[Record] = [LinksCut(20, isolation("a")), Led(25, "b", 2), Served(27, "b", 2)]
 
     assert gaps(*events, Stalled(END, "a", 1, 21, END)) == [(20, 27)]
 
@@ -169,7 +169,7 @@ def test_intervals_are_summed_and_clipped() -> None:
     assert total_ns([(0, 3), (5, 9)]) == 7
 
 
-OVERLAP = [
+OVERLAP: list[Record] = [
     Paused(20, "a"),
     Led(25, "b", 2),
     Served(27, "b", 2),

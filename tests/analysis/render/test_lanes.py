@@ -17,7 +17,7 @@ from analysis.render.lanes.messages import HIDDEN, messages
 from leadersim import run
 from protocols.api import MS
 from sim.trace.files import read, write_jsonl
-from sim.trace.records import AnomalyDetected, Message, Saved, Synced, TimerFired
+from sim.trace.records import AnomalyDetected, Message, Record, Saved, Synced, TimerFired
 from tests.support.paths import ROOT
 
 
@@ -71,7 +71,7 @@ def test_a_message_has_the_cause_that_its_sender_had() -> None:
         9 * MS, 7 * MS, "n2", "n1", "RequestVoteReply", "delivered", {"vote_granted": True}, "yes"
     )
     request = Message(9 * MS, 9 * MS, "n1", "client", "Reply", "cut", {}, "ok")
-    details = [
+    details: list[Record] = [
         TimerFired(1 * MS, "n1", "election"), ask, Saved(3 * MS, "n2", "hard_state", {}),
         Synced(7 * MS, "n2", 1), answer, request,
     ]  # fmt: skip

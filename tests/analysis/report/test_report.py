@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+from dataclasses import replace
 from html import unescape
 from pathlib import Path
 from typing import Any
@@ -19,7 +20,7 @@ from leadersim import read, run
 from leadersim._cli import status
 from protocols.api import MS, SECOND
 from sim.engine.recorder import Level
-from sim.trace.records import Message, Violated
+from sim.trace.records import Message, Violated, get_start
 
 pytestmark = pytest.mark.slow
 SHORT = ["duration=2s", "faults.0.at=1s", "faults.1.at=1900ms", "faults.1.for=50ms", "workload.rate=10/s"]
@@ -82,9 +83,7 @@ def test_full_trace_gives_the_messages_before_a_violation() -> None:
 def test_everything_from_outside_is_escaped() -> None:
     """Markup in a scenario's name stays text."""
     evil = split_brain()
-    begun = evil.records[0]
-    evil.records = [type(begun)(*("<script>alert(1)</script>" if name == "scenario" else getattr(begun, name)
-                                  for name in type(begun).__slots__)), *evil.records[1:]]  # fmt: skip
+    evil.records = [replace(get_start(evil.records), scenario="<script>alert(1)</script>"), *evil.records[1:]]
     page = report([evil])
 
     assert "<script>alert" not in page

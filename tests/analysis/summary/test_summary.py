@@ -234,7 +234,7 @@ def test_each_fault_has_its_own_row() -> None:
 
 def lost_quietly(duration_ns: int) -> list[Record]:
     """Return a change whose leader had its last contact at 4 s."""
-    ending = [LastContact(5 * S, "n1", 4 * S), Followed(5 * S, "n1", 1, "x")]
+    ending: list[Record] = [LastContact(5 * S, "n1", 4 * S), Followed(5 * S, "n1", 1, "x")]
     return [*ending, *elected(4 * S + duration_ns, "n2", 2)]
 
 
@@ -367,7 +367,7 @@ def test_a_tie_goes_to_the_configuration_without_anomalies() -> None:
 
 def test_downtime_that_two_changes_share_is_told_once() -> None:
     """n2 is deposed before it serves, and n3 serves from 8 s. The two downtimes must not be added."""
-    deposed = [Led(5 * S, "n2", 2), Followed(6 * S, "n2", 2, "higher term")]
+    deposed: list[Record] = [Led(5 * S, "n2", 2), Followed(6 * S, "n2", 2, "higher term")]
     run = ten_seconds(*failover(None), *deposed, Led(7 * S, "n3", 3), Served(8 * S, "n3", 3))
     first, second = events(run.metrics.facts)
 

@@ -16,7 +16,7 @@ S = 10**9
 
 def failover(*events: Record, details: list[Record]) -> pd.Series:
     """Return the row of phases of b's election after a, leader of term 1, has crashed at 10 s."""
-    first = [Campaigned(1 * S, "a", 1), Led(2 * S, "a", 1), Served(3 * S, "a", 1)]
+    first: list[Record] = [Campaigned(1 * S, "a", 1), Led(2 * S, "a", 1), Served(3 * S, "a", 1)]
     records = recorded(*first, *crash_fault(10 * S, "a", 1), *events, end=60 * S)
     return tables.failover_phases(run(records, details)).iloc[0]
 

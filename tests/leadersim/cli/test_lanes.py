@@ -103,7 +103,12 @@ def test_paused_leader_is_still_seen_to_lead() -> None:
 
 def test_node_that_did_not_start_yet_has_no_state() -> None:
     """Nothing is drawn before a node's first start, a cross between a crash and the next one."""
-    records = [begun(), Started(2 * S, "n1", 0), Crashed(4 * S, "n1", "", True), Started(6 * S, "n1", 1)]
+    records: list[Record] = [
+        begun(),
+        Started(2 * S, "n1", 0),
+        Crashed(4 * S, "n1", "", True),
+        Started(6 * S, "n1", 1),
+    ]
 
     assert drawn([*records, RunEnded(10 * S, "duration")]) == {
         "n1": "  --xx----",

@@ -65,7 +65,7 @@ def test_overlapping_occurrences_of_a_fault_end_in_the_order_of_their_start() ->
 
 def test_key_says_when_for_how_long_and_what() -> None:
     """One line per fault of the scenario, with its text if it has one."""
-    records = [
+    records: list[Record] = [
         began(1, 1, "n2", action="pause", description="GC"),
         ended(3, 1, "n2"),
         began(4, 0, "n1", "n3"),

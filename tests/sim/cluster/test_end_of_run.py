@@ -11,7 +11,7 @@ import leadersim
 from protocols import registry
 from protocols.api import SECOND
 from sim.cluster.end_of_run import RECOVERY_TIMERS, longest_timer
-from sim.trace.records import FaultStarted
+from sim.trace.records import FaultStarted, get_start
 
 
 def ended(*faults: dict[str, Any], **more: Any) -> tuple[str, float, leadersim.Result]:
@@ -94,7 +94,7 @@ def test_a_leader_that_stays_impaired_and_effective_is_not_the_lack_of_a_leader(
     )
 
     assert reason == "duration"
-    assert at_s == 5 + result.records[0].recovery_bound_ns / SECOND
+    assert at_s == 5 + get_start(result.records).recovery_bound_ns / SECOND
 
 
 def test_impaired_rivals_do_not_extend_their_split_brain() -> None:

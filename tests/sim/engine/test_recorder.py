@@ -21,6 +21,7 @@ from sim.trace.records import (
     LinksCut,
     Message,
     Noted,
+    Record,
     RunStarted,
     Saved,
     Synced,
@@ -83,7 +84,7 @@ def test_integers_beyond_63_bits_are_digested_too(huge: int) -> None:
 
 def test_every_field_of_a_trace_event_is_in_the_digest() -> None:
     """Numbers, texts, tuples and floats."""
-    records = [
+    records: list[Record] = [
         Campaigned(1, "n1", 2), Campaigned(2, "n1", 2), Campaigned(1, "n2", 2), Campaigned(1, "n1", 3),
         ClockChanged(1, "n1", 2, 0.5), ClockChanged(1, "n1", 2, 0.25), LinksCut(1, (("n1", "n2"),)),
         LinksCut(1, (("n2", "n1"),)),

@@ -25,7 +25,7 @@ def hit(action: str, protocol: dict[str, Any]) -> tuple[list[str], Any]:
     fault = {"when": {"event": "leader_elected"}, "delay": f"{timer_ms // 10}ms", action: "leader"}
     case = from_dict({"duration": f"{3 * timer_ms}ms", "protocol": protocol, "faults": [fault]})
     result = leadersim.run(case)
-    return list(result.records[-1].notes), result
+    return list(result.metrics.facts.end.notes), result
 
 
 @pytest.mark.parametrize("name", [name for name in registry.BUILT_IN if not registry.get(name).is_hosted])

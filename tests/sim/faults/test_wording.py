@@ -6,7 +6,7 @@ import pytest
 
 import leadersim
 from sim.faults import FAULTS, Fault
-from sim.trace.records import FaultStarted
+from sim.trace.records import FaultStarted, get_start
 
 HEAD = "protocol: {name: raft, nodes: 5, membership: joint, leadership_transfer: true}\nduration: 20ms\n"
 WORDS = {
@@ -54,7 +54,7 @@ def test_the_name_and_the_event(entry: str) -> None:
 
     (started,) = (record for record in records if type(record) is FaultStarted)
 
-    assert (records[0].faults[0], started.event) == WORDS[entry]
+    assert (get_start(records).faults[0], started.event) == WORDS[entry]
 
 
 def test_every_built_in_fault_words_its_own_event() -> None:
@@ -67,4 +67,4 @@ def test_tables_call_a_fault_by_its_description() -> None:
     result = leadersim.run({"protocol": "raft", "duration": "2s", "faults": [fault]})
 
     assert result.leader_changes["cause"].tolist() == ["OOM killer"]
-    assert result.records[0].faults == ("OOM killer",)
+    assert get_start(result.records).faults == ("OOM killer",)

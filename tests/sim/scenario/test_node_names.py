@@ -17,7 +17,7 @@ from protocols.api import MS
 from sim.cluster.topology import Topology
 from sim.errors import ScenarioError
 from sim.trace.node_names import NodeNames
-from sim.trace.records import FaultStarted, as_dict
+from sim.trace.records import FaultStarted, as_dict, get_start
 
 DEFAULT_NAME = re.compile(r"\b[nscr][1-9]\b")
 HEAD = "protocol: {name: raft, nodes: 3}\nduration: 2s\n"
@@ -112,7 +112,7 @@ def test_the_users_words_are_kept_as_they_are() -> None:
 
     assert (first.description, first.event) == ("n1 is what we call it", "db-n1 crashed")
     assert (second.description, second.targets) == ("", ("db_2",))
-    assert result.records[0].faults == ("n1 is what we call it", "process crash of db_2")
+    assert get_start(result.records).faults == ("n1 is what we call it", "process crash of db_2")
 
 
 def test_naming_twice_changes_nothing() -> None:

@@ -17,6 +17,7 @@ from protocols.api import MS, SECOND
 from sim.errors import Problem, ScenarioError
 from sim.faults.base import TimeRange
 from sim.trace import files
+from sim.trace.records import get_start
 
 HEAD = "protocol: raft\nduration: 6min\n"
 
@@ -136,7 +137,7 @@ def test_a_saved_trace_has_the_users_words_and_the_same_digest(tmp_path: Path) -
     told = leadersim.run(plain | words | {"faults": [{"at": "00:01:01", "crash": "n1"}]})
     files.write_jsonl(tmp_path / "trace.jsonl", told.records)
 
-    start = files.read(tmp_path / "trace.jsonl")[0]
+    start = get_start(files.read(tmp_path / "trace.jsonl"))
 
     assert (start.title, start.description, start.time_of_day_ns) == ("INC-1", "It broke.", 60 * SECOND)
     assert told.digest == leadersim.run(plain).digest

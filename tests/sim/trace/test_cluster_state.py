@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 import pytest
 
-from analysis.measures.state_history import get_start, instants
+from analysis.measures.state_history import instants
 from protocols.quorum_rules import IndependentServers
 from sim.trace.cluster_state import State
 from sim.trace.records import (
@@ -18,6 +18,7 @@ from sim.trace.records import (
     Record,
     Resumed,
     Started,
+    get_start,
 )
 from tests.support.handmade_runs import END, TO_SERVE, crash, isolation, recorded
 
@@ -31,7 +32,7 @@ def world_after(
     """Return the ground truth once `events` have happened to nodes that all run."""
     rules = IndependentServers(needed=2) if is_independent else TO_SERVE
     records = recorded(*events, servers=servers, contenders=contenders, rules=rules)
-    world = State(records[0])
+    world = State(get_start(records))
     for record in records:
         world.apply(record)
     return world

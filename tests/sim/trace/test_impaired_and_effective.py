@@ -11,14 +11,14 @@ from leadersim._hosted.patroni.parameters import PatroniRules
 from protocols.quorum_rules import IndependentServers, NoQuorum
 from protocols.sentinel.quorum_rules import SentinelRules
 from sim.trace.cluster_state import State
-from sim.trace.records import FaultEnded, Led, LinksCut, Paused, Record, Resumed, Served, Started
+from sim.trace.records import FaultEnded, Led, LinksCut, Paused, Record, Resumed, Served, Started, get_start
 from tests.support.handmade_runs import TO_ELECT, crash, elected, fault, isolation, recorded
 
 
 def state_after(*events: Record, **cluster: Any) -> State:
     """Return the state once `events` have happened to nodes that all run."""
     records = recorded(*events, **cluster)
-    state = State(records[0])
+    state = State(get_start(records))
     for record in records:
         state.apply(record)
     return state
