@@ -90,7 +90,7 @@ def test_crash_of_ours_is_a_row_with_its_traceback(monkeypatch: pytest.MonkeyPat
     def broken(*_: Any) -> None:
         raise ZeroDivisionError("a bug")
 
-    monkeypatch.setattr("analysis.measures.facts.timeline", broken)
+    monkeypatch.setattr("analysis.measures.facts.build_timeline", broken)
     rows = rows_of_one()
     (row,) = rows["runs"]
 
