@@ -16,10 +16,11 @@ from analysis.render import Finding
 from analysis.result import Result
 from leadersim._cases.editing import Case
 from leadersim._cases.oracle import CaseFinding, first_finding, run_case
-from leadersim._run.loading import from_dict
+from leadersim._run.loading import from_dict, load_variant
 from leadersim._run.single import simulate
 from protocols.api import SECOND
-from sim.attempt import EXCEPTION, Attempt
+from sim.attempt import EXCEPTION, Attempt, attempt
+from sim.engine.run_limits import EVENTS_MAX
 from sim.errors import BusyLoop
 from sim.faults import NAME
 from sim.invariants import PROPERTIES
@@ -66,9 +67,8 @@ class FailureSignature:
 
     def _attempt(self, case: Case) -> Attempt:
         """Run a test case until this property is violated, even if another one is violated first."""
-        return run_case(
-            case, loops=self.loops, ignore=tuple(name for name in PROPERTIES if name != self.name)
-        )
+        others = tuple(name for name in PROPERTIES if name != self.name)
+        return attempt(load_variant(case), case["seed"], EVENTS_MAX, loops=self.loops, ignore=others)
 
     def finding(self, case: Case) -> CaseFinding | None:
         """Run a test case, and return the first violation of this property within the fault model."""
@@ -97,7 +97,7 @@ class FailureSignature:
         """Run a test case, and return when this failure occurs, in nanoseconds; None if it does not."""
         if self.condition is None and not self.beyond_assumptions:
             return finding.at_ns if (finding := self.finding(case)) else None
-        scenario = from_dict(case)
+        scenario = load_variant(case)
         run = simulate(scenario, case["seed"], digest=False)
         if self.condition is not None and self.period_ns is not None:
             return _outage_at(Metrics(run).facts.outages, self.condition, *self.period_ns)

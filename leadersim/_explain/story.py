@@ -7,6 +7,7 @@ and other times, or even come to the same harm in another way. That run is there
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 
 from analysis.measures.metrics import Metrics
@@ -16,7 +17,8 @@ from leadersim._explain.failure import FailureSignature, full_trace
 from leadersim._explain.injected import without_injected
 from leadersim._explain.step import ChainStep
 from leadersim._explain.subjects import subject_of
-from sim.errors import UserError
+from leadersim._run.loading import from_dict
+from sim.errors import ScenarioError, UserError
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,7 +42,9 @@ def story_of(case: Case, signature: FailureSignature, irrelevant: Collection[int
     """Return the story of a failing test case. `irrelevant` has indexes in `injected_faults`."""
     minimal = case
     if irrelevant and signature.occurs_at(reduced := without_injected(case, irrelevant)) is not None:
-        minimal = reduced
+        with suppress(ScenarioError):  # the user must be able to run it
+            from_dict(reduced)
+            minimal = reduced
     try:
         traced = Metrics(full_trace(case, signature))
         subject = subject_of(traced.facts, signature.name)

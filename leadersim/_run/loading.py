@@ -160,6 +160,16 @@ def from_dict(
     return build(Scenario, document, Trust(None, trusted), settings(overrides), protocol, METRICS)
 
 
+def load_variant(values: Mapping[str, object]) -> Scenario:
+    """Validate a scenario from which `explain` may have removed faults.
+
+    That can leave a restart without its crash, or two faults that overlap. In a user's file these are likely
+    to be mistakes, but the simulation handles both.
+    """
+    document = yaml_document.of_mapping(values, "<mapping>")
+    return build(Scenario, document, Trust(None, True), (), None, METRICS, allows_conflicts=True)
+
+
 def json_schema() -> dict[str, Any]:
     """Return the JSON Schema of a scenario file, for editors."""
     return model.json_schema(METRICS)

@@ -29,7 +29,7 @@ def check(faults: tuple[Fault, ...], context: Context) -> None:
     Raises:
         ValidationError: It lists all errors.
     """
-    if context.names is not None and context.is_start_known:
+    if context.names is not None and context.is_start_known and not context.allows_conflicts:
         errors = [*islice(_overlaps(faults, context), _OVERLAPS_SHOWN), *_restarts(faults, context)]
         if errors:
             raise validation_error(sorted(errors, key=lambda error: str(error[0])))

@@ -72,6 +72,7 @@ def build(
     overrides: Sequence[str],
     protocol: str | None,
     metrics: Mapping[str, MetricInfo],
+    allows_conflicts: bool = False,
 ) -> S:
     """Validate a document as `cls`, or raise ScenarioError. `leadersim.load` describes the arguments.
 
@@ -90,7 +91,9 @@ def build(
     if ("protocol",) in changed:  # the user has replaced all parameters, and expects none to be kept
         dropped = ()
     is_cluster_changed = protocol is not None or not changed_blocks.isdisjoint(("protocol", "workload"))
-    context = Context(document, trust, metrics, is_cluster_changed=is_cluster_changed)
+    context = Context(
+        document, trust, metrics, is_cluster_changed=is_cluster_changed, allows_conflicts=allows_conflicts
+    )
     trust.files.clear()  # the scenario's own file is not a data file
     scenario = validate(cls, context, overrides)
     # An override may have set a dropped key again.

@@ -83,6 +83,7 @@ class Context:
     start_ns: int | None = None  # since midnight; also None if the scenario has no `start`
     is_start_known: bool = True  # not if `start` is invalid, or a block is validated outside a scenario
     is_cluster_changed: bool = False  # whether an override has changed the protocol or the workload
+    allows_conflicts: bool = False  # whether faults may overlap, and restart what has not crashed
     left_out: list[str] = field(default_factory=list)  # the user's names of the nodes that it has removed
     place: dict[str, str] = field(default_factory=dict)  # node -> region
     columns: dict[tuple[object, ...], tuple[int, ...]] = field(default_factory=dict)  # read from CSV files

@@ -1,0 +1,24 @@
+"""`explain` removes each fault in turn, even if the loader would take what remains for a mistake."""
+
+from __future__ import annotations
+
+import pytest
+
+import leadersim
+
+
+@pytest.mark.slow
+def test_crashes_with_separate_restarts_are_explained() -> None:
+    """Without the first crash its restart starts nothing, and without that restart the crashes overlap."""
+    faults = [
+        {"at": "1s", "crash": "all"},
+        {"at": "3s", "restart": "all"},
+        {"at": "4s", "crash": "n1"},
+        {"at": "5s", "restart": "n1"},
+    ]
+    scenario = {"duration": "6s", "protocol": "raft", "faults": faults, "expect": {"downtime": "< 1500ms"}}
+
+    minimal = leadersim.explain(scenario, jobs=1).as_dict()["minimal"]
+
+    assert minimal["faults"][0] == faults[0]
+    assert leadersim.run(minimal).verdict.status == "fail"
