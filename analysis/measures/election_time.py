@@ -8,9 +8,9 @@ Every election that replaces a leader is a *change*, even if the same node wins.
         |<--------- election time --------->|                 |
         |<------------------ failover time ------------------>|
 
-The *onset* is when a fault impaired the old leader, or it was asked to leave, or else its last contact. The
-clock thus starts with the failure and not when somebody notices it, as in Ongaro's dissertation (§9.4). It
-keeps running while the election is *blocked*, as when no majority is up.
+The *onset* is when a fault impaired the old leader, or it was asked to leave, or else its last contact with
+the servers that it needs. The clock thus starts with the failure and not when somebody notices it, as in
+Ongaro's dissertation (§9.4). It keeps running while the election is *blocked*, as when no majority is up.
 
 If the run ends first, the time until then is kept as a lower bound: it is *censored*. To leave such a change
 out would make the protocol that never recovers look like the fastest.

@@ -8,7 +8,7 @@
 Two nodes that consider themselves leader are not enough. A deposed Raft leader may not know of its successor,
 but no majority will accept its entries, so it is only a *stale leader*. So is one that is paused. It becomes
 split brain if the older one runs and needs no quorum to act, like the holder of a lease, or any leader that
-writes to an external store.
+writes to an external store. Two leaders of the same term are always split brain.
 
 `is_split` decides this for one moment of the timeline, and consecutive such moments are one *incident*. Its
 harm is counted apart from its duration: a store that checks fencing tokens rejects the older leader's writes,

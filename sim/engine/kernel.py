@@ -1,8 +1,8 @@
 """The event loop: one queue of calls, ordered by virtual time in integer nanoseconds.
 
 `call_at` puts a call into the queue. `step` takes out the earliest, sets the clock to its time, and makes it.
-Nothing else makes time pass. A message that arrives, a timer that fires and an fsync that completes are such
-calls, and each may queue further ones.
+`run` repeats that, in the loop of `_process_batch`, and nothing else makes time pass. A message that arrives,
+a timer that fires and an fsync that completes are such calls, and each may queue further ones.
 
 An entry is `(time_ns, key, function, argument)`. The key orders simultaneous calls: by insertion, or
 pseudo-randomly with `seeded_keys`. Either way, the same seed gives the same order.
