@@ -6,7 +6,6 @@ may restart them sooner or keep them down longer, and a process with a corrupt d
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from dataclasses import dataclass
 
 from sim.trace.records import Crashed, FaultStarted, Paused, Resumed, Started
@@ -40,23 +39,3 @@ class Interruption:
     def to_ns(self) -> int | None:
         """When it ended, or None."""
         return None if self.end is None else self.end.at_ns
-
-
-def is_told_by(fault: FaultStarted, interruptions: Sequence[Interruption]) -> bool:
-    """Return whether a fault's clause, such as "n1 and n2 crashed", and one duration tell all that it did.
-
-    Otherwise each of its interruptions has to be shown by itself.
-    """
-    hit_each_target_once = sorted(hit.node for hit in interruptions) == sorted(fault.targets)
-    ended_together = len({hit.to_ns for hit in interruptions}) == 1
-    if fault.generic or not (hit_each_target_once and ended_together):
-        return False
-    return all(_is_announced(fault, hit.start) for hit in interruptions)
-
-
-def _is_announced(fault: FaultStarted, start: Crashed | Paused) -> bool:
-    """Return whether an interruption is of the fault's category, and began with the fault."""
-    if isinstance(start, Paused):
-        return fault.category == "pause" and start.at_ns == fault.at_ns
-    # A process takes some time to exit after SIGTERM.
-    return fault.category == "crash" and (start.at_ns == fault.at_ns or start.cause == "stop")

@@ -20,14 +20,24 @@ from analysis.grouping import group_by
 from analysis.measures.election_time import LeaderChange
 from analysis.measures.facts import Facts
 from analysis.measures.fault_history import FaultSpan
-from analysis.measures.interruptions import Interruption, is_told_by
+from analysis.measures.interruptions import Interruption
 from analysis.measures.outages import Outage
 from analysis.render import Block, Column, Paragraph, Table
 from analysis.render.downtime import downtime_of, remarks_on
+from analysis.render.faults import describe_cut, describe_fault, find_untold_cuts, is_told_by
 from analysis.render.finding import violation_code
 from analysis.render.lanes import first_anomalies
 from protocols.api import SECOND
-from sim.trace.records import AnomalyDetected, Crashed, Exited, Led, Logged, MembersChanged, Violated
+from sim.trace.records import (
+    AnomalyDetected,
+    Crashed,
+    Exited,
+    Led,
+    Logged,
+    MembersChanged,
+    StartRefused,
+    Violated,
+)
 
 _NEGLIGIBLE = 0.2
 """Times that differ by less than this fraction are not both shown."""
@@ -53,7 +63,8 @@ def events_table(facts: Facts, limit: int | None, brief: bool = False) -> list[B
     found = events(facts, brief)
     if not found:
         return []
-    shown = sorted(sorted(found, key=lambda event: -event.weight)[:limit], key=lambda event: event.at_ns)
+    most_serious = sorted(range(len(found)), key=lambda index: -found[index].weight)[:limit]
+    shown = [found[index] for index in sorted(most_serious)]
     rows = [
         [format_instant(event.at_ns, facts.start.time_of_day_ns), event.what, "; ".join(event.effects)]
         for event in shown
@@ -75,7 +86,9 @@ def events(facts: Facts, brief: bool = False) -> list[Event]:
     untold = {outage.from_ns: outage for outage in facts.outages}
     by_fault: dict[int, list[Event]] = {id(span.start): [] for span in facts.faults}
     interruptions = {(hit.node, hit.from_ns): hit for hit in _find_separate_interruptions(facts)}
-    found = []
+    found = [Event(cut.at_ns, describe_cut(cut)) for cut in find_untold_cuts(facts)]
+    for refusal in facts.of(StartRefused):
+        found.append(Event(refusal.at_ns, f"{refusal.node} could not start", (refusal.reason,), SECOND))
     for change in facts.leader_changes:
         during = (outage for outage in _outages_during(change, facts) if outage.leader_change)
         own = next((untold.pop(outage.from_ns) for outage in during if outage.from_ns in untold), None)
@@ -137,23 +150,22 @@ def _describe_end(interruption: Interruption, since_ns: int) -> str:
     return f", back after {duration}" if isinstance(interruption.start, Crashed) else f" for {duration}"
 
 
-def _describe_fault(span: FaultSpan, facts: Facts) -> str:
+def _describe_span(span: FaultSpan, facts: Facts) -> str:
     """Return what a fault did, and for how long."""
     fault, interruptions = span.start, facts.interruptions_by(span.start)
     if is_told_by(fault, interruptions):
         return fault.event + _describe_end(interruptions[0], fault.at_ns)
-    # The span of `lose` includes the wait for the reply, and its event states the isolation.
-    if fault.missed or fault.action == "lose":
-        return fault.event
-    if fault.category in ("crash", "pause"):  # its duration would be taken for that of the interruptions
-        return fault.event if interruptions else f"{fault.event} (no running process was interrupted)"
-    if fault.at_ns < span.to_ns < facts.duration_ns:
-        return f"{fault.event} for {format_duration(span.to_ns - fault.at_ns)}"
-    return fault.event
+    clause = describe_fault(fault, facts)
+    # The duration of a crash or a pause would be taken for that of its interruptions. That of `lose` includes
+    # the wait for the reply, and its clause states the isolation.
+    has_duration = not (fault.missed or fault.category in ("crash", "pause") or fault.action == "lose")
+    if has_duration and fault.at_ns < span.to_ns < facts.duration_ns:
+        return f"{clause} for {format_duration(span.to_ns - fault.at_ns)}"
+    return clause
 
 
 def _fault(span: FaultSpan, caused: list[Event], facts: Facts) -> Event:
-    fault, what = span.start, _describe_fault(span, facts)
+    fault, what = span.start, _describe_span(span, facts)
     if fault.description:
         what = f"{fault.description}: {what}"
     effects = tuple(effect for event in caused for effect in event.effects)

@@ -2,20 +2,21 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Collection, Iterator
 from dataclasses import replace
 
 from analysis.formatting import join_words
 from analysis.measures.facts import Facts
 from analysis.measures.fault_history import FaultSpan
-from analysis.measures.interruptions import Interruption, is_told_by
+from analysis.measures.interruptions import Interruption
 from analysis.measures.state_history import instants
+from analysis.render.faults import describe_cut, describe_fault, find_untold_cuts, is_told_by
 from leadersim._explain.step import ChainStep, chain_step
 from leadersim._explain.traffic import between
 from protocols.api import SECOND
 from sim.trace.cluster_state import State
-from sim.trace.records import Crashed, FaultContinued, FaultStarted, LinksCut, Resumed, Started
+from sim.trace.records import Crashed, FaultStarted, Resumed, Started
 
 MAX_OCCURRENCES = 2
 """How many occurrences of one entry of `faults:` are shown. They are the latest ones."""
@@ -57,16 +58,16 @@ def fault_steps(
         for span in shown:
             later = _tell_effects(facts, span, from_ns, to_ns)
             position = facts.run.records.index(span.start)  # so its end comes first in a later instant
-            for step in (_fault_started(span.start), *later):
+            for step in (_tell_start(span.start, describe_fault(span.start, facts)), *later):
                 if step.at_ns <= to_ns:
                     yield replace(step, position=position)
 
 
-def _fault_started(fault: FaultStarted) -> ChainStep:
+def _tell_start(fault: FaultStarted, event: str) -> ChainStep:
     if fault.description:
-        fields = {"event": fault.event, "description": fault.description}
+        fields = {"event": event, "description": fault.description}
         return chain_step(fault.at_ns, "chain-described-fault", "{event} ({description})", **fields)
-    return chain_step(fault.at_ns, "chain-fault", "{event}", event=fault.event)
+    return chain_step(fault.at_ns, "chain-fault", "{event}", event=event)
 
 
 def _node_step(at_ns: int, event: str, node: str) -> ChainStep:
@@ -108,22 +109,14 @@ def _tell_end(span: FaultSpan) -> ChainStep:
 
 
 def unlisted_steps(facts: Facts, from_ns: int, to_ns: int) -> Iterator[ChainStep]:
-    """Yield the crashes and cuts that no entry of `faults:` made, such as those of the liveness check."""
-    listed_ns = {record.at_ns for record in facts.of(FaultStarted) + facts.of(FaultContinued)}
+    """Yield the crashes and cuts that no fault's steps tell, such as those of the liveness check."""
     by_faults = {(hit.node, hit.from_ns) for hit in facts.timeline.interruptions if hit.fault}
     for crash in between(facts.of(Crashed), from_ns, to_ns):
         if crash.cause in _CRASHES and (crash.node, crash.at_ns) not in by_faults:
             step = _node_step(crash.at_ns, _CRASHES[crash.cause], crash.node)
             yield replace(step, position=facts.run.records.index(crash))
-    for cut in between(facts.of(LinksCut), from_ns, to_ns):
-        if cut.at_ns not in listed_ns:
-            ends = Counter(node for link in cut.links for node in link)
-            nodes = [node for node, count in ends.items() if count == len(cut.links)]
-            if len(nodes) == 1:
-                yield chain_step(cut.at_ns, "chain-cut-off", "links of {node} were cut", node=nodes[0])
-            else:
-                sentence = "links between {nodes:and} were cut"
-                yield chain_step(cut.at_ns, "chain-links-cut", sentence, nodes=sorted(ends))
+    for cut in between(find_untold_cuts(facts), from_ns, to_ns):
+        yield chain_step(cut.at_ns, "chain-links-cut", "{event}", event=describe_cut(cut))
 
 
 def quorum_steps(facts: Facts, from_ns: int, to_ns: int) -> Iterator[ChainStep]:

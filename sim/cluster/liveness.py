@@ -9,11 +9,11 @@ from protocols.quorum_rules import ClusterView
 from sim.engine.kernel import Steps
 from sim.engine.world import World
 from sim.faults.network import around
-from sim.faults.wording import join_words
 from sim.scenario.model import Liveness
 from sim.syntax.quantities import write_duration
 from sim.syntax.selectors import Nodes, Selector, SelectorContext, resolve, spread_to_machines
 from sim.trace.records import GAVE_UP, Led, Served
+from sim.trace.wording import join_words
 
 
 class LivenessPhase:

@@ -14,10 +14,11 @@ from pydantic import Field, model_validator
 from protocols import api
 from sim.errors import UserError
 from sim.faults.base import ActiveFault, Fault
-from sim.faults.wording import describe_selector, join_words, name_nodes, were
+from sim.faults.wording import describe_selector
 from sim.syntax.base import Model, validation_error
 from sim.syntax.selectors import Nodes, Targets
 from sim.trace.records import FaultStarted
+from sim.trace.wording import join_words, name_nodes, were
 
 
 class Campaign(Fault):

@@ -12,7 +12,7 @@ from pydantic import ConfigDict, Field, field_validator
 
 from sim.faults.rates import FaultRate
 from sim.faults.triggers import Request, Trigger
-from sim.faults.wording import describe_selector, were, with_article
+from sim.faults.wording import describe_selector
 from sim.rng.distributions import Distribution
 from sim.syntax.base import Context, Duration, Model, PositiveDuration, constructor, keys_of
 from sim.syntax.distributions import FaultDuration
@@ -20,6 +20,7 @@ from sim.syntax.quantities import ObservedCountField, Rate, Syntax
 from sim.syntax.selectors import EACH, Nodes, Selector, SelectorSyntax
 from sim.syntax.times import TIME_PATTERN, Time, is_time_of_day, read_time
 from sim.trace.records import FaultCategory, FaultStarted, kind_of
+from sim.trace.wording import were, with_article
 
 if TYPE_CHECKING:
     from protocols.api import Assumptions, Group

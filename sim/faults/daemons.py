@@ -12,8 +12,9 @@ from pydantic import Field
 from protocols import api
 from sim.errors import UserError
 from sim.faults.base import ActiveFault, Fault, Resource
-from sim.faults.wording import describe_selector, name_nodes, were
+from sim.faults.wording import describe_selector
 from sim.syntax.selectors import Nodes
+from sim.trace.wording import name_nodes, were
 
 if TYPE_CHECKING:
     from sim.engine.node import Node

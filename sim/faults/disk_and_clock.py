@@ -10,12 +10,13 @@ from typing import TYPE_CHECKING, Any, Literal, Self
 from pydantic import Field, model_validator
 
 from sim.faults.base import ActiveFault, Fault, Resource
-from sim.faults.wording import describe_selector, name_parts, with_duration
+from sim.faults.wording import describe_selector, with_duration
 from sim.rng.distributions import Distribution
 from sim.syntax.base import Model, RateError, SignedDuration, validation_error
 from sim.syntax.distributions import DurationDistribution, FsyncDistribution
 from sim.syntax.selectors import Nodes, Targets
 from sim.trace.records import ClockChanged, FaultStarted
+from sim.trace.wording import name_parts
 
 if TYPE_CHECKING:
     from sim.engine.disk import Disk

@@ -11,10 +11,11 @@ from pydantic import Field, model_validator
 
 from sim.faults.base import NETWORK, ActiveFault, Fault, Mode, RequiredDuration, Resource
 from sim.faults.triggers import ClassName
-from sim.faults.wording import LISTED_MAX, describe_selector, in_words, join_words, name_nodes, were
+from sim.faults.wording import describe_selector, in_words
 from sim.syntax.base import Model, PositiveDuration, keys_of, validation_error
 from sim.syntax.links import LinkChanges
 from sim.syntax.selectors import Nodes, Selector, Targets, list_candidates
+from sim.trace.wording import LISTED_MAX, join_words, name_nodes, were
 
 if TYPE_CHECKING:
     from protocols.api import ProtocolSpec

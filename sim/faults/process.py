@@ -16,11 +16,11 @@ from pydantic import Field
 from protocols import api
 from sim.faults.base import ActiveFault, Fault, RequiredDuration
 from sim.faults.daemons import DaemonKey, ProcessFault, control_daemon
-from sim.faults.wording import name_nodes, name_parts, were
 from sim.rng.distributions import Constant
 from sim.syntax.base import Factor, PositiveDuration
 from sim.syntax.distributions import FaultDuration
 from sim.syntax.selectors import Targets
+from sim.trace.wording import name_nodes, name_parts, were
 
 if TYPE_CHECKING:
     from sim.engine.node import Node

@@ -9,8 +9,9 @@ from itertools import groupby, pairwise
 from analysis.formatting import fill_lines, format_duration, format_time_of_day, round_steps
 from analysis.grouping import group_by
 from analysis.measures.facts import Facts
-from analysis.measures.fault_history import FaultSpan, fault_spans
+from analysis.measures.fault_history import FaultSpan
 from analysis.measures.state_history import end_ns, nodes_of
+from analysis.render.faults import is_told_by
 from analysis.render.finding import violation_code
 from analysis.render.lanes import NOBODY, LaneSegment, parts, roles
 from sim.trace.records import FaultStarted, LinksCut, Record, Violated, get_start
@@ -116,6 +117,16 @@ def violations(records: Sequence[Record], scale: Scale) -> list[int]:
 ROWS_MAX = 4
 KEYS_MAX = 12
 LETTERS = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+
+
+def _fit_to_interruptions(span: FaultSpan, facts: Facts) -> FaultSpan:
+    """Return a crash or a pause with the time for which its targets were interrupted, if they share one."""
+    if span.start.category not in ("crash", "pause"):
+        return span
+    interruptions = facts.interruptions_by(span.start)
+    if is_told_by(span.start, interruptions) and (to_ns := interruptions[0].to_ns) is not None:
+        return FaultSpan(span.start, to_ns, was_undone=True)
+    return FaultSpan(span.start, span.to_ns)
 
 
 def _letter(span: FaultSpan) -> str:
@@ -225,7 +236,7 @@ def picture(facts: Facts, width: int, unicode: bool, with_faults: bool) -> Itera
     names = [*nodes_of(records), "faults"] if with_faults else nodes_of(records)
     margin = max(map(len, names)) + 2
     scale = Scale.of(records, min(COLUMNS_MAX, max(COLUMNS_MIN, width - margin - 1)))
-    faults = fault_spans(records) if with_faults else []
+    faults = [_fit_to_interruptions(span, facts) for span in facts.faults] if with_faults else []
     for number, row in enumerate(fault_rows(faults, scale, "─" if unicode else "-")):
         yield [(("" if number else "faults").ljust(margin), ""), (row, "yellow")]
     yield [(" " * margin + time_axis(scale), "dim")]

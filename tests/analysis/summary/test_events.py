@@ -6,8 +6,9 @@ import pytest
 
 import leadersim
 from analysis.measures.facts import Facts
+from analysis.render.lanes.text import picture
 from analysis.summary.events import events
-from leadersim._explain.circumstances import fault_steps
+from leadersim._explain.circumstances import fault_steps, unlisted_steps
 from leadersim.faults import ActiveFault, Fault, Targets
 from protocols.api import SECOND
 from sim.engine.kernel import Steps
@@ -84,3 +85,53 @@ def test_a_pause_that_a_crash_ends_is_shorter_and_has_no_resumption() -> None:
 def test_a_misspelt_category_is_refused() -> None:
     with pytest.raises(TypeError, match="crash"):
         type("Oom", (Fault,), {"category": "kill"})
+
+
+def test_a_target_that_was_down_is_not_said_to_be_paused() -> None:
+    pause: dict[str, object] = {
+        "when": {"event": "crashed"},
+        "delay": "1s",
+        "pause": ["n1", "n2"],
+        "for": "2s",
+    }
+
+    assert tell({"at": "2s", "crash": "n2"}, pause)[1:] == [
+        "n1 and n2 were targeted by a process pause while n2 was already down",
+        "n1 was paused for 2.0 s",
+    ]
+
+
+def test_a_restart_names_only_the_nodes_that_started() -> None:
+    told = tell({"at": "2s", "crash": "n2"}, {"at": "3s", "restart": "all"})
+
+    assert told[1] == "n1, n2 and n3 were targeted by a restart, which started n2"
+
+
+def test_a_refused_start_is_an_event() -> None:
+    full: dict[str, object] = {"at": "3s", "disk": {"of": "n1", "full": True}}
+
+    told = tell({"at": "2s", "crash": "n1"}, full, {"at": "4s", "restart": "n1"})
+
+    assert told[2:] == ["n1 was targeted by a restart, which started no node", "n1 could not start"]
+
+
+def test_the_legend_of_the_lanes_has_the_same_time_down() -> None:
+    facts = simulate({"at": "2s", "crash": "n1", "restart_after": "9s"}, {"at": "5s", "restart": "n1"})
+
+    assert [("a  at 2s for 3s: crash n1", "")] in picture(facts, 80, unicode=True, with_faults=True)
+
+
+class LateCut(Fault):
+    """Cut the links from n1 two seconds after the fault has begun, for one second."""
+
+    def begin(self, on: ActiveFault) -> Steps:
+        yield on.env.timeout(2 * SECOND)
+        on.cut([("n1", "n2"), ("n1", "n3")], "drop")
+        yield on.env.timeout(SECOND)
+
+
+def test_the_cuts_of_a_fault_without_its_own_words_are_told() -> None:
+    fault: dict[str, object] = {"at": "2s", "name": f"{__name__}:LateCut"}
+
+    assert "links of n1 were cut" in tell(fault)
+    assert [step.at_ns for step in unlisted_steps(simulate(fault), 0, 20 * SECOND)] == [4 * SECOND]

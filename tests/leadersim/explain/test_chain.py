@@ -305,7 +305,7 @@ def test_of_a_recurring_fault_only_the_occurrence_that_matters_is_told() -> None
     assert only(chain, "fault").at_ns == 8 * SECOND
 
 
-@pytest.mark.parametrize(("action", "key"), [("isolate", "cut-off"), ("crash", "crashed")])
+@pytest.mark.parametrize(("action", "key"), [("isolate", "links-cut"), ("crash", "crashed")])
 def test_the_fault_of_the_liveness_check_is_told(action: str, key: str) -> None:
     check = f"liveness: {{heal_at: 1s, settle: 1s, within: 2s, {action}: leader}}"
     chain = chain_of(f"duration: 5s\nprotocol: {{name: raft, nodes: 3}}\n{check}")
