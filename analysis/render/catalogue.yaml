@@ -729,12 +729,17 @@ election-off:
   about: >-
     Without an election, every replica of a controller works on the same objects all the time.
 value-uncertain:
-  severity: warning
+  severity: inconclusive
   title: values that may be overridden
   one: "Some values are only guesses: {reason}."
   about: >-
     The configuration includes a file that was not named, or a command may change it before the program reads it.
-    No rule and no verdict rests on such a value. Pass what the program really reads, or use --set.
+    The check cannot pass until you name what the program really reads, or state the values with --set.
+value-replaced:
+  severity: note
+  title: written values that an option replaces
+  one: The stated {stated} replaces the {value} that is written here. Make sure that the program really gets it.
+  about: Something that was not read may override the written value, so the option is believed.
 not-supported:
   severity: inconclusive
   title: configurations that cannot be simulated

@@ -93,14 +93,18 @@ class FileFinding(Finding):
         location: The line to change.
         election: The name of the election, or "" if the finding is about a whole file.
         missing: The keys of `--set` that would answer it.
+        shows_election: Whether the name of the election is printed with it.
     """
 
     location: Location
     election: str = ""
     missing: tuple[str, ...] = ()
+    shows_election: bool = True
 
     def __post_init__(self) -> None:
-        object.__setattr__(self, "place", self.location.with_name(self.election))
+        object.__setattr__(
+            self, "place", self.location.with_name(self.election if self.shows_election else "")
+        )
 
     def as_dict(self) -> dict[str, Any]:
         """Add the file, the line and the election."""
@@ -273,6 +277,7 @@ class ConfiguredElection:
         is_lease_fixed: Whether the program is known to have no setting for its lease duration.
         voter_hosts: The machine of each voter, as far as the files name it.
         barred: How many of the database servers are known never to be promoted.
+        disputed: The keys for which some member writes another value than `settings` has.
     """
 
     system: str
@@ -293,6 +298,7 @@ class ConfiguredElection:
     voter_hosts: list[str] = field(default_factory=list)
     only_timer: str = ""
     is_lease_fixed: bool = False
+    disputed: set[str] = field(default_factory=set)
 
     @property
     def status(self) -> Status:

@@ -18,7 +18,8 @@ from sim.escaping import escape
 
 def _message(finding: FileFinding) -> str:
     """Return the name of the election, if there is one, and the sentences."""
-    return f"{finding.location.short_name(finding.election)}: {finding.text}".removeprefix(": ")
+    name = finding.location.short_name(finding.election) if finding.shows_election else ""
+    return f"{name}: {finding.text}".removeprefix(": ")
 
 
 def lines(findings: Sequence[FileFinding], look: terminal.Look | None = None) -> str:
@@ -54,6 +55,7 @@ def election_as_dict(found: Assessment) -> dict[str, Any]:
                 "value": setting.text(),
                 "origin": setting.origin,
                 "source": setting.source,
+                "location": setting.location and str(setting.location),
             }
             for key, setting in deployment.settings.items()
         },

@@ -12,9 +12,11 @@ from dataclasses import replace
 from operator import itemgetter
 from typing import Any
 
+from analysis.formatting import format_duration
 from leadersim._check.deployment import Deployment
 from leadersim._check.election import FileFinding
 from leadersim._check.systems.kubernetes import Kubernetes
+from leadersim._check.systems.zookeeper import ZooKeeperClients
 from leadersim._run.rules import finding_of
 from protocols.api import BrokenRule
 from sim.errors import ScenarioError
@@ -22,10 +24,10 @@ from sim.errors import ScenarioError
 
 def lint(deployment: Deployment) -> list[FileFinding]:
     """Return the findings of all rules."""
-    rules = [_voters, _not_simulated, _of_the_product]
+    rules = [_voters, _not_simulated, _guessed_sizes, _of_the_product]
     if deployment.is_simulated:
-        rules = [_voters, _guesses, _of_the_product, _release_on_cancel]
-    return [finding for rule in (*rules, _single_server, _leaving) for finding in rule(deployment)]
+        rules = [_voters, _guessed_sizes, _guessed_timers, _of_the_product, _release_on_cancel]
+    return [finding for rule in (*rules, _single_server, _leaving, _session) for finding in rule(deployment)]
 
 
 def _not_simulated(deployment: Deployment) -> Iterator[FileFinding]:
@@ -35,11 +37,15 @@ def _not_simulated(deployment: Deployment) -> Iterator[FileFinding]:
         yield deployment.finding("not-simulated", reason=deployment.skip_reason)
 
 
-def _guesses(deployment: Deployment) -> Iterator[FileFinding]:
-    """Report guessed timers and sizes. Other guesses are named beside the figures that rest on them."""
+def _guessed_sizes(deployment: Deployment) -> Iterator[FileFinding]:
     if sizes := [key for key in deployment.guessed if key in ("members", "replicas", "servers")]:
         yield deployment.finding("guessed-size", keys=sizes, missing=tuple(sizes))
-    if timers := [key for key in deployment.guessed if key in deployment.system.timers]:
+
+
+def _guessed_timers(deployment: Deployment) -> Iterator[FileFinding]:
+    """Report the timers that no finding asks for yet. Other guesses are named beside their figures."""
+    asked = {key for finding in deployment.election.findings for key in finding.missing}
+    if timers := [key for key in deployment.guessed if key in deployment.system.timers and key not in asked]:
         yield deployment.finding("guessed-timers", keys=timers, missing=deployment.guessed)
 
 
@@ -103,6 +109,17 @@ def _leaving(deployment: Deployment) -> Iterator[FileFinding]:
         yield deployment.finding(
             "leaves-below-min-quorum", "leave_on_terminate", minimum=values["min_quorum"]
         )
+
+
+def _session(deployment: Deployment) -> Iterator[FileFinding]:
+    """Report a session timeout outside the bounds of ZooKeeper's servers."""
+    system, bounds = deployment.system, ("max_session_timeout", "min_session_timeout", "tick_time")
+    if not isinstance(system, ZooKeeperClients) or not deployment.is_simulated:
+        return
+    if system.timeout_ns != system.values["session_timeout"] and set(bounds).isdisjoint(deployment.guessed):
+        reason = f"it is outside the bounds of the servers, which grant {format_duration(system.timeout_ns)}"
+        setting = deployment.settings["session_timeout"].spelled()
+        yield deployment.finding("setting-without-effect", *bounds, setting=setting, reason=reason)
 
 
 def _of_the_product(deployment: Deployment) -> Iterator[FileFinding]:

@@ -125,7 +125,8 @@ def suggest_options(election: ConfiguredElection, keys: Iterable[str], is_only: 
     """Yield the options that state the present guesses for some keys. The only election needs no name."""
     prefix = "" if is_only else f"{election.name}."
     for key in keys:
-        yield f"--set {shlex.quote(f'{prefix}{key}={_format_value(election, key)}')}"
+        if key not in election.disputed:  # any one value would contradict a file
+            yield f"--set {shlex.quote(f'{prefix}{key}={_format_value(election, key)}')}"
 
 
 def _format_value(election: ConfiguredElection, key: str) -> str:

@@ -11,6 +11,7 @@ from leadersim._check.election import (
     SCALES,
     ConfiguredElection,
     Count,
+    CountSource,
     FileFinding,
     Options,
     Size,
@@ -24,6 +25,9 @@ from leadersim._check.statements import Statement
 from sim.errors import UserError
 from sim.syntax.base import nearest
 
+_IN_DOUBT: dict[CountSource, CountSource] = {"peers": "guess", "initial": "minimum"}
+"""What a configured number of members is still worth if it may be overridden."""
+
 
 def group_members(drafts: Iterable[Draft], processes: list[ConfiguredProcess]) -> list[list[Draft]]:
     """Return the members of each cluster."""
@@ -31,6 +35,7 @@ def group_members(drafts: Iterable[Draft], processes: list[ConfiguredProcess]) -
     containers: dict[Hashable, Draft] = {}
     for number, draft in enumerate(drafts):
         _apply_doubts(draft)
+        draft.cluster = draft.cluster or _identify_unread_cluster(draft)
         draft.name = draft.name if draft.name.strip("./") else draft.document.path
         first = containers.setdefault((draft.system, draft.name, draft.location), draft)
         if first is draft or not (draft.process and draft.process.is_in_script):
@@ -44,8 +49,17 @@ def group_members(drafts: Iterable[Draft], processes: list[ConfiguredProcess]) -
     return list(found.values())
 
 
+def _identify_unread_cluster(draft: Draft) -> Hashable:
+    """Return what Compose services share whose list of members would be in the same unread `env_file`."""
+    process = draft.process
+    if draft.system not in ("etcd", "zookeeper") or draft.peers or not (process and process.volumes):
+        return None
+    return (draft.location.file, process.more_variables) if process.more_variables else None
+
+
 def _apply_doubts(draft: Draft) -> None:
     """Turn the values that may be overridden into guesses."""
+    draft.written = {key: setting for key, setting in draft.settings.items() if setting.location}
     if reason := draft.doubts.pop(EVERY_KEY, ""):
         draft.doubt(reason, [*draft.settings, "members", "replicas"])
         draft.findings = []
@@ -56,9 +70,7 @@ def _apply_doubts(draft: Draft) -> None:
         draft.settings[key] = replace(draft.settings[key], origin="guessed", location=None)
     for key, counts in (("members", draft.counts), ("replicas", draft.replica_counts)):
         if key in draft.doubts:
-            counts[:] = [
-                count if count.source == "workload" else replace(count, source="minimum") for count in counts
-            ]
+            counts[:] = [replace(count, source=_IN_DOUBT.get(count.source, count.source)) for count in counts]
 
 
 def assign_statements(clusters: list[list[Draft]], statements: list[Statement], is_strict: bool) -> None:
@@ -147,6 +159,12 @@ def _complete(
         draft.findings.insert(0, _choose_refusal(draft))
     else:
         _report_doubts(draft, doubts)
+    for member in members:
+        draft.disputed |= {
+            key for key, setting in member.written.items() if setting.value != draft.values.get(key)
+        }
+    # Beside the file of one member, the path of another would seem to blame that one.
+    shows_election = len(members) == 1 or first.name != first.document.path
     return replace(
         ConfiguredElection(
             **{field.name: getattr(draft, field.name) for field in fields(ConfiguredElection)}
@@ -155,7 +173,9 @@ def _complete(
         location=first.location,
         barred=draft.barred if first.system == "sentinel" else sum(member.barred for member in members),
         voter_hosts=first.voter_hosts,
-        findings=[replace(finding, election=first.name) for finding in draft.findings],
+        findings=[
+            replace(finding, election=first.name, shows_election=shows_election) for finding in draft.findings
+        ],
         options=options,
     )
 
@@ -183,6 +203,8 @@ def _state_settings(draft: Draft) -> None:
             raise UserError(f"--set {statement.text}: expected a whole number of {setting.unit}")
         if setting.location is None:
             draft.settings[key] = replace(setting, value=statement.value, origin="stated")
+            if (written := draft.written.get(key)) and written.value != statement.value:
+                draft.report("value-replaced", written.location, stated=statement.text, value=written.text())
         elif statement.value != setting.value:
             draft.report("option-overridden", setting.location, stated=statement.text, value=setting.text())
     unanswered = []
@@ -201,7 +223,7 @@ def _state_counts(draft: Draft) -> None:
         used = draft.numbers[key]
         # The files of several members show at least that many.
         more = [count for count in counts if count.source == "guess" and count.number > stated.number]
-        if more and used.is_guess:
+        if more and used.is_guess and key not in draft.doubts:
             _report_overridden(draft, key, more[0])
             continue
         counts.append(stated)

@@ -104,6 +104,7 @@ class Draft(ConfiguredElection):
         is_latent: Whether it is a container that shows no election, and counts only if `--set` states
             one of its timers.
         doubts: Why the program may get other values than were read, by the key of each.
+        written: The settings that the files write, as they were before any doubt or statement.
         statements: What `--set` says about it, by key.
     """
 
@@ -124,6 +125,7 @@ class Draft(ConfiguredElection):
     switch: str = ""
     is_latent: bool = False
     doubts: dict[str, str] = field(default_factory=dict)
+    written: dict[str, FileSetting] = field(default_factory=dict)
     statements: dict[str, Statement] = field(default_factory=dict)
 
     @classmethod
@@ -267,12 +269,16 @@ class Draft(ConfiguredElection):
             return
         timers = [key for key, setting in self.settings.items() if setting.unit != "flag"]
         guessed = [key for key in timers if self.settings[key].origin == "guessed"]
-        if fitting := self._find_fitting_values(
-            [key for key in guessed if self.settings[key].unit != "count"], check
-        ):
+        durations = [key for key in guessed if self.settings[key].unit != "count"]
+        if fitting := self._find_fitting_values([key for key in durations if key not in self.written], check):
             self.settings |= {key: replace(self.settings[key], value=value) for key, value in fitting.items()}
             reason = "the program would reject the timers as they are guessed; give the real ones"
             self.refuse("unresolved", reason, missing=guessed)
+            return
+        doubted = [key for key in durations if key in self.doubts]
+        if doubted and self._find_fitting_values(durations, check):
+            rejection = f"the program would reject what is written ({translated(problem, self.settings)})"
+            self.refuse("unresolved", f"{rejection}, but {self.doubts[doubted[0]]}", missing=guessed)
             return
         culprits = [
             self.settings[key]

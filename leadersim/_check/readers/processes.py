@@ -335,11 +335,13 @@ def _expand(
     variables: dict[str, ConfigNode],
     budget: Budget,
     pattern: re.Pattern[str] = _SHELL_VARIABLE,
+    elsewhere: str = "",
 ) -> ConfigNode:
+    """Replace the variables in a value. `elsewhere` says where an undefined one may be set."""
     result = node.with_text(node.text)
 
     def value(match: re.Match[str]) -> str:
-        found = variables.get(name := match[match.lastindex or 0], ConfigNode(match[0]))
+        found = variables.get(name := match[match.lastindex or 0], ConfigNode(match[0], problem=elsewhere))
         budget.spend(len(found.text))  # variables that refer to each other grow exponentially
         result.problem = found.problem or result.problem
         result.is_expanded = True
@@ -592,8 +594,21 @@ def _read_service(parts: list[ConfigDocument]) -> defaultdict[str, list[ConfigNo
         if key.startswith("["):
             section = key
         elif section == "[Service]":
+            value = _expand_specifiers(value, parts[0].name)
             values[key] = [*values[key], line.with_text(value.lstrip("-@+!:"))] if value else []
     return values
+
+
+def _expand_specifiers(text: str, unit: str) -> str:
+    """Replace the specifiers that follow from the name of a unit. Source: systemd.unit(5)."""
+    if not unit.endswith(".service"):
+        return text
+    name = unit.removesuffix(".service")
+    prefix, _, instance = name.partition("@")
+    known = {"%p": prefix}
+    if not name.endswith("@"):  # a template does not tell its instance
+        known |= {"%n": unit, "%N": name, "%i": instance}
+    return re.sub("%.", lambda match: known.get(match[0], match[0]), text)
 
 
 def _read_unit(base: ConfiguredProcess, documents: list[ConfigDocument]) -> Iterator[ConfiguredProcess]:
@@ -621,7 +636,9 @@ def _expand_unit_command(line: ConfigNode, process: ConfiguredProcess) -> Iterat
     """Yield the words of a command. `$NAME` is split and must be a word of its own, unlike `${NAME}`."""
     for word in _split(line):
         if not re.fullmatch(r"\$\w+", word.text):
-            expanded = _expand(word, process.variables, process.document.budget, _UNIT_VARIABLE)
+            expanded = _expand(
+                word, process.variables, process.document.budget, _UNIT_VARIABLE, process.more_variables
+            )
             yield expanded.with_text(expanded.text.replace("$$", "$"))
         elif word.text[1:] in process.variables or process.more_variables:
             yield from _split(_expand(word, process.variables, process.document.budget))
@@ -684,7 +701,7 @@ def _read_pod(
         _read_pod_variables(process, container, workload)
         command = container["command"].as_list or [ConfigNode("-")]
         words = [
-            _expand(word, process.variables, base.document.budget, _POD_VARIABLE)
+            _expand(word, process.variables, base.document.budget, _POD_VARIABLE, process.more_variables)
             for word in command + container["args"].as_list
         ]
         if not container["command"] and words[1:] and re.search(r"/|^(etcd|kube-.*|sh|bash)$", words[1].text):
@@ -715,7 +732,13 @@ def _read_pod_variables(
         if data is None:
             _hide_variables(process, f"may be set in {where}")
     for variable in container["env"].items:
-        node = _expand(variable["value"], process.variables, process.document.budget, _POD_VARIABLE)
+        node = _expand(
+            variable["value"],
+            process.variables,
+            process.document.budget,
+            _POD_VARIABLE,
+            process.more_variables,
+        )
         if source := variable["valueFrom"]:
             data, where = look_up(source, "KeyRef")
             reference = source["configMapKeyRef"] or source["secretKeyRef"]

@@ -12,6 +12,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
+from itertools import takewhile
 
 from leadersim._check.election import Count, FileSetting, Location
 from leadersim._check.readers.documents import (
@@ -143,15 +144,31 @@ def _collect_servers(
     for server in servers:
         server.has_contributed = True
         if not any(_is_read_by(server, file) for file in near):
-            has_more = server.subcommand or server.more_flags or server.doubt or "bitnami" in server.image
+            has_more = _get_file(server) or server.more_flags or server.doubt or "bitnami" in server.image
             found.append(
                 _read_flags(server) | _mark_unread(server.location) if has_more else _read_flags(server)
             )
     return found
 
 
+def _get_file(server: ConfiguredProcess) -> str:
+    """Return the path of a server's file. It precedes the flags, which may have several values each."""
+    leading = takewhile(lambda word: not word.startswith("--"), server.arguments)
+    return next((word for word in leading if not re.fullmatch("-|(redis|valkey)-server", word)), "")
+
+
+def _may_override(include: ConfigEntry, entry: ConfigEntry | None) -> bool:
+    """Return whether an unread file may override a directive. The last one counts, and flags come last."""
+    if entry is None or include.name.startswith("--"):
+        return True
+    if entry.name.startswith("--"):
+        return False
+    is_beside = include.node.text != UNKNOWN and include.location.file == entry.location.file
+    return not (is_beside and include.location.line < entry.location.line)
+
+
 def _is_read_by(server: ConfiguredProcess, file: ConfigDocument) -> bool:
-    return bool(server.files([file], server.subcommand))
+    return bool(server.files([file], _get_file(server)))
 
 
 def _mark_unread(location: Location) -> Directives:
@@ -201,7 +218,7 @@ def _count(
 
 def _replicates_nothing(server: ConfiguredProcess) -> bool:
     """Return whether a service shows all its settings, and none of them names a master."""
-    is_hidden = server.subcommand or server.more_flags or server.is_in_script or server.workload
+    is_hidden = _get_file(server) or server.more_flags or server.is_in_script or server.workload
     has_master = server.flag("replicaof", "slaveof")
     return server.executable.endswith("-server") and not (is_hidden or has_master)
 
@@ -311,7 +328,11 @@ def _read_masters(
         elif sum(words[0].text.lower() == "monitor" for words in lines) > 1 and not _is_command(document):
             draft.refuse("invalid", 'Sentinel rejects a second `sentinel monitor` ("Duplicate master name")')
         if include := directives.get("include"):
-            keys = [EVERY_KEY] if draft.refusals else [*OF_SENTINEL, "members", "replicas"]
+            # Only `sentinel monitor` sets the quorum, and Sentinel rejects a second one.
+            keys = [
+                key for key in OF_SENTINEL if key != "quorum" and _may_override(include, entries.get(key))
+            ]
+            keys = [EVERY_KEY] if draft.refusals else [*keys, "members", "replicas"]
             draft.doubt(f"{include.location} includes {printable(include.node.text)}; pass that too", keys)
         _count_known(draft, lines)
         names = {key: f"sentinel {usual.name} {name or 'NAME'}" for key, usual in OF_SENTINEL.items()}
@@ -431,18 +452,41 @@ def _read_servers(draft: Draft, servers: list[Directives]) -> None:
     for key, usual in OF_SERVER.items():
         draft.take(key, server.get(usual.name), usual.as_guess(not servers), may_be_zero=True)
     _read_persistence(draft, server, PERSISTENCE.as_guess(not servers))
-    if "include" in server:
-        reason = f"{server['include'].location} may give Redis other values; pass all files that it reads"
-        draft.doubt(reason, _DIRECTIVES_OF_SERVER)
-    for key, defaults_of_key in _DIRECTIVES_OF_SERVER.items():
-        for name, stock in defaults_of_key.items():
-            if len({found[name].node.text.lower() if name in found else stock for found in servers}) > 1:
-                draft.doubt(f"the Redis servers differ in {name}; give all the same value", [key])
+    for key, defaults in _DIRECTIVES_OF_SERVER.items():
+        for name, stock in defaults.items():
+            _compare_servers(draft, servers, key, name, stock)
     priority = server.get("replica-priority")
     draft.barred = 1 if priority and priority.node.text == "0" else 0
     for name, stock in _NOT_SIMULATED.items():
         if name in server and server[name].node.text != stock:
             draft.report("setting-not-simulated", server[name].location, setting=name, value=stock)
+
+
+def _compare_servers(draft: Draft, servers: list[Directives], key: str, name: str, stock: str) -> None:
+    """Report the servers that have, or may have, another value of a directive than the simulated one."""
+    used = next((server[name].node.text.lower() for server in servers if name in server), stock)
+    others = {}
+    for server in servers:
+        entry, include = server.get(name), server.get("include")
+        # Without the append-only file, the persistence depends on `save`.
+        needs_save = name == "appendonly" and used == "no"
+        deciding = [entry, server.get("save")] if needs_save else [entry]
+        if include and any(_may_override(include, directive) for directive in deciding):
+            draft.doubt(
+                f"{include.location} may give Redis other values; pass all files that it reads", [key]
+            )
+        if entry and (entry.node.problem or is_placeholder(entry.node)):
+            draft.doubt(f"{name} {entry.node.problem or 'is a variable; write it out'}", [key])
+        elif entry:
+            others[entry.node.text.lower()] = entry.location
+        elif not include:
+            others[stock] = next((directive.location for directive in server.values()), draft.location)
+    for value, location in others.items():
+        if value != used:
+            draft.disputed.add(key)
+            draft.report(
+                "members-differ", location, setting=f"{name} {printable(value)}", usual=printable(used)
+            )
 
 
 def _read_persistence(draft: Draft, server: Directives, usual: FileSetting) -> None:

@@ -118,10 +118,10 @@ def test_each_rule(run: Run, text: str, options: str, code: int, findings: list[
         ("patroni-archive.yml", 0, ["wal-archiving", "timers-adjusted"]),
         ("commented-flag.sh --members 3", 1, ["would-not-start"]),
         ("json-taken-for-steps.json", 1, ["election-off"]),
-        ("members-rewritten-at-start.yaml", 0, ["value-uncertain", "guessed-timers"]),
-        ("sentinel-chart-phantom.yaml", 0, ["value-uncertain", "guessed-timers"]),
+        ("members-rewritten-at-start.yaml", 3, ["value-uncertain"]),
+        ("sentinel-chart-phantom.yaml", 3, ["value-uncertain"]),
         ("sentinel-dead-peers.conf", 0, ["even-voters"]),
-        ("vault-two-replicas.yaml", 1, ["value-uncertain", "two-voters"]),
+        ("vault-two-replicas.yaml", 1, ["two-voters"]),
     ],
 )
 def test_each_case(

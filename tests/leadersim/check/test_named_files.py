@@ -150,11 +150,7 @@ OVERRIDDEN = {
     ),
     "further flags": ({"a.sh": 'kube-scheduler --leader-elect-lease-duration=20s "$@"'}, "lease_duration"),
     "one of the sentinels": (
-        {"a.conf": MONITOR, "b.conf": MONITOR, "c.conf": f"{MONITOR}include d.conf"}, "quorum"
-    ),
-    "servers that differ": (
-        {"s.conf": MONITOR, "a.conf": "min-replicas-to-write 1", "b.conf": "replicaof a 1"},
-        "min_replicas_to_write",
+        {"a.conf": MONITOR, "b.conf": MONITOR, "c.conf": f"{MONITOR}include d.conf"}, "failover_timeout"
     ),
     "a line that systemd ignores": (
         {"etcd.service": f"{UNIT}EnvironmentFile=/e", "e": f"export {TIMEOUT}=5000"}, "election_timeout"
@@ -167,7 +163,7 @@ OVERRIDDEN = {
     "a sourced file that is edited": (
         {"a.sh": "sed -i s/2/9/ b\n. ./b\netcd --election-timeout $T", "b": "T=2000"}, "election_timeout"
     ),
-    "a quoted include": ({"s.conf": f'{MONITOR}"include" b.conf'}, "quorum"),
+    "a quoted include": ({"s.conf": f'{MONITOR}"include" b.conf'}, "failover_timeout"),
     "the variables of Consul's image": (
         compose(a={"image": "consul", "command": "agent -server", "env_file": "e"}), "raft_multiplier"
     ),

@@ -80,7 +80,7 @@ def test_the_suggested_options_answer_every_finding_that_asks_for_them() -> None
         ("guessed-timers-pass", "kubernetes 2 (60000) (50000) (2000)", []),
         ("refusal-cannot-be-answered", f"kubernetes 2 {GUESSES}", []),
         ("sentinel-chart-phantom", "sentinel - 2? 5000? 180000? 1? 0? 10000? 0?", ["value-uncertain"]),
-        ("vault-two-replicas", "vault 2 5?", ["value-uncertain"]),
+        ("vault-two-replicas", "vault 2 (5)", []),
     ],
 )
 def test_cases(names: str, expected: str, found_codes: list[str]) -> None:
