@@ -5,7 +5,7 @@ Durations for scenario files are formatted by `sim.syntax.quantities.write_durat
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from itertools import count
 from typing import Any
 
@@ -159,17 +159,6 @@ def format_count(number: int, singular: str, plural: str = "") -> str:
     if number == 1:
         return f"{number:,} {singular}"
     return f"{number:,} {plural or singular + 's'}"
-
-
-def join_words(items: Sequence[str], conjunction: str = "and") -> str:
-    """Join words as a sentence does.
-
-    >>> join_words(["n1"]), join_words(["n1", "n2", "n3"], "or")
-    ('n1', 'n1, n2 or n3')
-    """
-    if len(items) < 2:
-        return "".join(items)
-    return f"{', '.join(items[:-1])} {conjunction} {items[-1]}"
 
 
 def fill_lines(

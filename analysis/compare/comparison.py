@@ -12,10 +12,7 @@ from analysis.compare.dimensions import Dimension, describe_configurations, dime
 from analysis.compare.three_results import warnings_of
 from analysis.compare.tuning import LEADERS_LOST, Tuning, disqualification_for_tuning
 from analysis.confidence import FEWEST_FOR_A_MEAN
-from analysis.formatting import (
-    format_count,
-    join_words,
-)
+from analysis.formatting import format_count
 from analysis.grouping import group_by
 from analysis.measures.metrics import list_headlines
 from analysis.render import (
@@ -38,6 +35,7 @@ from analysis.summary.layout import comparison_table
 from analysis.summary.summary import SUMMARY_METRICS, Summary, estimate_as_dict
 from analysis.verdict import ACCEPTED, decide
 from sim.trace.expectation import PERCENTILES
+from sim.trace.wording import join_words
 
 Purpose = Literal["sweep", "compare", "tune"]
 _SYSTEMS_MAX = 4

@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
-from analysis.formatting import join_words, setting_name
+from analysis.formatting import setting_name
 from analysis.grouping import group_by
 from analysis.summary.summary import Summary
 from analysis.summary.varied import NOT_VARIED, SETTINGS, Number
+from sim.trace.wording import join_words
 
 
 @dataclass(frozen=True, eq=False)

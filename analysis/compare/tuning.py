@@ -12,12 +12,12 @@ from functools import cached_property
 from itertools import permutations
 from typing import NamedTuple
 
-from analysis.formatting import join_words
 from analysis.render import Finding
 from analysis.render.finding import MODEL_LIMIT
 from analysis.summary.findings import UNTESTED
 from analysis.summary.goal import Goal
 from analysis.summary.summary import Summary
+from sim.trace.wording import join_words
 
 LEADERS_LOST = Goal("leadership_lost")
 _MESSAGES = Goal("messages_per_second")

@@ -26,7 +26,7 @@ from analysis.compare.dimensions import (
     join_dimensions,
 )
 from analysis.compare.three_results import Spread, election_time, per_run, warnings_of
-from analysis.formatting import format_count, format_percent, format_seconds, join_words
+from analysis.formatting import format_count, format_percent, format_seconds
 from analysis.grouping import group_by
 from analysis.measures.distribution import Observed, format_observed
 from analysis.plots.style import (
@@ -48,6 +48,7 @@ from analysis.sweep import Sweep, Variants, report_missing_runs
 from analysis.tables.per_run import Source, sweeps
 from sim.errors import UserError
 from sim.escaping import escape
+from sim.trace.wording import join_words
 
 MAX_ROWS = 8
 LOG_RATIO = 30

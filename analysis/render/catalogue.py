@@ -17,8 +17,8 @@ from analysis.formatting import (
     format_percent,
     format_seconds,
     format_share,
-    join_words,
 )
+from sim.trace.wording import join_words
 
 
 class Severity(StrEnum):

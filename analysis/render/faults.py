@@ -10,11 +10,10 @@ from collections import Counter
 from collections.abc import Sequence
 from operator import attrgetter
 
-from analysis.formatting import join_words
 from analysis.measures.facts import Facts
 from analysis.measures.interruptions import Interruption
 from sim.trace.records import Crashed, FaultContinued, FaultStarted, LinksCut, Paused, Started
-from sim.trace.wording import name_nodes, were, with_article
+from sim.trace.wording import join_words, name_nodes, were, with_article
 
 
 def describe_fault(fault: FaultStarted, facts: Facts) -> str:

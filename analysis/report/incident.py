@@ -19,7 +19,6 @@ from analysis.formatting import (
     format_percent,
     format_seconds,
     format_share,
-    join_words,
 )
 from analysis.measures.facts import Facts
 from analysis.measures.metrics import Metrics
@@ -42,6 +41,7 @@ from analysis.render.downtime import downtime_of, remarks_on
 from analysis.summary.events import events_table
 from analysis.summary.runs import anomaly_title
 from analysis.summary.summary import build_explain_command
+from sim.trace.wording import join_words
 
 _EVENTS_MAX = 12
 _ALL_EVENTS_MAX = 500

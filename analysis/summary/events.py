@@ -9,13 +9,7 @@ from itertools import pairwise
 from math import inf, isclose
 from operator import attrgetter
 
-from analysis.formatting import (
-    format_count,
-    format_duration,
-    format_instant,
-    format_seconds,
-    join_words,
-)
+from analysis.formatting import format_count, format_duration, format_instant, format_seconds
 from analysis.grouping import group_by
 from analysis.measures.election_time import LeaderChange
 from analysis.measures.facts import Facts
@@ -38,6 +32,7 @@ from sim.trace.records import (
     StartRefused,
     Violated,
 )
+from sim.trace.wording import join_words
 
 _NEGLIGIBLE = 0.2
 """Times that differ by less than this fraction are not both shown."""

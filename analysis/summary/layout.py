@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from statistics import fmean
 from textwrap import wrap
 
-from analysis.formatting import format_seconds, join_words
+from analysis.formatting import format_seconds
 from analysis.measures.distribution import Distribution
 from analysis.measures.outage_reasons import OutageReason
 from analysis.render import Block, Column, Paragraph, Table
@@ -14,6 +14,7 @@ from analysis.summary.figures import DOWNTIME, FIGURES, Compared, harm_columns, 
 from analysis.summary.goal import Goal
 from analysis.summary.runs import Runs
 from sim.trace.expectation import PERCENTILES
+from sim.trace.wording import join_words
 
 _TITLE_WIDTH = 9
 

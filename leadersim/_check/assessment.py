@@ -8,7 +8,6 @@ from dataclasses import dataclass, field
 from typing import Literal
 
 from analysis.findings import model_limit
-from analysis.formatting import join_words
 from analysis.render.finding import MODEL_LIMIT
 from leadersim._check import rules
 from leadersim._check.deployment import Deployment, deployments_of
@@ -29,6 +28,7 @@ from leadersim._check.systems.coordination import ConsensusSystem, LeaseSystem
 from protocols.api import SECOND
 from sim.errors import UserError
 from sim.syntax.base import nearest
+from sim.trace.wording import join_words
 
 Detail = Literal["findings", "summary", "full"]
 """What is measured in addition to the requirements. "findings" adds nothing, "summary" adds the main figures

@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from analysis.formatting import format_count, join_words
+from analysis.formatting import format_count
 from analysis.render import (
     LABELS,
     Answer,
@@ -35,6 +35,7 @@ from leadersim._check.statements import join_settings, suggest_options
 from sim.errors import UserError
 from sim.syntax.quantities import positive_duration
 from sim.syntax.yaml_document import to_yaml
+from sim.trace.wording import join_words
 from sim.untrusted.files import write_text
 
 if TYPE_CHECKING:

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import chain
 
-from analysis.formatting import format_count, join_words
+from analysis.formatting import format_count
 from analysis.render import Answer, Block, Column, Paragraph, Section, Table
 from analysis.render.finding import MODEL_LIMIT
 from leadersim._check.assessment import Assessment
@@ -16,6 +16,7 @@ from leadersim._check.measurements import MeasuredFigure, Measurement
 from leadersim._check.systems.base import HARMS, LIMITS, MACHINE_FIGURES, FaultCase, FigureName, LimitKind
 from leadersim._check.systems.coordination import ConsensusSystem, LeaseSystem
 from leadersim._check.systems.database import WITHOUT_LAG, WRITES_PER_SECOND, DatabaseSystem
+from sim.trace.wording import join_words
 
 SAME = 0.05
 """A smaller relative change is within the sampling error."""

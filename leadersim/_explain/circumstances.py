@@ -6,7 +6,6 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator
 from dataclasses import replace
 
-from analysis.formatting import join_words
 from analysis.measures.facts import Facts
 from analysis.measures.fault_history import FaultSpan
 from analysis.measures.interruptions import Interruption
@@ -17,6 +16,7 @@ from leadersim._explain.traffic import between
 from protocols.api import SECOND
 from sim.trace.cluster_state import State
 from sim.trace.records import Crashed, FaultStarted, Resumed, Started
+from sim.trace.wording import join_words
 
 MAX_OCCURRENCES = 2
 """How many occurrences of one entry of `faults:` are shown. They are the latest ones."""

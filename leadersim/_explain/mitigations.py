@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterator, Mapping
 from dataclasses import Field, dataclass, fields, replace
 from typing import Any
 
-from analysis.formatting import format_duration, format_seconds, join_words
+from analysis.formatting import format_duration, format_seconds
 from analysis.measures.outage_reasons import OutageReason
 from analysis.render import Severity
 from analysis.render.downtime import NOTABLE
@@ -37,6 +37,7 @@ from sim.rng.sampling import quantiles
 from sim.scenario import Scenario
 from sim.scenario.components import ProtocolBlock
 from sim.trace.records import MembersChanged
+from sim.trace.wording import join_words
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,7 +13,6 @@ from itertools import groupby
 from operator import attrgetter
 from typing import Any
 
-from analysis.formatting import join_words
 from analysis.measures.facts import Facts
 from analysis.render.catalogue import fill
 from leadersim._explain.step import ChainStep, chain_step
@@ -22,6 +21,7 @@ from protocols.api import SECOND
 from sim.errors import UserError
 from sim.trace import records
 from sim.trace.records import Followed, Led, Narrated, Noted, Record, ServiceFollowed, ServiceLed
+from sim.trace.wording import join_words
 
 MAX_CLAUSES = 3
 """How many things that a node did in one instant make one sentence."""

@@ -7,7 +7,7 @@ from dataclasses import dataclass, fields
 from itertools import pairwise
 from typing import Any
 
-from analysis.formatting import format_count, format_duration, format_instant, format_seconds, join_words
+from analysis.formatting import format_count, format_duration, format_instant, format_seconds
 from analysis.render import (
     Answer,
     Block,
@@ -35,6 +35,7 @@ from leadersim._run.replay_command import flags, quoted
 from protocols.api import SECOND
 from sim.invariants import PROPERTIES
 from sim.scenario import Scenario
+from sim.trace.wording import join_words
 
 CHECKING_SEEDS = 300
 """With how many seeds the user is advised to try a mitigation."""

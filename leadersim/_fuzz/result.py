@@ -10,7 +10,7 @@ from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from analysis.formatting import format_count, join_words
+from analysis.formatting import format_count
 from analysis.render import (
     LABELS,
     Answer,
@@ -35,6 +35,7 @@ from sim.attempt import EXCEPTION
 from sim.errors import UserError
 from sim.steps.file import has_steps
 from sim.syntax.yaml_document import to_yaml
+from sim.trace.wording import join_words
 from sim.untrusted.files import read_file, write_text
 
 DRAWN_MAX = 150

@@ -6,7 +6,6 @@ from collections.abc import Mapping, Sequence
 from dataclasses import fields
 from typing import Any
 
-from analysis.formatting import join_words
 from analysis.render import Finding
 from analysis.render.catalogue import catalogue
 from protocols.api import SECOND, BrokenRule
@@ -14,6 +13,7 @@ from sim.errors import UserError
 from sim.run import topology_of
 from sim.scenario import Scenario
 from sim.syntax.quantities import write_flow_style, write_parameter
+from sim.trace.wording import join_words
 
 
 def rules_broken_by(scenario: Scenario) -> list[BrokenRule]:

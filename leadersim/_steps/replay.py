@@ -9,7 +9,7 @@ from pathlib import Path
 from traceback import walk_stack
 from typing import Any
 
-from analysis.formatting import format_count, join_words
+from analysis.formatting import format_count
 from analysis.render import (
     LABELS,
     Answer,
@@ -35,6 +35,7 @@ from sim.steps.file import StepFile
 from sim.syntax import yaml_document
 from sim.syntax.base import Context
 from sim.syntax.trust import Trust, Trusted
+from sim.trace.wording import join_words
 from sim.untrusted.file_kinds import FileKind
 
 

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from analysis.findings import ANOMALY_CODES
-from analysis.formatting import format_count, format_frequency, join_words
+from analysis.formatting import format_count, format_frequency
 from analysis.measures.columns import AT_LEAST, Row
 from analysis.render import LABELS, Answer, Conclusion, Displayed, Finding, Paragraph, Step, by_severity
 from analysis.sweep_files import Span
@@ -30,6 +30,7 @@ from protocols.api import SECOND
 from sim.errors import UserError
 from sim.run import topology_of
 from sim.syntax.trust import Trusted
+from sim.trace.wording import join_words
 
 if TYPE_CHECKING:
     import pandas as pd

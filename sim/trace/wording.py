@@ -14,14 +14,15 @@ def with_article(noun: str) -> str:
     return f"{article} {noun}"
 
 
-def join_words(words: Sequence[str]) -> str:
-    """Return a list of at least one item in words.
+def join_words(items: Sequence[str], conjunction: str = "and") -> str:
+    """Join words as a sentence does.
 
-    >>> join_words(["n1"]), join_words(["n1", "n2", "n3"])
-    ('n1', 'n1, n2 and n3')
+    >>> join_words(["n1"]), join_words(["n1", "n2", "n3"], "or")
+    ('n1', 'n1, n2 or n3')
     """
-    *first, last = words
-    return f"{', '.join(first)} and {last}" if first else last
+    if len(items) < 2:
+        return "".join(items)
+    return f"{', '.join(items[:-1])} {conjunction} {items[-1]}"
 
 
 def name_nodes(nodes: Sequence[str]) -> str:

@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from analysis.formatting import format_count, format_seconds, join_words
+from analysis.formatting import format_count, format_seconds
 from analysis.grouping import group_by
 from analysis.render import Block, Code, Column, Paragraph, Section, Table
 from leadersim._fuzz.services.search import Coverage, Failure, request_of
 from protocols.api import SECOND
 from sim.faults import fault_name
 from sim.syntax.yaml_document import to_yaml
+from sim.trace.wording import join_words
 
 _TITLES = {
     "progress": "No progress",
