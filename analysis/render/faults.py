@@ -1,6 +1,7 @@
 """Puts into words what a fault did, for the events of `run` and the chain of `explain`.
 
-A fault words its own clause before it acts. That clause is used only if the records bear it out.
+A fault words its own clause before it acts. If the records show that it did something else to the processes
+of its targets, they are only said to have been targeted, and each crash and pause gets a clause of its own.
 """
 
 from __future__ import annotations
@@ -10,10 +11,19 @@ from collections import Counter
 from collections.abc import Sequence
 from operator import attrgetter
 
+from analysis.formatting import format_duration
 from analysis.measures.facts import Facts
 from analysis.measures.interruptions import Interruption
-from sim.trace.records import Crashed, FaultContinued, FaultStarted, LinksCut, Paused, Started
+from sim.trace.records import Crashed, FaultContinued, FaultStarted, LinksCut, LinksHealed, Paused, Started
 from sim.trace.wording import join_words, name_nodes, were, with_article
+
+_ENDS = {
+    "power off": "lost power",
+    "stop": "was stopped",
+    "disk full": "ended because its disk was full",
+    "watchdog": "was reset by its watchdog",
+}
+"""What happened to a process, by the `cause` of its record `Crashed`. With any other cause, it crashed."""
 
 
 def describe_fault(fault: FaultStarted, facts: Facts) -> str:
@@ -23,14 +33,25 @@ def describe_fault(fault: FaultStarted, facts: Facts) -> str:
     targeted = were(fault.targets, f"targeted by {with_article(fault.noun)}")
     if fault.category in ("crash", "pause") and not is_told_by(fault, facts.interruptions_by(fault)):
         return targeted + _describe_earlier_interruptions(fault, facts)
+    if fault.category in ("slow", "admin") and (states := _describe_earlier_interruptions(fault, facts)):
+        return targeted + states
     if fault.category == "restart":
         started = {record.node for record in facts.of(Started) if record.at_ns == fault.at_ns}
         # A program that starts again on a node that stayed up leaves no record.
-        may_start_daemons = any(other.category == "daemon" for other in facts.of(FaultStarted))
-        if not (started.issuperset(fault.targets) or may_start_daemons):
+        for other in facts.of(FaultStarted):
+            if other.category == "daemon" and other.at_ns <= fault.at_ns:
+                started.update(other.targets)
+        if not started.issuperset(fault.targets):
             nodes = tuple(node for node in fault.targets if node in started)
             return f"{targeted}, which started {name_nodes(nodes)}"
     return fault.event
+
+
+def describe_interruption(start: Crashed | Paused) -> str:
+    """Return what happened to a process, as it follows the name of its node: "lost power"."""
+    if isinstance(start, Crashed):
+        return _ENDS.get(start.cause, "crashed")
+    return "froze" if start.frozen else "was paused"
 
 
 def is_told_by(fault: FaultStarted, interruptions: Sequence[Interruption]) -> bool:
@@ -54,7 +75,7 @@ def _is_announced(fault: FaultStarted, start: Crashed | Paused) -> bool:
 
 
 def _describe_earlier_interruptions(fault: FaultStarted, facts: Facts) -> str:
-    """Return the end of a clause for targets that were not running: " while n2 was already down"."""
+    """Return the end of a clause for targets that were not running: " (n2 was already down)"."""
     interruptions = facts.timeline.interruptions
     begun = interruptions[: bisect_right(interruptions, fault.at_ns, key=attrgetter("from_ns"))]
     states = []
@@ -63,21 +84,31 @@ def _describe_earlier_interruptions(fault: FaultStarted, facts: Facts) -> str:
         if last and last.fault is not fault and (last.to_ns is None or last.to_ns > fault.at_ns):
             state = "down" if isinstance(last.start, Crashed) else "paused"
             states.append(f"{node} was already {state}")
-    return f" while {join_words(states)}" if states else ""
+    return f" ({join_words(states)})" if states else ""
 
 
 def find_untold_cuts(facts: Facts) -> list[LinksCut]:
     """Return the cuts that no fault's own clause tells, such as those of the liveness check."""
     worded = {fault.fault for fault in facts.of(FaultStarted) if not fault.generic}
-    steps: list[FaultStarted | FaultContinued] = [*facts.of(FaultStarted), *facts.of(FaultContinued)]
-    told_ns = {step.at_ns for step in steps if step.fault in worded}
-    return [cut for cut in facts.of(LinksCut) if cut.at_ns not in told_ns]
+    untold, told_ns = [], None
+    for record in facts.run.records:
+        if isinstance(record, (FaultStarted, FaultContinued)):  # its effects follow it at once
+            told_ns = record.at_ns if record.fault in worded else None
+        elif isinstance(record, LinksCut) and record.at_ns != told_ns:
+            untold.append(record)
+    return untold
 
 
-def describe_cut(cut: LinksCut) -> str:
-    """Return a clause such as "links of n1 were cut"."""
+def describe_cut(cut: LinksCut, facts: Facts) -> str:
+    """Return a clause such as "links of n1 were cut for 2.0 s", with a duration if they healed together."""
     ends = Counter(node for link in cut.links for node in link)
     in_every_link = [node for node, count in ends.items() if count == len(cut.links)]
+    clause = f"links between {join_words(sorted(ends))} were cut"
     if len(in_every_link) == 1:
-        return f"links of {in_every_link[0]} were cut"
-    return f"links between {join_words(sorted(ends))} were cut"
+        clause = f"links of {in_every_link[0]} were cut"
+    links, heals = set(cut.links), facts.of(LinksHealed)
+    later = heals[bisect_right(heals, cut.at_ns, key=attrgetter("at_ns")) :]
+    heal = next((heal for heal in later if not links.isdisjoint(heal.links)), None)
+    if heal is None or not links.issubset(heal.links):
+        return clause
+    return f"{clause} for {format_duration(heal.at_ns - cut.at_ns)}"

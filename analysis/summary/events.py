@@ -18,7 +18,13 @@ from analysis.measures.interruptions import Interruption
 from analysis.measures.outages import Outage
 from analysis.render import Block, Column, Paragraph, Table
 from analysis.render.downtime import downtime_of, remarks_on
-from analysis.render.faults import describe_cut, describe_fault, find_untold_cuts, is_told_by
+from analysis.render.faults import (
+    describe_cut,
+    describe_fault,
+    describe_interruption,
+    find_untold_cuts,
+    is_told_by,
+)
 from analysis.render.finding import violation_code
 from analysis.render.lanes import first_anomalies
 from protocols.api import SECOND
@@ -81,7 +87,7 @@ def events(facts: Facts, brief: bool = False) -> list[Event]:
     untold = {outage.from_ns: outage for outage in facts.outages}
     by_fault: dict[int, list[Event]] = {id(span.start): [] for span in facts.faults}
     interruptions = {(hit.node, hit.from_ns): hit for hit in _find_separate_interruptions(facts)}
-    found = [Event(cut.at_ns, describe_cut(cut)) for cut in find_untold_cuts(facts)]
+    found = [Event(cut.at_ns, describe_cut(cut, facts)) for cut in find_untold_cuts(facts)]
     for refusal in facts.of(StartRefused):
         found.append(Event(refusal.at_ns, f"{refusal.node} could not start", (refusal.reason,), SECOND))
     for change in facts.leader_changes:
@@ -132,7 +138,7 @@ def _find_separate_interruptions(facts: Facts) -> Iterator[Interruption]:
 
 
 def _interruption(interruption: Interruption) -> Event:
-    verb = "crashed" if isinstance(interruption.start, Crashed) else "was paused"
+    verb = describe_interruption(interruption.start)
     ending = _describe_end(interruption, interruption.from_ns)
     return Event(interruption.from_ns, f"{interruption.node} {verb}{ending}")
 
@@ -153,7 +159,8 @@ def _describe_span(span: FaultSpan, facts: Facts) -> str:
     clause = describe_fault(fault, facts)
     # The duration of a crash or a pause would be taken for that of its interruptions. That of `lose` includes
     # the wait for the reply, and its clause states the isolation.
-    has_duration = not (fault.missed or fault.category in ("crash", "pause") or fault.action == "lose")
+    has_interrupted = fault.category in ("crash", "pause") and bool(interruptions)
+    has_duration = not (fault.missed or has_interrupted or fault.action == "lose")
     if has_duration and fault.at_ns < span.to_ns < facts.duration_ns:
         return f"{clause} for {format_duration(span.to_ns - fault.at_ns)}"
     return clause
@@ -220,7 +227,7 @@ def _leader_change(change: LeaderChange, facts: Facts, outage: Outage | None, br
     if change.cause == "unknown":
         effects.append("cause unknown")
     weight = change.to_ns - change.from_ns if change.recovered else inf
-    what = f"{old} was replaced" if new and new.node != old else f"{old} lost its role"
+    what = f"a change of leader from {old} began"  # at the onset, it may still lead for a long time
     if change.from_last_contact and change.onset_ns == change.last_contact_ns:
         what = f"last contact with the leader {old}"
     return Event(change.onset_ns, what, tuple(effects), weight)

@@ -10,26 +10,22 @@ from analysis.measures.facts import Facts
 from analysis.measures.fault_history import FaultSpan
 from analysis.measures.interruptions import Interruption
 from analysis.measures.state_history import instants
-from analysis.render.faults import describe_cut, describe_fault, find_untold_cuts, is_told_by
+from analysis.render.faults import (
+    describe_cut,
+    describe_fault,
+    describe_interruption,
+    find_untold_cuts,
+    is_told_by,
+)
 from leadersim._explain.step import ChainStep, chain_step
 from leadersim._explain.traffic import between
 from protocols.api import SECOND
 from sim.trace.cluster_state import State
-from sim.trace.records import Crashed, FaultStarted, Resumed, Started
+from sim.trace.records import Crashed, FaultStarted, Paused, Resumed, Started
 from sim.trace.wording import join_words
 
 MAX_OCCURRENCES = 2
 """How many occurrences of one entry of `faults:` are shown. They are the latest ones."""
-_EVENTS = {
-    "crashed": "{node} crashed",
-    "paused": "{node} was paused",
-    "restarted": "{node} restarted",
-    "resumed": "{node} resumed",
-    "watchdog": "{node} was reset by its watchdog",
-    "out-of-space": "{node} ended because its disk was full",
-}
-_CRASHES = {"crash": "crashed", "watchdog": "watchdog", "disk full": "out-of-space"}
-"""The event for each cause of a crash. An exit has its own record, and a stop is a fault."""
 
 
 def fault_steps(
@@ -70,8 +66,9 @@ def _tell_start(fault: FaultStarted, event: str) -> ChainStep:
     return chain_step(fault.at_ns, "chain-fault", "{event}", event=event)
 
 
-def _node_step(at_ns: int, event: str, node: str) -> ChainStep:
-    return chain_step(at_ns, f"chain-{event}", _EVENTS[event], node=node)
+def _tell_interruption(start: Crashed | Paused) -> ChainStep:
+    key = "chain-crashed" if isinstance(start, Crashed) else "chain-paused"
+    return chain_step(start.at_ns, key, "{node} " + describe_interruption(start), node=start.node)
 
 
 def _tell_effects(facts: Facts, span: FaultSpan, from_ns: int, to_ns: int) -> Iterator[ChainStep]:
@@ -83,8 +80,7 @@ def _tell_effects(facts: Facts, span: FaultSpan, from_ns: int, to_ns: int) -> It
     begun = [hit for hit in interruptions if hit.from_ns <= to_ns]
     during = [hit for hit in begun if hit.to_ns is None or hit.to_ns >= from_ns]
     for hit in during or begun[-1:]:
-        event = _CRASHES.get(hit.start.cause, "crashed") if isinstance(hit.start, Crashed) else "paused"
-        yield _node_step(hit.from_ns, event, hit.node)
+        yield _tell_interruption(hit.start)
         yield from _tell_return(hit, hit.node)
     if span.was_undone:
         yield _tell_end(span)
@@ -93,9 +89,9 @@ def _tell_effects(facts: Facts, span: FaultSpan, from_ns: int, to_ns: int) -> It
 def _tell_return(interruption: Interruption, nodes: str) -> Iterator[ChainStep]:
     match interruption.end:
         case Started(at_ns=at_ns):
-            yield _node_step(at_ns, "restarted", nodes)
+            yield chain_step(at_ns, "chain-restarted", "{node} restarted", node=nodes)
         case Resumed(at_ns=at_ns):
-            yield _node_step(at_ns, "resumed", nodes)
+            yield chain_step(at_ns, "chain-resumed", "{node} resumed", node=nodes)
 
 
 def _tell_end(span: FaultSpan) -> ChainStep:
@@ -112,11 +108,12 @@ def unlisted_steps(facts: Facts, from_ns: int, to_ns: int) -> Iterator[ChainStep
     """Yield the crashes and cuts that no fault's steps tell, such as those of the liveness check."""
     by_faults = {(hit.node, hit.from_ns) for hit in facts.timeline.interruptions if hit.fault}
     for crash in between(facts.of(Crashed), from_ns, to_ns):
-        if crash.cause in _CRASHES and (crash.node, crash.at_ns) not in by_faults:
-            step = _node_step(crash.at_ns, _CRASHES[crash.cause], crash.node)
+        # An exit has its own record, and a stop is a fault.
+        if crash.cause not in ("exit", "stop") and (crash.node, crash.at_ns) not in by_faults:
+            step = _tell_interruption(crash)
             yield replace(step, position=facts.run.records.index(crash))
     for cut in between(find_untold_cuts(facts), from_ns, to_ns):
-        yield chain_step(cut.at_ns, "chain-links-cut", "{event}", event=describe_cut(cut))
+        yield chain_step(cut.at_ns, "chain-links-cut", "{event}", event=describe_cut(cut, facts))
 
 
 def quorum_steps(facts: Facts, from_ns: int, to_ns: int) -> Iterator[ChainStep]:

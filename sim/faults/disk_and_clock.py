@@ -66,7 +66,7 @@ class _ToDisks(_OneOf):
 _DISK_WORDS = {  # for each kind: the name of the fault, and what the disk did
     "stall": ("disk stall", "stalled"),
     "fsync": ("fsyncs", "became slow"),
-    "next_fsync": ("one fsync", "delayed an fsync"),
+    "next_fsync": ("one fsync", "became slow for the next fsync"),
     "full": ("full disk", "filled up"),
     "lying": ("fsyncs without effect", "stopped making writes durable"),
     "corrupt": ("disk corruption", "became corrupt"),

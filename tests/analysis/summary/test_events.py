@@ -96,7 +96,7 @@ def test_a_target_that_was_down_is_not_said_to_be_paused() -> None:
     }
 
     assert tell({"at": "2s", "crash": "n2"}, pause)[1:] == [
-        "n1 and n2 were targeted by a process pause while n2 was already down",
+        "n1 and n2 were targeted by a process pause (n2 was already down)",
         "n1 was paused for 2.0 s",
     ]
 
@@ -132,6 +132,56 @@ class LateCut(Fault):
 
 def test_the_cuts_of_a_fault_without_its_own_words_are_told() -> None:
     fault: dict[str, object] = {"at": "2s", "name": f"{__name__}:LateCut"}
+    unrelated: dict[str, object] = {"at": "4s", "clock": {"of": "n3", "step": "1s"}}
 
-    assert "links of n1 were cut" in tell(fault)
+    assert "links of n1 were cut for 1.0 s" in tell(fault, unrelated)
     assert [step.at_ns for step in unlisted_steps(simulate(fault), 0, 20 * SECOND)] == [4 * SECOND]
+
+
+def test_a_leader_is_not_said_to_be_replaced_while_its_lease_lasts() -> None:
+    late = {"at": "40s", "name": f"{__name__}:LateIsolation", "nodes": "leader"}
+    result = leadersim.run({"duration": "90s", "protocol": "database-row", "faults": [late]})
+    (change,) = result.metrics.facts.leader_changes
+
+    told = [event.what for event in events(result.metrics.facts) if event.at_ns == 42 * SECOND]
+
+    assert told[-1] == f"a change of leader from {change.old.node} began"
+
+
+class LateIsolation(Fault):
+    """Cut the target off from the database two seconds after the fault has begun, for a minute."""
+
+    nodes: Targets
+
+    def begin(self, on: ActiveFault) -> Steps:
+        yield on.env.timeout(2 * SECOND)
+        on.cut([(on.targets[0], "s1")], "drop")
+        yield on.env.timeout(60 * SECOND)
+
+
+@pytest.mark.parametrize(("action", "verb"), [("stop", "was stopped"), ("power_off", "lost power")])
+def test_a_node_that_is_told_by_itself_keeps_the_cause_of_its_end(action: str, verb: str) -> None:
+    told = tell({"at": "2s", action: ["n1", "n2"]}, {"at": "5s", "restart": "n1"})
+
+    assert f"n1 {verb}, back after 3.0 s" in told
+
+
+def test_a_slowdown_of_a_node_that_is_down_says_so() -> None:
+    told = tell({"at": "2s", "crash": "n1"}, {"at": "3s", "slow": "n1", "factor": "2x", "for": "2s"})
+
+    assert told[1] == "n1 was targeted by a slowdown (n1 was already down) for 2.0 s"
+
+
+def test_a_pause_that_only_prolongs_another_has_its_own_duration() -> None:
+    second: dict[str, object] = {"when": {"event": "paused"}, "delay": "1s", "pause": "n1", "for": "5s"}
+
+    assert tell({"at": "2s", "pause": "n1", "for": "2s"}, second) == [
+        "n1 was paused for 6.0 s",
+        "n1 was targeted by a process pause (n1 was already paused) for 5.0 s",
+    ]
+
+
+def test_a_restart_may_follow_a_crash_by_a_custom_fault() -> None:
+    own: dict[str, object] = {"at": "2s", "name": f"{__name__}:RollingRestart", "rolling_restart": "n1"}
+
+    assert "n1 crashed, back after 1.0 s" in tell(own, {"at": "3s", "restart": "n1"})
