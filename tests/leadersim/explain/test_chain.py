@@ -305,12 +305,17 @@ def test_of_a_recurring_fault_only_the_occurrence_that_matters_is_told() -> None
     assert only(chain, "fault").at_ns == 8 * SECOND
 
 
-@pytest.mark.parametrize(("action", "key"), [("isolate", "links-cut"), ("crash", "crashed")])
-def test_the_fault_of_the_liveness_check_is_told(action: str, key: str) -> None:
+@pytest.mark.parametrize(
+    ("action", "key", "text"),
+    [("isolate", "links-cut", "links of {} were cut"), ("crash", "crashed", "{} crashed")],
+)
+def test_the_fault_of_the_liveness_check_is_told(action: str, key: str, text: str) -> None:
     check = f"liveness: {{heal_at: 1s, settle: 1s, within: 2s, {action}: leader}}"
     chain = chain_of(f"duration: 5s\nprotocol: {{name: raft, nodes: 3}}\n{check}")
 
-    assert only(chain, key, node=chain[0].fields["node"]).at_ns == 2 * SECOND
+    step = only(chain, key)
+    assert step.at_ns == 2 * SECOND
+    assert step.text == text.format(chain[0].fields["node"])
 
 
 def test_nodes_have_the_names_of_the_scenario() -> None:
