@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Hashable, Iterable
+from collections.abc import Hashable
 from dataclasses import fields, replace
 
 from analysis.grouping import group_by
@@ -29,8 +29,9 @@ _IN_DOUBT: dict[CountSource, CountSource] = {"peers": "guess", "initial": "minim
 """What a configured number of members is still worth if it may be overridden."""
 
 
-def group_members(drafts: Iterable[Draft], processes: list[ConfiguredProcess]) -> list[list[Draft]]:
+def group_members(drafts: list[Draft], processes: list[ConfiguredProcess]) -> list[list[Draft]]:
     """Return the members of each cluster."""
+    _join_overlapping_lists(drafts)
     found: dict[Hashable, list[Draft]] = {}
     containers: dict[Hashable, Draft] = {}
     for number, draft in enumerate(drafts):
@@ -47,6 +48,28 @@ def group_members(drafts: Iterable[Draft], processes: list[ConfiguredProcess]) -
     count_processes(list(found.values()), processes)
     link(list(found.values()), processes)
     return list(found.values())
+
+
+def _join_overlapping_lists(drafts: list[Draft]) -> None:
+    """Make one cluster of the members whose lists of voters differ, but have a voter in common."""
+    clusters: set[frozenset[tuple[str, str]]] = set()
+    for voters in {draft.listed_voters for draft in drafts}:
+        overlapping = {cluster for cluster in clusters if cluster & voters}
+        clusters = (clusters - overlapping) | {voters.union(*overlapping)}
+    for cluster in clusters:
+        members = [draft for draft in drafts if draft.listed_voters & cluster]
+        if all(member.listed_voters == cluster for member in members):
+            continue
+        founding_lists = {member.listed_voters for member in members if not member.has_joined}
+        has_every_file = len(members) == max(len(member.peers) for member in members)
+        for member in members:
+            member.cluster = cluster
+            # Any list may be out of date, so it gives the size only if the number of files agrees.
+            member.counts = [
+                replace(count, source="initial" if has_every_file else "minimum") for count in member.counts
+            ]
+            if len(founding_lists) > 1:
+                member.doubt("the members list different voters; give all the same list", ["members"])
 
 
 def _identify_unread_cluster(draft: Draft) -> Hashable:

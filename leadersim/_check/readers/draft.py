@@ -98,6 +98,8 @@ class Draft(ConfiguredElection):
         addresses: The hosts of the members, or for Sentinel of the Redis servers, as far as they are written.
         listens_on: The host and the port of a sentinel, if its file names a particular machine.
         peers: The host of each voter that it lists, or tries to join.
+        listed_voters: Its list of voters as written, each with the scope in which the address is unique.
+        has_joined: Whether that list is only the state of the cluster on the day on which it joined.
         endpoints: The hosts at which it reaches its coordinator.
         uses: A member of its coordinator, if the same deployment describes that.
         switch: The setting that turns the election on, if several replicas need it.
@@ -120,6 +122,8 @@ class Draft(ConfiguredElection):
     addresses: list[str] = field(default_factory=list)
     listens_on: tuple[str, str] | None = None
     peers: list[str] = field(default_factory=list)
+    listed_voters: frozenset[tuple[str, str]] = frozenset()
+    has_joined: bool = False
     endpoints: list[str] = field(default_factory=list)
     uses: Draft | None = None
     switch: str = ""

@@ -159,14 +159,18 @@ def _count_members(draft: Draft, entries: dict[str, ConfigEntry]) -> None:
     is_static_pod = process and process.name.startswith("kube-system/etcd")  # as kubeadm writes it
     if advertised := entries.get("advertise-client-urls"):
         draft.addresses = hosts_in(advertised.node)
+    is_service = process and process.image and not process.workload  # each Compose file is a cluster
+    scope = draft.location.file if is_service else draft.document.namespace
     if len(pairs) > 1:
-        is_service = process and process.image and not process.workload  # each Compose file is a cluster
-        draft.cluster = frozenset(pairs), draft.location.file if is_service else draft.document.namespace
+        draft.cluster = frozenset(pairs), scope
     if names and is_plain:
         if problem := entries["initial-cluster"].node.problem:
             draft.doubt("" if UNKNOWN in listed else f"the list of members {problem}", ["members"])
-        has_joined = state == "existing" or is_static_pod
-        draft.count(len(names), "minimum" if has_joined else "peers", entries["initial-cluster"].location)
+        draft.listed_voters = frozenset((scope, "".join(pair)) for pair in pairs)
+        draft.has_joined = state == "existing" or bool(is_static_pod)
+        draft.count(
+            len(names), "minimum" if draft.has_joined else "peers", entries["initial-cluster"].location
+        )
         draft.peers = hosts_in(*{name: ConfigNode(url) for name, _, url in pairs}.values())
     elif not listed and process and _starts_alone(process):
         draft.count(1, "peers")

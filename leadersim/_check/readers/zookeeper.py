@@ -168,6 +168,8 @@ def _count(draft: Draft, servers: list[str]) -> None:
     draft.count(max(1, len(voters)), "peers" if servers else "initial")
     if len(servers) > 1:  # each server may list itself as 0.0.0.0
         draft.cluster = draft.cluster or (len(servers) if "0.0.0.0" in draft.peers else frozenset(servers))
+    if not draft.process and "0.0.0.0" not in draft.peers:
+        draft.listed_voters = frozenset((draft.document.namespace, voter) for voter in voters)
     if observers := len(servers) - len(voters):
         draft.notes.append(f"observers do not vote and are not simulated; the file lists {observers}")
 

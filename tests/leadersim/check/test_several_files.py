@@ -1,0 +1,62 @@
+"""A deployment gets the same answer however it is spread over files and hosts."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from leadersim._check.election import ConfiguredElection
+from leadersim._check.readers import read
+from tests.leadersim.check.test_doubts import check, find_doubts
+from tests.leadersim.check.test_members import peers
+from tests.leadersim.check.test_statements import write
+
+CONSUL = "server = true\nbootstrap_expect = 3"
+ACL = "acl { enabled = true }"
+PATRONI = "scope: s\nrestapi: {listen: 'localhost:1'}\netcd3: {host: e}\n"
+BOOTSTRAP = "bootstrap: {dcs: {loop_wait: 5}}\n"
+
+
+@pytest.fixture(autouse=True)
+def _in_a_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+
+
+def read_one(files: dict[str, str]) -> ConfiguredElection:
+    write(files)
+    (election,) = read(files).elections
+    return election
+
+
+def copy_to_hosts(name: str, text: str) -> dict[str, str]:
+    return {f"{host}/{name}": text for host in "abc"}
+
+
+@pytest.mark.parametrize("hosts", ["ab", "abc", "abcde"])
+def test_members_of_etcd_that_joined_one_by_one_are_one_cluster(hosts: str) -> None:
+    files = {
+        f"{host}.yml": f"initial-cluster: {peers(*hosts[: index + 1])}\n"
+        f"initial-cluster-state: {'existing' if index else 'new'}"
+        for index, host in enumerate(hosts)
+    }
+    assert read_one(files).members == len(hosts)
+
+
+def test_a_member_of_etcd_that_replaced_another_does_not_enlarge_the_cluster() -> None:
+    files = {f"{host}.yml": f"initial-cluster: {peers(*'abc')}" for host in "ab"}
+    files["d.yml"] = f"initial-cluster: {peers(*'abd')}\ninitial-cluster-state: existing"
+    assert read_one(files).members == 3
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        f"initial-cluster: {peers(*'ab')},c=http://HOST:2380",
+        "initLimit=5\nsyncLimit=2\nserver.1=a:1:2\nserver.2=b:1:2\nserver.3=HOST:1:2",
+    ],
+)
+def test_founders_that_list_different_voters_are_one_cluster_of_uncertain_size(text: str) -> None:
+    files = {"a": text.replace("HOST", "c"), "b": text.replace("HOST", "d")}
+    assert read_one(files).size.known.is_guess
+    assert find_doubts(check(files)) == {"members"}
