@@ -73,6 +73,11 @@ def _read_process(process: ConfiguredProcess, files: list[ConfigDocument]) -> Dr
     if process.executable == "etcd" and (process.subcommand or "--" in process.arguments):
         reason = "etcd accepts only flags, but gets another argument; check the quotes and the line ends"
         draft.refuse("unresolved", reason, missing=_KEYS)
+    written = (flag._replace(name=flag.name.lstrip("-")) for flag in process.flags)
+    if process.executable == "etcd" and (misspelled := draft.ignore_misspelled(written, UNITS)):
+        draft.refuse(
+            "invalid", "etcd rejects a flag that it does not know; correct it", misspelled[0].location
+        )
     if config := process.flag("config-file") or process.variable("ETCD_CONFIG_FILE"):
         for name, entry in [*flags.items(), *variables.items()]:
             if name in UNITS:

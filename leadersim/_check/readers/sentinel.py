@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 import shlex
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Container, Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from itertools import takewhile
@@ -59,6 +59,25 @@ _SENTINEL = re.compile(
     r"|known-(?:sentinel|replica|slave))\s)",
     re.IGNORECASE,
 )
+_ARGUMENT_COUNTS = {
+    **dict.fromkeys((
+        "announce-hostnames", "announce-ip", "announce-port", "current-epoch", "deny-scripts-reconfig",
+        "myid", "resolve-hostnames", "sentinel-pass", "sentinel-user",
+    ), (1,)),
+    **dict.fromkeys((
+        "auth-pass", "auth-user", "client-reconfig-script", "config-epoch", "down-after-milliseconds",
+        "failover-timeout", "leader-epoch", "master-reboot-down-after-period", "notification-script",
+        "parallel-syncs", "primary-reboot-down-after-period",
+    ), (2,)),
+    "known-replica": (3,),
+    "known-sentinel": (3, 4),
+    "monitor": (4,),
+    "rename-command": (3,),
+}  # fmt: skip
+"""The options of `sentinelHandleConfiguration`. Of several arguments, the first is the name of a master."""
+_UNRECOGNIZED = 'Sentinel rejects this line ("Unrecognized sentinel configuration statement")'
+_NO_SUCH_MASTER = 'Sentinel rejects this line ("No such master with specified name")'
+_WRONG_COUNT = f"{_UNRECOGNIZED}: it has the wrong number of arguments, and a comment needs a line of its own"
 _END_OF_ARGUMENTS = re.compile(r"""["';>&|\n]|\\n| --""")
 _SERVER = re.compile(
     r"min-replicas-.*|append(only|fsync)|save|include|replica(of|-priority)|masterauth|dbfilename|maxmemory.*|repl-\w+-?\w*"
@@ -101,7 +120,7 @@ def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) ->
             drafts += _read_masters(
                 document,
                 lines,
-                _parse_directives(texts.get(document, [])),
+                texts.get(document, []),
                 _collect_servers(document, own, servers),
             )
         resources = (trail for trail in document.trails if trail[-1][1]["kind"].text == "RedisFailover")
@@ -306,19 +325,25 @@ def _group_by_master(
 def _read_masters(
     document: ConfigDocument,
     statements: list[list[ConfigNode]],
-    directives: Directives,
+    text: list[ConfigNode],
     servers: list[Directives],
 ) -> Iterator[Draft]:
+    directives = _parse_directives(text)
     masters, strays = _group_by_master(statements)
+    knows_masters = "include" not in directives and not any(is_placeholder(words[1]) for words in statements)
+    rejections = [
+        (reason, line.location)
+        for line in text
+        if (reason := _explain_rejection(line, masters if knows_masters else None))
+    ]
     for master, lines in masters.items():
         name = printable(master).strip(".")
         draft = Draft.of("sentinel", document, name, lines[0][0].location)
         _identify(draft, master, lines, directives)
         entries = _read_options(draft, lines)
         if strays:
-            why = 'Sentinel rejects this line ("No such master with specified name")'
             fix = f"replace {printable(strays[0].text)} with a name that is monitored, such as {name}"
-            draft.refuse("invalid", f"{why}; {fix}", strays[0].location)
+            draft.refuse("invalid", f"{_NO_SUCH_MASTER}; {fix}", strays[0].location)
         elif "quorum" not in entries:
             draft.refuse(
                 "unresolved",
@@ -327,6 +352,8 @@ def _read_masters(
             )
         elif sum(words[0].text.lower() == "monitor" for words in lines) > 1 and not _is_command(document):
             draft.refuse("invalid", 'Sentinel rejects a second `sentinel monitor` ("Duplicate master name")')
+        elif rejections and not _is_command(document):
+            draft.refuse("invalid", *rejections[0])
         if include := directives.get("include"):
             # Only `sentinel monitor` sets the quorum, and Sentinel rejects a second one.
             keys = [
@@ -339,6 +366,25 @@ def _read_masters(
         yield _read(draft, entries, names | {"quorum": "quorum"}, SPACED, servers)
 
 
+def _explain_rejection(line: ConfigNode, masters: Container[str] | None) -> str:
+    """Return why Sentinel does not start with a line, or "". No word is quoted, as any may be a password."""
+    words = [word.text for word in _split(line)]
+    if len(words) < 2 or is_placeholder(line.with_text(" ".join(words[1:]))):
+        return ""
+    directive, option, arguments = words[0].lower(), _normalise(words[1]), words[2:]
+    if directive in _NAMES.values():
+        return 'Sentinel rejects this line ("Bad directive"); its options begin with the word `sentinel`'
+    if directive != "sentinel":
+        return ""
+    if option not in _ARGUMENT_COUNTS:
+        return f"{_UNRECOGNIZED}: a file has no such option; correct or remove it"
+    if len(arguments) not in _ARGUMENT_COUNTS[option]:
+        return _WRONG_COUNT
+    if masters and len(arguments) > 1 and arguments[0] not in masters:
+        return f"{_NO_SUCH_MASTER}; use a name that is monitored"
+    return ""
+
+
 def _read_options(draft: Draft, lines: list[list[ConfigNode]]) -> dict[str, ConfigEntry]:
     entries: dict[str, ConfigEntry] = {}
     for option, _, *arguments in lines:
@@ -346,12 +392,7 @@ def _read_options(draft: Draft, lines: list[list[ConfigNode]]) -> dict[str, Conf
         if word.startswith("known-"):
             continue
         if len(arguments) != (3 if word == "monitor" else 1) and not any(map(is_placeholder, arguments)):
-            why = "it has the wrong number of arguments, and a comment needs a line of its own"
-            draft.refuse(
-                "invalid",
-                f'Sentinel rejects this line ("Unrecognized sentinel configuration statement"): {why}',
-                option.location,
-            )
+            draft.refuse("invalid", _WRONG_COUNT, option.location)
         elif arguments:
             key = "quorum" if word == "monitor" else word.replace("-", "_")
             entries[key] = ConfigEntry(word, arguments[-1])

@@ -8,6 +8,7 @@ import pytest
 
 from leadersim._check.election import ConfiguredElection
 from leadersim._check.readers import read
+from tests.leadersim.check.test_database_readers import MONITOR
 from tests.leadersim.check.test_doubts import check, find_doubts
 from tests.leadersim.check.test_members import peers
 from tests.leadersim.check.test_statements import write
@@ -60,3 +61,30 @@ def test_founders_that_list_different_voters_are_one_cluster_of_uncertain_size(t
     files = {"a": text.replace("HOST", "c"), "b": text.replace("HOST", "d")}
     assert read_one(files).size.known.is_guess
     assert find_doubts(check(files)) == {"members"}
+
+
+@pytest.mark.parametrize(
+    "line",
+    ["sentinel quorum m 4", "sentinel failover-timeout m", "sentinel auth-pass x y", "failover-timeout m 4"],
+)
+def test_a_line_with_which_sentinel_does_not_start_is_an_error(line: str) -> None:
+    assert read_one({"s.conf": f"{MONITOR}include b.conf", "b.conf": line}).status == "invalid"
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "sentinel",
+        'SENTINEL announce-ip ""',
+        "sentinel auth-pass m 'a b'",
+        "sentinel auth-pass m a\\",
+        "sentinel rename-command m a b",
+        "rename-command CONFIG b",
+    ],
+)
+def test_a_line_with_which_sentinel_starts_is_no_error(line: str) -> None:
+    assert read_one({"s.conf": MONITOR + line}).status == "ok"
+
+
+def test_a_misspelled_flag_of_etcd_is_an_error() -> None:
+    assert read_one({"e.sh": "etcd --election-timout=5000"}).status == "invalid"
