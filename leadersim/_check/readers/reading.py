@@ -83,7 +83,7 @@ def _find_used_files(
     if not drafts:
         return set()
     systems = {draft.system for draft in drafts} - {""}
-    places = [draft.location for draft in drafts]
+    places = [place for draft in drafts for place in (draft.location, draft.document.location)]
     places += [process.location for draft in drafts for process in draft.processes]
     places += [
         process.location for process in processes if process.has_contributed or process.system in systems

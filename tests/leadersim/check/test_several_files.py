@@ -11,6 +11,7 @@ from leadersim._check.readers import read
 from tests.leadersim.check.test_database_readers import MONITOR
 from tests.leadersim.check.test_doubts import check, find_doubts
 from tests.leadersim.check.test_members import peers
+from tests.leadersim.check.test_named_files import DOWN
 from tests.leadersim.check.test_statements import write
 
 CONSUL = "server = true\nbootstrap_expect = 3"
@@ -88,3 +89,7 @@ def test_a_line_with_which_sentinel_starts_is_no_error(line: str) -> None:
 
 def test_a_misspelled_flag_of_etcd_is_an_error() -> None:
     assert read_one({"e.sh": "etcd --election-timout=5000"}).status == "invalid"
+
+
+def test_a_file_that_begins_with_an_include_contributes() -> None:
+    assert check({"s.conf": f"include b.conf\n{MONITOR}", "b.conf": DOWN.format(9000)}).status == "pass"
