@@ -57,6 +57,17 @@ class Unreadable(Exception):
     """A file cannot be read. Its arguments are the `Location`, and the reason with the fix."""
 
 
+class AmbiguousFile(Exception):
+    """A file refers to another, of which several hosts have their own. The arguments are as above."""
+
+    def __init__(self, referrer: Location, name: str) -> None:
+        super().__init__(
+            Location(referrer.file),
+            f"this is read together with {printable(name)}, of which several were named; put a copy of this "
+            "file beside each, and name the copies instead",
+        )
+
+
 @dataclass(slots=True)
 class Budget:
     """The work that one file may cause. Aliases can make that far more than its size suggests."""
@@ -178,6 +189,11 @@ class ConfigDocument:
         return [ConfigNode(line, self.at(index)) for index, line in enumerate(self.lines)]
 
     @property
+    def is_file(self) -> bool:
+        """Whether it is a file or one of its YAML documents, and not inside another document."""
+        return not self.outer and self.name == Path(self.location.file).name
+
+    @property
     def is_script(self) -> bool:
         """Whether its name or its first line shows that it is a script."""
         return self.name.endswith((".sh", ".bash")) or "".join(self.lines[:1]).startswith("#!")
@@ -186,6 +202,9 @@ class ConfigDocument:
         """Return the document that a path in this one refers to, if it is clear which that is.
 
         An absolute path is that on another machine, so only the name of its file has to match.
+
+        Raises:
+            AmbiguousFile: Several of the named files match equally well.
         """
         named = [other for other in documents if other.name == Path(path).name and other is not self]
         target = os.path.abspath(Path(self.location.file).parent / path)
@@ -193,6 +212,8 @@ class ConfigDocument:
         is_elsewhere = not (os.path.lexists(target) or re.match(r"(\./)?\w[^/]*/", path))
         if not found and (path.startswith(("/", UNKNOWN)) or self.outer or is_elsewhere):
             found = self.nearest([other for other in named if other.owner == self.owner] or named)
+        if len({other.location.file for other in found if other.is_file}) > 1:
+            raise AmbiguousFile(self.location, found[0].name)
         return found[0] if len(found) == 1 else None
 
     @property

@@ -20,6 +20,7 @@ from typing import NamedTuple
 from leadersim._check.election import Location
 from leadersim._check.readers.documents import (
     UNKNOWN,
+    AmbiguousFile,
     Budget,
     ConfigDocument,
     ConfigNode,
@@ -204,7 +205,10 @@ class ConfiguredProcess:
     def has_file(self, documents: list[ConfigDocument], path: str) -> bool:
         """Return whether a file was passed. In a ConfigMap, one without any setting is not a document."""
         name = self.sources.get(basename(path), basename(path))
-        return bool(self.files(documents, path) or (self.workload and self.workload.file(name)))
+        try:
+            return bool(self.files(documents, path) or (self.workload and self.workload.file(name)))
+        except AmbiguousFile:  # it was passed once for each host
+            return True
 
     def hosts(self, source: ConfigDocument | ConfiguredProcess) -> bool:
         """Return whether a draft's source is this process, or a document that its container has."""
@@ -572,7 +576,7 @@ def _find_drop_ins(unit: ConfigDocument, documents: list[ConfigDocument]) -> lis
     """Return the drop-ins of a unit in their order. One outside a folder `NAME.d` is for the nearest unit."""
     parts = [document for document in documents if _is_unit(document)]
     units = [part for part in parts if not part.name.endswith(".conf")]
-    found = []
+    found: list[ConfigDocument] = []
     for part in (part for part in parts if part not in units):
         folder = Path(part.location.file).parent
         if folder.suffix == ".d":
@@ -580,6 +584,8 @@ def _find_drop_ins(unit: ConfigDocument, documents: list[ConfigDocument]) -> lis
         else:
             is_own = part.nearest(units) == [unit]
         if is_own:
+            if any(other.name == part.name for other in found):
+                raise AmbiguousFile(unit.location, folder.name if folder.suffix == ".d" else part.name)
             part.used = True
             found.append(part)
     return sorted(found, key=lambda part: part.name)

@@ -9,7 +9,7 @@ from collections.abc import Iterable
 from leadersim._check.election import EtcdMetrics, FileFinding, Location, Options, ParsedFiles
 from leadersim._check.readers import etcd, hashicorp, kubernetes, patroni, sentinel, unread, zookeeper
 from leadersim._check.readers.completion import assign_statements, complete_all, group_members
-from leadersim._check.readers.documents import Unreadable
+from leadersim._check.readers.documents import AmbiguousFile, Unreadable
 from leadersim._check.readers.draft import Draft
 from leadersim._check.readers.files import STDIN, InputFile, read_files
 from leadersim._check.readers.processes import ConfiguredProcess, find_processes
@@ -38,7 +38,12 @@ def read(
     files = read_files(os.fspath(path) for path in paths)
     metrics = {file: scrape for file in files if (scrape := _read_metrics(file))}
     files = [file for file in files if file not in metrics]
-    clusters, processes = _find_clusters(files)
+    try:
+        clusters, processes = _find_clusters(files)
+    except (AmbiguousFile, Unreadable) as error:  # without this file, the others would be misread
+        location, reason = error.args
+        refusal = FileFinding("unreadable-file", {"reason": f"{reason}."}, location=location)
+        return ParsedFiles((), (), (refusal,), options)
     assign_statements(
         clusters, statements, is_strict=not is_earlier and not any(file.errors for file in files)
     )

@@ -11,7 +11,7 @@ from leadersim._check.readers import read
 from tests.leadersim.check.test_database_readers import MONITOR
 from tests.leadersim.check.test_doubts import check, find_doubts
 from tests.leadersim.check.test_members import peers
-from tests.leadersim.check.test_named_files import DOWN
+from tests.leadersim.check.test_named_files import DOWN, TIMEOUT, UNIT, ZOO
 from tests.leadersim.check.test_statements import write
 
 CONSUL = "server = true\nbootstrap_expect = 3"
@@ -93,3 +93,36 @@ def test_a_misspelled_flag_of_etcd_is_an_error() -> None:
 
 def test_a_file_that_begins_with_an_include_contributes() -> None:
     assert check({"s.conf": f"include b.conf\n{MONITOR}", "b.conf": DOWN.format(9000)}).status == "pass"
+
+
+@pytest.mark.parametrize(
+    ("command", "name", "text"),
+    [
+        ("patroni", "p.yml", PATRONI + BOOTSTRAP),
+        ("redis-sentinel", "s.conf", MONITOR),
+        ("zkServer.sh start", "zoo.cfg", ZOO),
+    ],
+)
+def test_a_shared_unit_that_adds_no_setting_serves_every_host(command: str, name: str, text: str) -> None:
+    files = {"a.service": f"ExecStart={command} /etc/{name}"} | copy_to_hosts(name, text)
+    assert check(files).status == "pass"
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "part", "content"),
+    [
+        ("e.service", f"{UNIT}EnvironmentFile=/etc/env", "env", f"{TIMEOUT}=3000"),
+        ("e.service", UNIT, "e.service.d/a.conf", f"[Service]\nEnvironment={TIMEOUT}=3000"),
+        ("e.service", "ExecStart=etcd --config-file /e.yml", "e.yml", "election-timeout: 3000"),
+        ("e.sh", ". /etc/env\netcd --name a", "env", f"export {TIMEOUT}=3000"),
+        ("c.service", "ExecStart=consul agent -config-file /c.hcl", "c.hcl", CONSUL),
+        ("s.conf", f"{MONITOR}include /b.conf", "b.conf", DOWN.format(9000)),
+        ("zoo.cfg", f"{ZOO}dynamicConfigFile=/d", "d", "server.1=a:1:2"),
+    ],
+)
+def test_other_shared_files_ask_for_a_copy_per_host(name: str, text: str, part: str, content: str) -> None:
+    parts = copy_to_hosts(part, content)
+    (finding,) = check({name: text} | parts).findings
+    assert finding.code == "unreadable-file"
+    assert "a copy" in finding.text
+    assert check(copy_to_hosts(name, text) | parts).status == "pass"
