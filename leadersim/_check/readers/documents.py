@@ -189,6 +189,11 @@ class ConfigDocument:
         return [ConfigNode(line, self.at(index)) for index, line in enumerate(self.lines)]
 
     @property
+    def folder(self) -> Path:
+        """The absolute path of the folder of its file."""
+        return Path(os.path.abspath(self.location.file)).parent
+
+    @property
     def is_file(self) -> bool:
         """Whether it is a file or one of its YAML documents, and not inside another document."""
         return not self.outer and self.name == Path(self.location.file).name

@@ -262,6 +262,10 @@ def basename(path: str) -> str:
 
 def in_file(path: str | ConfigEntry) -> str:
     """Return the fix for settings in a file that was not named. It never has the value of a variable."""
+    if isinstance(path, ConfigEntry) and "*" in path.node.text:
+        return (
+            f"may be set in the files of {printable(path.name)}; write their names in place of the wildcard"
+        )
     shown = printable(path if isinstance(path, str) else path.node.text)
     if isinstance(path, ConfigEntry) and (path.node.is_expanded or shown == "..."):
         shown = f"the file of {printable(path.name)}"

@@ -13,12 +13,14 @@ from collections.abc import Container, Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from itertools import takewhile
+from pathlib import Path
 
 from leadersim._check.election import Count, FileSetting, Location
 from leadersim._check.readers.documents import (
     COMMAND_KEYS,
     UNKNOWN,
     WRITTEN_BY_SCRIPT,
+    AmbiguousFile,
     ConfigDocument,
     ConfigNode,
     Trail,
@@ -28,6 +30,7 @@ from leadersim._check.readers.draft import EVERY_KEY, Draft, hosts_in, is_placeh
 from leadersim._check.readers.placement import count_shared_pods, drop_local
 from leadersim._check.readers.processes import ConfigEntry, ConfiguredProcess, count_running
 from protocols.api import SECOND
+from sim.untrusted.files import entries as list_folder
 
 SPACED = "{name} {value}"
 OF_SENTINEL = {
@@ -154,6 +157,8 @@ def _collect_servers(
     near = document.nearest(list(files))
     # In a bundle of several installations, each sentinel has the redis.conf of its own ConfigMap.
     near = [file for file in near if file.owner == document.owner] or near
+    if document.is_file and not _is_command(document):  # a host may have a server but no sentinel
+        near += [file for file in files if file.is_file and file not in near]
     servers, found = _find_near(document, servers), list[Directives]()
     for file in near:  # the flags of a server override the file that it reads
         directives = files[file] | _mark_unread(file.location) if file.doubt else files[file]
@@ -163,7 +168,7 @@ def _collect_servers(
     for server in servers:
         server.has_contributed = True
         if not any(_is_read_by(server, file) for file in near):
-            has_more = _get_file(server) or server.more_flags or server.doubt or "bitnami" in server.image
+            has_more = _get_file(server) or server.doubt or "bitnami" in server.image
             found.append(
                 _read_flags(server) | _mark_unread(server.location) if has_more else _read_flags(server)
             )
@@ -196,7 +201,8 @@ def _mark_unread(location: Location) -> Directives:
 
 
 def _read_flags(server: ConfiguredProcess) -> Directives:
-    return {_normalise(flag.name): flag._replace(template=SPACED) for flag in server.flags}
+    flags = {_normalise(flag.name): flag._replace(template=SPACED) for flag in server.flags}
+    return _mark_unread(server.location) | flags if server.more_flags else flags
 
 
 def _drop_edits(drafts: list[Draft]) -> list[Draft]:
@@ -258,13 +264,29 @@ def _include(document: ConfigDocument, others: list[ConfigDocument], depth: int 
         # Even the name of a directive may be quoted.
         line.text = re.sub(r"""(?<!\S)(["'])([\w-]+)\1(?!\S)""", r"\2", line.text.strip())
         words = _split(line) if re.match(r"(?i)include\s", line.text) else []
-        included = document.find_file(words[-1].text, others) if words and depth < _INCLUDES_MAX else None
-        if included:
+        matches = _find_included(document, words[-1].text, others) if words and depth < _INCLUDES_MAX else []
+        for included in filter(None, matches):
             others.remove(included)  # so that the work is limited
+            document.budget.spend(len(included.lines) + 50 * len(others))
             included.used, document.doubt = True, document.doubt or included.doubt
             yield from _include(included, others, depth + 1)
-        else:
+        if not matches or None in matches:
             yield line
+
+
+def _find_included(
+    document: ConfigDocument, path: str, others: list[ConfigDocument]
+) -> list[ConfigDocument | None]:
+    """Return the files of an `include` in the order in which Redis reads them. None is one that was not named."""
+    pattern = Path(path)
+    if not re.search(r"[*?[]", pattern.name):
+        return [document.find_file(path, others)]
+    named = {other.folder / other.name: other for other in others if other.is_file}
+    folders = {file.parent for file in named if file.parent.name == (document.folder / path).parent.name}
+    folders = {folder for folder in folders if folder.is_relative_to(document.folder)} or folders
+    if len(folders) > 1:
+        raise AmbiguousFile(document.location, pattern.parent.name)
+    return [named.get(file) for folder in folders for file in list_folder(folder, pattern.name)]
 
 
 def _split(line: ConfigNode) -> list[ConfigNode]:
@@ -514,7 +536,9 @@ def _compare_servers(draft: Draft, servers: list[Directives], key: str, name: st
         deciding = [entry, server.get("save")] if needs_save else [entry]
         if include and any(_may_override(include, directive) for directive in deciding):
             draft.doubt(
-                f"{include.location} may give Redis other values; pass all files that it reads", [key]
+                f"{include.location} may give Redis other values; pass all files that it reads, and keep the "
+                "names of files and folders",
+                [key],
             )
         if entry and (entry.node.problem or is_placeholder(entry.node)):
             draft.doubt(f"{name} {entry.node.problem or 'is a variable; write it out'}", [key])

@@ -8,8 +8,9 @@ import pytest
 
 from leadersim._check.election import ConfiguredElection
 from leadersim._check.readers import read
+from protocols.api import SECOND
 from tests.leadersim.check.test_database_readers import MONITOR
-from tests.leadersim.check.test_doubts import check, find_doubts
+from tests.leadersim.check.test_doubts import check, find_doubts, list_codes
 from tests.leadersim.check.test_members import peers
 from tests.leadersim.check.test_named_files import DOWN, TIMEOUT, UNIT, ZOO
 from tests.leadersim.check.test_statements import write
@@ -126,3 +127,32 @@ def test_other_shared_files_ask_for_a_copy_per_host(name: str, text: str, part: 
     assert finding.code == "unreadable-file"
     assert "a copy" in finding.text
     assert check(copy_to_hosts(name, text) | parts).status == "pass"
+
+
+def test_a_wildcard_includes_the_files_of_its_folder_if_all_are_named() -> None:
+    files = {"s.conf": MONITOR, "r.conf": "appendonly yes\ninclude /etc/conf.d/*.conf"}
+    files |= {"conf.d/2.conf": "min-replicas-max-lag 2", "conf.d/1.conf": "min-replicas-max-lag 1"}
+    assert read_one(files).values["min_replicas_max_lag"] == 2 * SECOND
+    assert find_doubts(check(files)) == set()
+    write({"conf.d/3.conf": ""})
+    assert "min_replicas_max_lag" in find_doubts(check(files))
+
+
+def test_a_redis_server_in_another_folder_is_compared_too() -> None:
+    files = {"s.conf": MONITOR, "r.conf": "appendonly yes", "b/r.conf": "appendonly no"}
+    assert "members-differ" in list_codes(check(files))
+
+
+def test_a_variable_after_the_file_of_redis_may_override_it() -> None:
+    files = {"s.conf": MONITOR, "r.conf": "appendonly yes", "r.sh": 'redis-server r.conf "$@"'}
+    assert "persistence" in find_doubts(check(files))
+
+
+def test_a_wildcard_includes_the_files_of_its_own_host() -> None:
+    files = {"s.conf": MONITOR} | copy_to_hosts("r.conf", "appendonly yes\ninclude /etc/conf.d/*.conf")
+    files |= copy_to_hosts("conf.d/1.conf", "appendonly yes") | {"b/conf.d/1.conf": "appendonly no"}
+    assert list_codes(check(files)) == ["members-differ"]
+
+
+def test_a_wildcard_for_environment_files_is_named_as_the_cause_of_a_refusal() -> None:
+    assert "wildcard" in check({"e.service": f"{UNIT}EnvironmentFile=/etc/*.env"}).findings[0].text
