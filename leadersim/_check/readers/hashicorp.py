@@ -36,6 +36,7 @@ _OF_SERVERS: dict[tuple[str, ...], Unit] = {
     (_NO_PRE_VOTE,): "flag",
     **_AUTOPILOT,
 }
+_OF_NOMAD_AND_CONSUL = {"autopilot", "leave_on_terminate"}
 _CHECKED = 'only "raft" and "consul" can be checked'
 _CLIENT = "this agent is not a server; pass the configuration of a server"
 
@@ -189,8 +190,19 @@ def _read_vault_on_consul(draft: Draft, document: ConfigDocument, key: str) -> D
 
 def _read_nomad(files: list[ConfigDocument]) -> Iterator[Draft]:
     keys = ("enabled", "raft_multiplier", "bootstrap_expect")
-    files = [file for file in files if any(_find_last([file], "server", key) for key in keys)]
-    mains = [file for file in files if _find_last([file], "server", "enabled")] or files[:1]
+    own = [file for file in files if any(_find_last([file], "server", key) for key in keys)]
+    mains = [file for file in own if _find_last([file], "server", "enabled")] or own[:1]
+    folders = {file.folder for file in own}
+    files = [
+        file
+        for file in files
+        if file in own
+        or (
+            file.folder in folders
+            and file.root.keys.keys() & _OF_NOMAD_AND_CONSUL
+            and not file.root["server"]
+        )
+    ]
     for main in mains:
         documents, draft = _merge(main, mains, files), Draft.of("nomad", main)
         expected, enabled = (_find_last(documents, "server", key) for key in ("bootstrap_expect", "enabled"))

@@ -82,29 +82,31 @@ def doubt_unread_folders(
     documents: list[ConfigDocument], processes: list[ConfiguredProcess], drafts: list[Draft]
 ) -> None:
     """Make the settings guesses if a program merges the files of a folder, and only some were named."""
-    named = {Path(document.location.file): document for document in documents if not document.outer}
+    named = {document.folder / document.name: document for document in documents if document.is_file}
     folders = {
         process.sources.get(Path(flag.node.text).name, Path(flag.node.text).name)
         for process in processes
-        if (flag := process.flag("config", "config-dir"))
+        for flag in process.flags
+        if flag.name.lstrip("-") in ("config", "config-dir")
     }
     folders |= {process.sources.get("config", "") for process in processes}
     for draft in drafts:
-        paths = []
         if draft.system in ("consul", "nomad", "vault"):
-            parents = {Path(part.location.file).parent for part in draft.parts if not part.outer}
-            merged = sorted(
-                folder for folder in parents if folder.suffix == ".d" or folder.name in folders - {""}
-            )
-            paths = [
-                path for folder in merged for path in entries(folder) if path.suffix in (".hcl", ".json")
-            ]
+            _account_for_folders(draft, named, folders - {""})
         elif (
             draft.process and draft.process.installer == "k3s" and os.path.lexists(f"{draft.location.file}.d")
         ):
             draft.doubt("k3s merges this file with those of a folder; pass one file with all settings")
-        for path in paths:
+
+
+def _account_for_folders(draft: Draft, named: dict[Path, ConfigDocument], merged: set[str]) -> None:
+    """Count the named files beside those of an agent as its own, and ask for the rest of a merged folder."""
+    for folder in sorted({part.folder for part in draft.parts if not part.outer}):
+        is_merged = folder.suffix == ".d" or folder.name in merged
+        paths = entries(folder) if is_merged else [path for path in named if path.parent == folder]
+        for path in (path for path in paths if path.suffix in (".hcl", ".json")):
             if path in named:
                 named[path].used = True
             else:
-                draft.doubt(f"the program also reads {printable(path.as_posix())}; pass that too")
+                shown = printable(Path(os.path.relpath(path)).as_posix())
+                draft.doubt(f"the program also reads {shown}; pass that too")

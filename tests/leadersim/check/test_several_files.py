@@ -156,3 +156,12 @@ def test_a_wildcard_includes_the_files_of_its_own_host() -> None:
 
 def test_a_wildcard_for_environment_files_is_named_as_the_cause_of_a_refusal() -> None:
     assert "wildcard" in check({"e.service": f"{UNIT}EnvironmentFile=/etc/*.env"}).findings[0].text
+
+
+def test_the_other_files_of_an_agent_contribute() -> None:
+    assert check({"c.hcl": CONSUL, "acl.hcl": ACL, "web.json": '{"service": {}}'}).status == "pass"
+
+
+def test_nomad_takes_its_autopilot_from_another_file_of_its_folder() -> None:
+    files = {"nomad.d/a.hcl": "server { enabled = true }", "nomad.d/b.hcl": "autopilot { min_quorum = 3 }"}
+    assert read_one(files).values["min_quorum"] == 3
