@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from dataclasses import replace
+from pathlib import Path
 
 from leadersim._check.election import FileSetting, Unit
 from leadersim._check.readers.documents import ConfigDocument, ConfigNode, replicas
@@ -38,6 +39,7 @@ _OF_SERVERS: dict[tuple[str, ...], Unit] = {
 }
 _OF_NOMAD_AND_CONSUL = {"autopilot", "leave_on_terminate"}
 _CHECKED = 'only "raft" and "consul" can be checked'
+_IN_FOLDER = "may be set in a folder that the agent reads; pass all its files, in a folder of the same name"
 _CLIENT = "this agent is not a server; pass the configuration of a server"
 
 
@@ -56,7 +58,7 @@ def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) ->
     for document in files:
         yield from _read_vault(document)
     yield from _read_nomad(files)
-    yield from _read_consul(files, processes)
+    yield from _read_consul(files, processes, documents)
 
 
 def _find_last(documents: list[ConfigDocument], *path: str) -> ConfigEntry | None:
@@ -213,7 +215,9 @@ def _read_nomad(files: list[ConfigDocument]) -> Iterator[Draft]:
             yield _read(draft, documents, "server")
 
 
-def _read_consul(files: list[ConfigDocument], processes: list[ConfiguredProcess]) -> Iterator[Draft]:
+def _read_consul(
+    files: list[ConfigDocument], processes: list[ConfiguredProcess], named: list[ConfigDocument]
+) -> Iterator[Draft]:
     """Yield the servers. Consul merges the files of a folder, so those without `server` apply to all."""
     paths = ("server",), ("bootstrap_expect",), ("performance", "raft_multiplier"), (_NO_PRE_VOTE,)
     own = [document for document in files if any(_find_last([document], *path) for path in paths)]
@@ -231,7 +235,7 @@ def _read_consul(files: list[ConfigDocument], processes: list[ConfiguredProcess]
     for process in processes:
         is_agent = process.runs("consul") and process.subcommand in ("", "agent", "consul")
         if is_agent or (process.executable == "agent" and "consul" in process.image):
-            yield from _read_consul_process(process, files, mains)
+            yield from _read_consul_process(process, files, mains, named)
     for document in sorted(own, key=lambda document: document not in mains):
         draft = Draft.of("consul", document)
         role = _find_last([document], "server")
@@ -245,7 +249,10 @@ def _read_consul(files: list[ConfigDocument], processes: list[ConfiguredProcess]
 
 
 def _read_consul_process(
-    process: ConfiguredProcess, files: list[ConfigDocument], mains: list[ConfigDocument]
+    process: ConfiguredProcess,
+    files: list[ConfigDocument],
+    mains: list[ConfigDocument],
+    named: list[ConfigDocument],
 ) -> Iterator[Draft]:
     draft, elsewhere = (
         Draft.of("consul", process),
@@ -268,16 +275,23 @@ def _read_consul_process(
             if sum(file in mains for file in found) > 1:
                 return  # one unit serves several agents, each of which is read from its own files
         documents += found if configs else []
-        if is_folder and not (process.workload and process.workload.has_all_files):
-            if not _find_last(found, "performance", "raft_multiplier"):
-                draft.doubt(
-                    "the agent reads a whole folder, in which another file may set the multiplier",
-                    ["raft_multiplier"],
-                )
-        elif not is_folder and not process.has_file(files, path):
-            draft.doubt(f"other values {in_file(source)}", ["raft_multiplier"])
-        if not documents and draft.doubts:
-            elsewhere = in_file(source)
+        if is_folder:
+            # A file with settings that this agent has not taken is in the folder of another.
+            contents = _list_folder(
+                process, path, [file for file in named if file in found or file not in files]
+            )
+            draft.parts += contents  # `doubt_unread_folders` asks for the other files of their folder
+            is_read = bool(
+                contents
+                or (process.workload and process.workload.has_all_files)
+                or _find_last(found, "performance", "raft_multiplier")
+            )
+        else:
+            is_read = process.has_file(files, path)
+        if not is_read:
+            where = _IN_FOLDER if is_folder else in_file(source)
+            draft.doubt(f"raft_multiplier {where}", ["raft_multiplier"])
+            elsewhere = elsewhere if documents else where
     if any(flag.name.endswith("-hcl") and "raft_multiplier" in flag.node.text for flag in process.flags):
         elsewhere = "is set by -hcl; pass that text as a file"
     draft.doubt(process.doubt or (elsewhere and f"raft_multiplier {elsewhere}"), ["raft_multiplier"])
@@ -285,6 +299,17 @@ def _read_consul_process(
     is_server = process.flag("server") or expected or (role and role.node.text != "false")
     if is_server or (elsewhere and not process.image):
         yield _read_consul_server(draft, documents, expected, elsewhere)
+
+
+def _list_folder(process: ConfiguredProcess, path: str, named: list[ConfigDocument]) -> list[ConfigDocument]:
+    """Return the named files in a folder that an agent outside Kubernetes reads."""
+    name = process.sources.get(Path(path).name, Path(path).name)
+    return [
+        file
+        for file in named
+        if file.is_file and file.folder.name == name and file.name.endswith((".hcl", ".json"))
+        if process.hosts(file) or not (process.volumes or process.workload)
+    ]
 
 
 def _read_consul_server(

@@ -11,7 +11,7 @@ from leadersim._check.readers import read
 from protocols.api import SECOND
 from tests.leadersim.check.test_database_readers import MONITOR
 from tests.leadersim.check.test_doubts import check, find_doubts, list_codes
-from tests.leadersim.check.test_members import peers
+from tests.leadersim.check.test_members import compose, peers
 from tests.leadersim.check.test_named_files import DOWN, TIMEOUT, UNIT, ZOO
 from tests.leadersim.check.test_statements import write
 
@@ -165,3 +165,18 @@ def test_the_other_files_of_an_agent_contribute() -> None:
 def test_nomad_takes_its_autopilot_from_another_file_of_its_folder() -> None:
     files = {"nomad.d/a.hcl": "server { enabled = true }", "nomad.d/b.hcl": "autopilot { min_quorum = 3 }"}
     assert read_one(files).values["min_quorum"] == 3
+
+
+@pytest.mark.parametrize("text", [CONSUL, ACL])
+@pytest.mark.parametrize(
+    "starter",
+    [
+        {"c.service": "ExecStart=consul agent -server -config-dir=/etc/consul.d"},
+        compose(c={"image": "consul", "command": "agent -server", "volumes": ["./consul.d:/consul/config"]}),
+    ],
+)
+def test_consul_has_its_default_once_its_whole_folder_is_named(starter: dict[str, str], text: str) -> None:
+    assert "pass all its files" in check(starter).findings[0].text
+    assert check(starter | {"consul.d/a.hcl": text}).status == "pass"
+    write({"consul.d/b.hcl": ""})
+    assert check(starter | {"consul.d/a.hcl": text}).status == "inconclusive"
