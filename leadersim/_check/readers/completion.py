@@ -84,7 +84,8 @@ def _apply_doubts(draft: Draft) -> None:
     """Turn the values that may be overridden into guesses."""
     draft.written = {key: setting for key, setting in draft.settings.items() if setting.location}
     if reason := draft.doubts.pop(EVERY_KEY, ""):
-        draft.doubt(reason, [*draft.settings, "members", "replicas"])
+        keys = [key for key in draft.settings if key not in draft.independent_keys]
+        draft.doubt(reason, [*keys, "members", "replicas"])
         draft.findings = []
         if draft.status in ("invalid", "disabled"):  # what was not read may change that
             draft.refusals = []

@@ -106,6 +106,7 @@ class Draft(ConfiguredElection):
         is_latent: Whether it is a container that shows no election, and counts only if `--set` states
             one of its timers.
         doubts: Why the program may get other values than were read, by the key of each.
+        independent_keys: The settings of another program, which a doubt about `EVERY_KEY` leaves out.
         written: The settings that the files write, as they were before any doubt or statement.
         statements: What `--set` says about it, by key.
     """
@@ -129,6 +130,7 @@ class Draft(ConfiguredElection):
     switch: str = ""
     is_latent: bool = False
     doubts: dict[str, str] = field(default_factory=dict)
+    independent_keys: set[str] = field(default_factory=set)
     written: dict[str, FileSetting] = field(default_factory=dict)
     statements: dict[str, Statement] = field(default_factory=dict)
 

@@ -518,6 +518,8 @@ def _read_servers(draft: Draft, servers: list[Directives]) -> None:
     for key, defaults in _DIRECTIVES_OF_SERVER.items():
         for name, stock in defaults.items():
             _compare_servers(draft, servers, key, name, stock)
+    if servers:  # what may change their settings has been recorded for each of them
+        draft.independent_keys = _DIRECTIVES_OF_SERVER.keys() - draft.disputed
     priority = server.get("replica-priority")
     draft.barred = 1 if priority and priority.node.text == "0" else 0
     for name, stock in _NOT_SIMULATED.items():

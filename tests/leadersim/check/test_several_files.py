@@ -180,3 +180,14 @@ def test_consul_has_its_default_once_its_whole_folder_is_named(starter: dict[str
     assert check(starter | {"consul.d/a.hcl": text}).status == "pass"
     write({"consul.d/b.hcl": ""})
     assert check(starter | {"consul.d/a.hcl": text}).status == "inconclusive"
+
+
+def test_editing_the_file_of_a_sentinel_leaves_other_containers_certain() -> None:
+    script = "sh -c 'sed -i s/1/2/ /s.conf; redis-sentinel /s.conf'"
+    files = compose(
+        s={"image": "redis", "command": script, "volumes": ["./s.conf:/s.conf"]},
+        r={"image": "redis", "command": "redis-server --appendonly yes"},
+    )
+    doubts = find_doubts(check(files | {"s.conf": MONITOR}))
+    assert "quorum" in doubts
+    assert "persistence" not in doubts
