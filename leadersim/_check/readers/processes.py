@@ -60,7 +60,7 @@ _SERVERS = {
 }
 """The executables of each system."""
 _PROGRAM = re.compile("|".join([*_SERVERS.values(), _SHELL.pattern, "kube-[a-z-]+|docker|podman"]))
-_IN_VARIABLE = "may be set by a variable; write the flags out"
+_IN_VARIABLE = 'may be set by a variable or "$@" among the arguments; write the flags out in its place'
 _IN_UNIT = "may be set in another file of the unit; pass the output of `systemctl cat`"
 _NOT_INTERPRETED = {"EnvironmentFile": r"^export\s|\s#|\$", "--env-file": r"""^export\s|\s#|[$"']"""}
 """What Compose and a shell interpret in an environment file, but systemd and `docker run` do not."""

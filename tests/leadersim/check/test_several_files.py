@@ -191,3 +191,7 @@ def test_editing_the_file_of_a_sentinel_leaves_other_containers_certain() -> Non
     doubts = find_doubts(check(files | {"s.conf": MONITOR}))
     assert "quorum" in doubts
     assert "persistence" not in doubts
+
+
+def test_the_arguments_of_a_script_are_named_as_the_cause_of_a_doubt() -> None:
+    assert '"$@"' in check({"e.sh": 'etcd --name a "$@"'}).findings[0].text
