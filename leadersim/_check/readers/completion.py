@@ -309,7 +309,7 @@ def _choose_representative(members: list[Draft]) -> Draft:
         return refused
     # Patroni's members share the settings of the one that creates the cluster, so the others need none.
     creators = [
-        member for member in members if member.system == "patroni" and member.settings["ttl"].location
+        member for member in members if member.system == "patroni" and member.written.keys() - {"watchdog"}
     ]
     compared = creators or members
     values = [tuple(member.values.items()) for member in compared]

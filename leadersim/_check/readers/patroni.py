@@ -55,12 +55,10 @@ _SHOW_CONFIG = "pass the output of `patronictl show-config`"
 def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) -> Iterator[Draft]:
     """Yield a draft for each member's file and each cluster. The variant is the section of the DCS."""
     forms = [found for document in documents for found in _find_forms(document)]
-    scopes = {trail[-1][1]["scope"].text for form, _, trail in forms if form == "member"}
+    scopes = {_get_path(trail[-1][1]) for form, _, trail in forms if form == "member"}
     shown = [document for form, document, trail in forms if form == "dynamic" and len(trail) == 1]
     # The output of `patronictl show-config` completes the files of its cluster, if it is clear which that is.
-    live = None
-    if len(shown) == len(scopes) == 1:
-        shown[0].used, live = True, shown[0].root
+    live = shown[0] if len(shown) == len(scopes) == 1 else None
     variables = {name for process in processes for name in process.variables if name.startswith("PATRONI_")}
     store = next((name for name in STORES if any(f"PATRONI_{name.upper()}_" in v for v in variables)), "")
     for form, document, trail in forms:
@@ -79,7 +77,7 @@ def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) ->
             yield draft
         elif form != "dynamic":
             yield {"zalando": _read_zalando, "crunchy": _read_crunchy}[form](draft, node)
-        elif node is not live:
+        elif document is not live:
             _read_watchdog(draft, ConfigNode(), is_known=False)
             yield _complete(draft, node, _list_entries(node), DEFAULTS if len(trail) == 1 else _GUESSES)
     if not forms:
@@ -152,8 +150,8 @@ def _parse_strictly(draft: Draft, document: ConfigDocument) -> Mapping[str, obje
 
 
 def _read_member(
-    draft: Draft, node: ConfigNode, live: ConfigNode | None, parsed: Mapping[str, object]
-) -> Draft:
+    draft: Draft, node: ConfigNode, live: ConfigDocument | None, parsed: Mapping[str, object]
+) -> None:
     dynamic, scope = node["bootstrap"]["dcs"], node["scope"].text
     if not draft.document.owner:
         draft.name = printable(scope).strip(".") or draft.name
@@ -162,21 +160,32 @@ def _read_member(
     # One scope in two DCS is two clusters. A member may have an endpoint of its own, though.
     is_shared = len(draft.endpoints) > 1 and not {"localhost", "127.0.0.1"} & set(draft.endpoints)
     store = frozenset(draft.endpoints) if is_shared else None
-    draft.cluster = (scope, draft.document.namespace, draft.document.owner, store) if scope else None
+    draft.cluster = (
+        (_get_path(node), draft.document.namespace, draft.document.owner, store) if scope else None
+    )
     draft.addresses = hosts_in(node["restapi"]["connect_address"] or node["restapi"]["listen"])
     name = "" if is_placeholder(node["name"]) else node["name"].text
     draft.member_name = name or "".join(draft.addresses)
     for misplaced in (node, node["bootstrap"], node["dcs"], node["postgresql"], dynamic["postgresql"]):
         for entry in _list_entries(misplaced).values():
             draft.ignore(entry, "Patroni reads it only directly under bootstrap.dcs")
-    if live is None and dynamic:
+    if live:
+        draft.use(live)
+        dynamic = live.root
+    elif dynamic:
         draft.notes.append(
             f"bootstrap.dcs counts only when a cluster is created; for a running one, also {_SHOW_CONFIG}"
         )
     _read_watchdog(draft, node["watchdog"]["mode"])
-    return _complete(
-        draft, live or dynamic, _list_entries(live or dynamic), DEFAULTS, node, parsed.get("tags")
-    )
+    # A member without `bootstrap` cannot create a cluster, so it gets the settings that another has stored.
+    defaults = DEFAULTS if live or "bootstrap" in node.keys else _GUESSES
+    _complete(draft, dynamic, _list_entries(dynamic), defaults, node, parsed.get("tags"))
+
+
+def _get_path(member: ConfigNode) -> str:
+    """Return the path of a member's cluster in the DCS, as in `AbstractDCS`."""
+    namespace = member["namespace"].text or "service"
+    return f"{namespace.strip('/')}/{member['scope'].text}"
 
 
 def _read_zalando(draft: Draft, node: ConfigNode) -> Draft:
@@ -309,6 +318,10 @@ def _read_setting(draft: Draft, key: str, entry: ConfigEntry | None, usual: File
         draft.choose(key, entry, usual, _WORDS.get(text, len(_BOOLEAN)))
     elif number and not usual.words:
         draft.take(key, entry._replace(node=entry.node.with_text(number[1])), usual, may_be_zero=True)
+    elif key not in _TIMERS and not usual.words and re.fullmatch(r"[-+]?(0x[\da-f]+|\d[\d_.e+]*)", text):
+        draft.settings[key] = usual.as_guess()
+        reason = f"{entry.name} is simulated only as a plain decimal without a sign; write one"
+        draft.refuse("unresolved", reason, entry.location, [key])
     elif key not in _TIMERS:
         draft.settings[key] = usual
         draft.ignore(entry, "Patroni cannot read its value, and uses the default")

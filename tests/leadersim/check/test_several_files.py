@@ -195,3 +195,36 @@ def test_editing_the_file_of_a_sentinel_leaves_other_containers_certain() -> Non
 
 def test_the_arguments_of_a_script_are_named_as_the_cause_of_a_doubt() -> None:
     assert '"$@"' in check({"e.sh": 'etcd --name a "$@"'}).findings[0].text
+
+
+def test_a_member_of_patroni_that_creates_no_cluster_does_not_tell_its_timers() -> None:
+    assert read_one({"p.yml": PATRONI}).settings["ttl"].origin == "guessed"
+
+
+def test_the_creator_of_a_patroni_cluster_decides_even_without_a_ttl() -> None:
+    files = copy_to_hosts("p.yml", PATRONI) | {"c/p.yml": PATRONI + BOOTSTRAP}
+    assert read_one(files).values["loop_wait"] == 5 * SECOND
+
+
+def test_one_scope_in_two_namespaces_of_the_store_is_two_clusters() -> None:
+    assert len(check({"a.yml": PATRONI, "b.yml": f"{PATRONI}namespace: /b/"}).as_dict()["elections"]) == 2
+
+
+def test_the_live_configuration_is_not_given_to_two_clusters_of_one_scope() -> None:
+    files = {
+        "a.yml": PATRONI + BOOTSTRAP,
+        "b.yml": f"{PATRONI}{BOOTSTRAP}namespace: b",
+        "c.yml": "loop_wait: 7",
+    }
+    write(files)
+    assert [election.values["loop_wait"] // SECOND for election in read(files).elections] == [5, 5, 7]
+
+
+def test_a_command_that_edits_the_live_configuration_makes_it_a_guess() -> None:
+    files = {"p.yml": PATRONI, "live.yml": "loop_wait: 7", "a.sh": "sed -i s/7/8/ live.yml"}
+    assert "loop_wait" in find_doubts(check(files))
+
+
+@pytest.mark.parametrize("number", ["33_554_432", "0x100", "-1", "1e6"])
+def test_a_number_that_patroni_reads_is_not_replaced_with_the_default(number: str) -> None:
+    assert read_one({"p.yml": f"maximum_lag_on_failover: {number}"}).status == "unresolved"
