@@ -49,6 +49,7 @@ _RELEVANT = re.compile(
     r'|ClusterConfiguration|_multiplier|bootstrap_expect|storage"?[ :{]+"|"server"|ExecStart'
     r"|containers:|ETCD_|sentinel\s+(monitor|down-after|failover-t)|(^|\n)include "
     r"|min-(replicas|slaves)-|appendonly |\bdcs\W*:|restapi:|loop_wait"
+    r"|min_quorum|cleanup_dead_servers|leave_on_terminate|raft_prevote_disabled"
 )
 _OPENING = re.compile(r"^[^#<]*<<-? *['\"\\]?([A-Za-z_][\w-]*)")
 
@@ -247,8 +248,8 @@ class ConfigDocument:
         Documents of another namespace are left out.
         """
         others = [other for other in others if len({other.namespace, self.namespace} - {""}) < 2]
-        folder = Path(self.location.file).parent
-        beside = [other for other in others if Path(other.location.file).parent == folder]
+        folder = self.folder
+        beside = [other for other in others if other.folder == folder]
         return [other for other in beside if other.location.file == self.location.file] or beside or others
 
 
@@ -272,6 +273,8 @@ def parse(document: ConfigDocument, errors: list[Unreadable], depth: int = 0) ->
         part = replace(document, location=document.at(start), lines=document.lines[start:end], trails=[])
         if "kind: CustomResourceDefinition" in part.lines:  # most of a bundle, and never a setting
             continue
+        if is_yaml and all(re.fullmatch(r"%.*|(---)?\s*(#.*)?", line) for line in part.lines):
+            continue  # an empty document would be a second one under the name of the file
         try:
             inner = _parse_yaml(part) if is_yaml else _parse_text(part)
         except Unreadable as error:
@@ -433,7 +436,7 @@ def _build_yaml(document: ConfigDocument) -> ConfigNode:
 def _read_scalar(event: yaml.ScalarEvent) -> str:
     if re.match(r"![^!]", event.tag or ""):
         return UNKNOWN
-    return "" if event.implicit[0] and event.value in ("~", "null") else str(event.value)
+    return "" if event.implicit[0] and event.value in ("~", "null", "Null", "NULL") else str(event.value)
 
 
 def _pair_up(node: ConfigNode) -> None:

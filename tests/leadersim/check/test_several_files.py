@@ -228,3 +228,26 @@ def test_a_command_that_edits_the_live_configuration_makes_it_a_guess() -> None:
 @pytest.mark.parametrize("number", ["33_554_432", "0x100", "-1", "1e6"])
 def test_a_number_that_patroni_reads_is_not_replaced_with_the_default(number: str) -> None:
     assert read_one({"p.yml": f"maximum_lag_on_failover: {number}"}).status == "unresolved"
+
+
+@pytest.mark.parametrize("head", ["# A comment\n---\n", "%YAML 1.1\n---\n"])
+def test_the_head_of_a_yaml_file_is_no_document(head: str) -> None:
+    assert (
+        check({"p.service": "ExecStart=patroni /p.yml", "p.yml": head + PATRONI + BOOTSTRAP}).status == "pass"
+    )
+
+
+@pytest.mark.parametrize("null", ["Null", "NULL"])
+def test_every_spelling_of_null_is_no_value(null: str) -> None:
+    assert read_one({"e.yml": f"election-timeout: 2000\nheartbeat-interval: {null}"}).status == "ok"
+
+
+def test_a_folder_is_the_same_by_its_absolute_path(tmp_path: Path) -> None:
+    files = copy_to_hosts("s.conf", f"{MONITOR}include /b.conf")
+    files |= {str(tmp_path / host / "b.conf"): DOWN.format(9000) for host in "abc"}
+    assert check(files).status == "pass"
+
+
+def test_a_file_of_a_config_map_with_only_the_autopilot_is_read() -> None:
+    text = "kind: ConfigMap\ndata:\n  a.hcl: |\n    bootstrap_expect = 3\n  b.hcl: |\n    autopilot { min_quorum = 3 }\n"
+    assert read_one({"c.yml": text}).values["min_quorum"] == 3
