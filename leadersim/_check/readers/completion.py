@@ -309,7 +309,10 @@ def _choose_representative(members: list[Draft]) -> Draft:
         return refused
     # Patroni's members share the settings of the one that creates the cluster, so the others need none.
     creators = [
-        member for member in members if member.system == "patroni" and member.written.keys() - {"watchdog"}
+        member
+        for member in members
+        if member.system == "patroni"
+        if member.settings["ttl"].origin == "default" or member.written.keys() - {"watchdog"}
     ]
     compared = creators or members
     values = [tuple(member.values.items()) for member in compared]

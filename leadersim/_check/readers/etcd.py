@@ -70,14 +70,8 @@ def _read_process(process: ConfiguredProcess, files: list[ConfigDocument]) -> Dr
     proxy = process.flag("proxy") or process.variable("ETCD_PROXY")
     if process.subcommand in ("gateway", "grpc-proxy") or (proxy and proxy.node.text in ("on", "readonly")):
         return draft.refuse("disabled", "this etcd is a proxy; pass the configuration of a member")
-    if process.executable == "etcd" and (process.subcommand or "--" in process.arguments):
-        reason = "etcd accepts only flags, but gets another argument; check the quotes and the line ends"
-        draft.refuse("unresolved", reason, missing=_KEYS)
-    written = (flag._replace(name=flag.name.lstrip("-")) for flag in process.flags)
-    if process.executable == "etcd" and (misspelled := draft.ignore_misspelled(written, UNITS)):
-        draft.refuse(
-            "invalid", "etcd rejects a flag that it does not know; correct it", misspelled[0].location
-        )
+    if process.executable == "etcd":
+        _refuse_unknown_arguments(draft, process)
     if config := process.flag("config-file") or process.variable("ETCD_CONFIG_FILE"):
         for name, entry in [*flags.items(), *variables.items()]:
             if name in UNITS:
@@ -104,6 +98,17 @@ def _read_process(process: ConfiguredProcess, files: list[ConfigDocument]) -> Dr
     elsewhere = process.more_flags or process.more_variables
     draft.doubt(elsewhere and f"a configuration file, which overrides all flags, {elsewhere}", _KEYS)
     return _read(draft, variables | flags, pattern, template, elsewhere)
+
+
+def _refuse_unknown_arguments(draft: Draft, process: ConfiguredProcess) -> None:
+    if process.subcommand or "--" in process.arguments:
+        reason = "etcd accepts only flags, but gets another argument; check the quotes and the line ends"
+        draft.refuse("unresolved", reason, missing=_KEYS)
+    written = (flag._replace(name=flag.name.lstrip("-")) for flag in process.flags)
+    if misspelled := draft.ignore_misspelled(written, UNITS):
+        draft.refuse(
+            "invalid", "etcd rejects a flag that it does not know; correct it", misspelled[0].location
+        )
 
 
 def _read(

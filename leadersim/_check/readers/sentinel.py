@@ -277,7 +277,7 @@ def _include(document: ConfigDocument, others: list[ConfigDocument], depth: int 
 def _find_included(
     document: ConfigDocument, path: str, others: list[ConfigDocument]
 ) -> list[ConfigDocument | None]:
-    """Return the files of an `include` in the order in which Redis reads them. None is one that was not named."""
+    """Return the files of an `include` in their order. None stands for one that was not named."""
     pattern = Path(path)
     if not re.search(r"[*?[]", pattern.name):
         return [document.find_file(path, others)]

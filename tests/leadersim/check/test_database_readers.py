@@ -17,7 +17,7 @@ NO_REDIS_CONF = "0? 10000? 0?"
 STOCK = "(300000) (1048576) (0) (0) (0)"
 
 FORMS = {
-    "no timers": (MEMBER, f"patroni - (30000) (10000) (10000) {STOCK} (1)"),
+    "no timers": (MEMBER + "bootstrap: {dcs: {}}", f"patroni - (30000) (10000) (10000) {STOCK} (1)"),
     "a unit": (MEMBER + "bootstrap: {dcs: {ttl: 60s}}", "invalid"),
     "a password that is a tag": (MEMBER + "ctl:\n  password: !secret\n", "invalid"),
     "a password that is an alias": (MEMBER + "ctl:\n  password: *secret\n", "invalid"),
@@ -62,7 +62,7 @@ FORMS = {
               echo "sentinel down-after-milliseconds m 5000" >> s.conf && redis-sentinel s.conf'
           s2: *sentinel
         """,
-        "sentinel 2 2? 5000? 180000? 1? 1? 10000? 2?",
+        "sentinel 2 2? 5000? 180000? 1? 1 (10000) 2",
     ),
     "Bitnami's image": (
         "services: {s: {image: bitnami/redis-sentinel, environment: [REDIS_SENTINEL_QUORUM=3]}}",

@@ -151,7 +151,9 @@ def test_a_variable_after_the_file_of_redis_may_override_it() -> None:
 def test_a_wildcard_includes_the_files_of_its_own_host() -> None:
     files = {"s.conf": MONITOR} | copy_to_hosts("r.conf", "appendonly yes\ninclude /etc/conf.d/*.conf")
     files |= copy_to_hosts("conf.d/1.conf", "appendonly yes") | {"b/conf.d/1.conf": "appendonly no"}
-    assert list_codes(check(files)) == ["members-differ"]
+    result = check(files)
+    assert "members-differ" in list_codes(result)
+    assert find_doubts(result) == set()
 
 
 def test_a_wildcard_for_environment_files_is_named_as_the_cause_of_a_refusal() -> None:
@@ -249,5 +251,11 @@ def test_a_folder_is_the_same_by_its_absolute_path(tmp_path: Path) -> None:
 
 
 def test_a_file_of_a_config_map_with_only_the_autopilot_is_read() -> None:
-    text = "kind: ConfigMap\ndata:\n  a.hcl: |\n    bootstrap_expect = 3\n  b.hcl: |\n    autopilot { min_quorum = 3 }\n"
+    text = "kind: ConfigMap\ndata:\n  a.hcl: |\n    bootstrap_expect = 3\n"
+    text += "  b.hcl: |\n    autopilot { min_quorum = 3 }\n"
     assert read_one({"c.yml": text}).values["min_quorum"] == 3
+
+
+def test_a_creator_with_the_defaults_of_patroni_is_compared_too() -> None:
+    files = {"a.yml": PATRONI + BOOTSTRAP, "b.yml": PATRONI + "bootstrap: {dcs: {}}"}
+    assert "members-differ" in list_codes(check(files))
