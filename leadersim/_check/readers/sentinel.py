@@ -112,7 +112,7 @@ def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) ->
         if not statements[document]
         and any(map(_SERVER.fullmatch, found := _parse_directives(texts.get(document, []))))
     }
-    sentinels = [p for p in processes if p.runs("(redis|valkey)-sentinel") or p.flag("sentinel")]
+    sentinels = list(filter(_is_sentinel, processes))
     places = [process.location for process in sentinels]
     servers = [p for p in processes if p.runs("(redis|valkey)(-server)?") and p.location not in places]
     monitors = [document for document, lines in statements.items() if lines]
@@ -143,6 +143,12 @@ def read(documents: list[ConfigDocument], processes: list[ConfiguredProcess]) ->
             draft.cluster = "redis.conf"
             drafts.append(draft.refuse("unresolved", "Redis elects no master itself; pass sentinel.conf too"))
     return iter(drafts)
+
+
+def _is_sentinel(process: ConfiguredProcess) -> bool:
+    program = "(.*/)?(redis|valkey)-sentinel"
+    is_wrapped = process.runs_unread_script and re.fullmatch(program, process.subcommand)
+    return bool(process.runs(program) or process.flag("sentinel") or is_wrapped)
 
 
 def _find_near(document: ConfigDocument, processes: list[ConfiguredProcess]) -> list[ConfiguredProcess]:

@@ -259,3 +259,18 @@ def test_a_file_of_a_config_map_with_only_the_autopilot_is_read() -> None:
 def test_a_creator_with_the_defaults_of_patroni_is_compared_too() -> None:
     files = {"a.yml": PATRONI + BOOTSTRAP, "b.yml": PATRONI + "bootstrap: {dcs: {}}"}
     assert "members-differ" in list_codes(check(files))
+
+
+def test_a_sentinel_behind_an_entry_script_is_no_redis_server() -> None:
+    files = compose(
+        s={
+            "image": "redis",
+            "entrypoint": "/e.sh",
+            "command": "redis-sentinel /s.conf",
+            "volumes": ["./s.conf:/s.conf"],
+        },
+        a={"image": "redis", "command": "redis-server"},
+        b={"image": "redis", "command": "redis-server --replicaof a 6379"},
+    ) | {"s.conf": MONITOR}
+    assert read_one(files).numbers["replicas"].number == 1
+    assert "persistence" not in find_doubts(check(files))
