@@ -29,6 +29,7 @@ from sim.trace.records import (
     Paused,
     ProcessRaised,
     ProcessWaiting,
+    ReadsChecked,
     Violated,
 )
 
@@ -110,7 +111,10 @@ def _anomalies(metrics: Metrics) -> Iterator[Finding]:
         fields = {"count": count}
         if ANOMALY_CODES[metric] == "late-job":
             fields["delay"] = metrics["detail.anomalies.late_start.max"] or 0
-        yield Finding(ANOMALY_CODES[metric], fields, metric=metric)
+        if metric == "stale_reads" and any(reads.may_be_stale for reads in metrics.facts.of(ReadsChecked)):
+            yield Finding("declared-stale-read", fields, metric=metric)
+        else:
+            yield Finding(ANOMALY_CODES[metric], fields, metric=metric)
     if not counts and (count := metrics["detail.anomalies"]):
         yield Finding("anomaly", {"count": count}, metric="detail.anomalies")
     if staleness := metrics["detail.anomalies.staleness.max"]:
@@ -234,6 +238,9 @@ def _find_untested(metrics: Metrics) -> Iterator[Finding]:
                 yield Finding("fault-missed", {"fault": fault.name})
     if facts.run.level == "off":
         yield Finding("invariants-not-checked")
+    for reads in facts.of(ReadsChecked):
+        if reads.obstacle:
+            yield Finding("reads-not-checked", {"reason": reads.obstacle})
     if facts.end.skipped:
         yield Finding("liveness-not-checked", {"properties": ", ".join(facts.end.skipped)})
     if count := metrics["detail.at_end.pending_writes"]:

@@ -32,6 +32,7 @@ _REVEALED_BY: dict[str, tuple[str, ...]] = {
     ),
     "stale_write": ("stale_writes",),
     "fencing": ("stale_writes",),
+    **dict.fromkeys(("linearizability", "answer_order", "read_lease"), ("stale_reads",)),
     "election_safety": ("same_term",),
     **dict.fromkeys(("convergence", "progress"), ("recovery_timeouts", "not_recovered")),
     **dict.fromkeys(sorted(LOST_STATE), ("lost_writes",)),
@@ -41,6 +42,7 @@ _NAMED_BY = {
     "same-term": ("same_term",),
     "lost-write": ("lost_writes",),
     "stale-write": ("stale_writes",),
+    "stale-read": ("stale_reads",),
     "split-brain": ("split_brain_incidents", "split_brain_time"),
     "recovery-overdue": ("recovery_timeouts",),
     "not-recovered": ("not_recovered",),
@@ -53,6 +55,7 @@ _IMPLIED_BY = {
     "same-term": (VIOLATION_PREFIX + "election_safety",),
     "lost-write": ("lost_write_period", *(VIOLATION_PREFIX + name for name in sorted(LOST_STATE))),
     "stale-write": (VIOLATION_PREFIX + "stale_write", VIOLATION_PREFIX + "fencing"),
+    "stale-read": (VIOLATION_PREFIX + "linearizability",),
     "split-brain": (
         "same_term",
         VIOLATION_PREFIX + "election_safety",
@@ -89,6 +92,7 @@ class Verdict:
 
     - a violated invariant, or two leaders in one term;
     - a stale write or a lost write;
+    - a stale read, unless the settings declare that reads may be stale;
     - split brain, unless the store checks fencing tokens.
 
     Two nodes that both consider themselves leader after a fault that the protocol does not claim to

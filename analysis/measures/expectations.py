@@ -12,6 +12,7 @@ from analysis.measures.distribution import Observed, largest
 from analysis.measures.election_time import TIMES
 from analysis.measures.metrics import NEEDS_WORKLOAD, Metrics, format_metric, is_unfinished
 from sim.trace.expectation import PERCENTILES, Condition
+from sim.trace.records import ReadsChecked
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,6 +64,8 @@ def outcome_in(metrics: Metrics, condition: Condition) -> ConditionOutcome:
         return outcome_of_percentile(condition, largest(times, condition.percentile or "max"))
     if condition.metric == "stale_writes" and not _has_judged_all_writes(metrics):
         return outcome_of(condition, None, metrics["stale_writes"] or None)
+    if condition.metric == "stale_reads" and any(reads.obstacle for reads in metrics.facts.of(ReadsChecked)):
+        return outcome_of(condition, None, metrics["stale_reads"])
     if is_unfinished(metrics, condition.metric):
         return outcome_of(condition, None, metrics[condition.metric])
     outcome = outcome_of(condition, metrics[condition.metric], metrics.at_least(condition.metric))

@@ -104,6 +104,8 @@ def check(details: Iterable[Record]) -> Decision:
 
 def record_violation(run: Run) -> None:
     """Check a run, and insert any violation into its records just before `RunEnded`."""
+    if any(type(record) is Violated and record.property == PROPERTY for record in run.records):
+        return  # a stale read has shown it during the run
     decision = check(run.details)
     if isinstance(decision, Conflict):
         clients = tuple(dict.fromkeys(operation.client for operation in decision.operations))

@@ -35,6 +35,7 @@ from sim.trace.records import (
     Campaigned,
     FaultStarted,
     Led,
+    ReadsChecked,
     Violated,
     WriteJudged,
     WritePending,
@@ -249,6 +250,17 @@ def stale_writes(facts: Facts) -> Value:
     return len(facts.stale_writes) if facts.start.resources else None
 
 
+@metric("stale_reads", unit="count")
+def stale_reads(facts: Facts) -> Value:
+    """Reads that returned a value which had been overwritten before they began.
+
+    The value is None if no read returned, or if none was found stale but not all could be judged.
+    """
+    count = sum(anomaly.anomaly == "stale_reads" for anomaly in facts.of(AnomalyDetected))
+    has_judged_all = any(not reads.obstacle for reads in facts.of(ReadsChecked))
+    return count if count or has_judged_all else None
+
+
 @metric("lost_writes", unit="count")
 def lost_writes(facts: Facts) -> Value:
     """Acknowledged writes that were lost, and logs that diverged.
@@ -395,6 +407,7 @@ ANOMALIES: dict[str, MetricInfo] = {
 """The anomalies that the built-in workloads measure. The metrics of other workloads' anomalies are None."""
 HEADLINE_ANOMALIES = {
     "stale_writes": "stale_writes",
+    "stale_reads": "stale_reads",
     "updates_lost": "lost_writes",
     LOST_WRITE_PERIOD: "lost_write_period",
 }

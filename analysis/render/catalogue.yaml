@@ -78,6 +78,14 @@ stale-write:
     can rule this out, because a leader may be paused between checking its role and writing, and TCP may
     deliver a write long after it was sent. A store that checks fencing tokens rejects such writes: set
     `workload.fenced` to true.
+stale-read:
+  severity: unsafe
+  title: stale reads
+  one: "{count:read|reads} returned a value that had already been overwritten."
+  many: Reads returned overwritten values in {runs:,} of {total:,} runs, at most {count:,} in a run.
+  about: >-
+    A client read an old value, although a later write had been confirmed before the read began. Typically a
+    replaced leader still trusted its read lease. In Raft, `reads: read_index` relies on no clock.
 split-brain:
   severity: unsafe
   title: unfenced split brain
@@ -364,6 +372,16 @@ anomaly:
   one: The workload counted {count:anomaly|anomalies}.
   many: The workload counted anomalies in {runs:,} of {total:,} runs, at most {count:,} in a run.
   about: A workload of your own counted anomalies of its own kinds. `Result.anomalies` lists them.
+declared-stale-read:
+  severity: warning
+  title: stale reads that the settings allow
+  one: "{count:read|reads} returned a value that had already been overwritten, as these settings allow."
+  many: >-
+    Reads returned overwritten values in {runs:,} of {total:,} runs, at most {count:,} in a run, as these
+    settings allow.
+  about: >-
+    The settings declare that reads may be stale, as Raft's `reads: unsafe_lease` does. To fail such a run,
+    expect `stale_reads: 0`.
 fenced-split-brain:
   severity: warning
   title: fenced split brain
@@ -633,6 +651,13 @@ same-leader-again:
   about: >-
     A leader that is suspended or restarted, and then regains its role, counts as a change of leader. Its
     clients were not served in between.
+reads-not-checked:
+  severity: note
+  title: unchecked reads
+  one: "Not all reads could be checked for staleness: {reason}."
+  about: >-
+    A read can be judged only if its value names one write, so a workload must send only get and put, and never
+    write the same value to a key twice. Otherwise a limit on `stale_reads` is inconclusive.
 assumption-exceeded:
   severity: note
   title: an exceeded assumption

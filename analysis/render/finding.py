@@ -15,6 +15,7 @@ MODEL_LIMIT = "model-limit"
 CODE_OF_ANOMALY = {
     "updates_lost": "lost-write",
     "stale_writes": "stale-write",
+    "stale_reads": "stale-read",
     "updates_overwritten": "overwritten-update",
     "two_in_critical_section": "critical-sections-overlap",
     "jobs_run_twice": "duplicate-job",

@@ -48,6 +48,7 @@ _ALL_EVENTS_MAX = 500
 _OUTAGES_MAX = 6
 _HARMS = (
     *ANOMALY_CODES.values(), "anomaly", "subscriber-outdated", "fenced-split-brain", "job-overlap",
+    "declared-stale-read",
     "split-brain-at-end",
 )  # fmt: skip
 """The findings that report harm, besides those that are unsafe or errors."""

@@ -192,6 +192,11 @@ def _writes(runs: Runs) -> Iterator[str]:
         yield f"{label}: median {p50}, p99 {p99}"
 
 
+def _describe_reads(runs: Runs) -> Iterator[str]:
+    for stale in runs.values("stale_reads").values():
+        yield f"{stale:,} stale" if stale else "none stale"
+
+
 def _anomalies(runs: Runs) -> Iterator[str]:
     """Yield the count of each anomaly that the workload checks in addition to writes, even if it is 0."""
     (run,) = runs.rows("runs")
@@ -271,6 +276,8 @@ def _write_lines(runs: Runs) -> Iterator[_Line]:
         yield "stale writes", "unknown" if runs.runs_with("same_term") else "none"
     if runs.runs_with("lost_writes") == 0:
         yield "lost writes", "none"
+    if runs.runs_with("stale_reads") == 0:
+        yield "stale reads", "none"
 
 
 # A comparison ---------------------------------------------------------------------------------------
@@ -412,6 +419,7 @@ FIGURES = (
     DOWNTIME,
     Figure("failover time", _failovers, _change_lines, _change_columns),
     Figure("writes", _writes, _write_lines, _write_columns),
+    Figure("reads", _describe_reads),
     Figure("workload", _anomalies),  # for many runs, anomalies are among the writes and the `harm_columns`
     *map(_of_metric, list_labelled()),
 )

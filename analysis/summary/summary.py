@@ -287,7 +287,14 @@ class Summary(Runs, Displayed):
             A dict with the attributes of the same names, `means` and `runs_with` by metric, and `vary`.
             `deciding` and `disqualification` are codes of findings. `text` has what the screen shows.
         """
-        counted = ("split_brain_incidents", "stale_writes", "lost_writes", "not_recovered", "outages")
+        counted = (
+            "split_brain_incidents",
+            "stale_writes",
+            "stale_reads",
+            "lost_writes",
+            "not_recovered",
+            "outages",
+        )
         return {
             "scenario": self.scenario,
             "protocol": self.protocol,

@@ -119,11 +119,7 @@ def only_guarantees(ignore: Iterable[str], violated: str = "") -> str | dict[str
 
     The property `violated` is checked even if a run would not check it otherwise.
     """
-    allowed = {
-        VIOLATION_PREFIX + name: ">= 0"
-        for name in ignore
-        if name not in (EXCEPTION, linearizability.PROPERTY)
-    }
+    allowed = {VIOLATION_PREFIX + name: ">= 0" for name in ignore if name != EXCEPTION}
     metric = linearizability.METRIC if violated == linearizability.PROPERTY else VIOLATION_PREFIX + violated
     if violated == linearizability.PROPERTY or metric in SAFETY_CONDITIONS:  # `safety` would not check it
         return {**SAFETY_CONDITIONS, **allowed, metric: 0}

@@ -192,6 +192,7 @@ def _anomaly(facts: Facts, anomaly: AnomalyDetected) -> ChainStep:
             "chain-lost-writes",
             "{count:write was|writes were} lost at this point, through {node} ({detail})",
         ),
+        "stale_reads": ("chain-stale-read", "{detail}"),
         "updates_overwritten": (
             "chain-overwritten-update",
             "{node} overwrote an update that it had not read ({detail})",

@@ -12,7 +12,7 @@ from analysis.verdict import decide
 from leadersim._year.arrivals import SEVERAL, Cause
 from leadersim._year.estimator import StratumSample, Yearly
 
-_HARMS = ("stale_writes", "lost_writes", "split_brain_incidents", "outages")
+_HARMS = ("stale_writes", "stale_reads", "lost_writes", "split_brain_incidents", "outages")
 """The figures for which a year gives an upper bound if they were never seen."""
 _COINCIDENCE_MIN = 0.1
 """Above this fraction of a figure, it matters that faults are assumed to be independent."""

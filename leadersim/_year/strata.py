@@ -309,8 +309,9 @@ def figures_of(metrics: Metrics, since_ns: int) -> Row:
     }
     if metrics["stale_writes"] is not None:
         anomalies["stale_writes"] = sum(write.at_ns >= since_ns for write in facts.stale_writes)
-    if metrics["lost_writes"] is not None:
-        anomalies["lost_writes"] = metrics["lost_writes"]
+    for harm in ("lost_writes", "stale_reads"):
+        if metrics[harm] is not None:
+            anomalies[harm] = metrics[harm]
     rank = {metric: position for position, metric in enumerate(ANOMALY_CODES)}
     ordered = sorted(anomalies, key=lambda name: rank.get(metric_of(name), len(rank)))
     return {name: anomalies[name] for name in ordered} | {

@@ -19,6 +19,7 @@ from sim.rng.sampling import Sampler
 from sim.trace.records import Operation, OperationOutcome
 from sim.workloads.client_failures import ClientFailures
 from sim.workloads.registry import ExtraNode, WorkloadSpec, keeps_log
+from sim.workloads.stale_reads import ReadChecker
 from sim.workloads.timer_queue import TimerQueue
 
 if TYPE_CHECKING:
@@ -79,7 +80,7 @@ def name_clients(parameters: ClientParameters) -> tuple[str, ...]:
 Draw = Callable[["Stream", int], tuple[object, ...]]
 """Returns the next command of a client, given its stream of choices and the value to use if it writes.
 
-No two commands of a run get the same value, which `analysis.measures.linearizability` relies on.
+No two commands of a run get the same value, which the checks of reads rely on.
 """
 OnAcknowledged = Callable[[NodeId, int], None]
 
@@ -154,6 +155,8 @@ class RetryingClient:
         pending = Command(self._serial, command, now, world.leader_events.newest_answer)
         world.tally.on_invoked(now)
         self.failures.on_sent(self._serial, now)
+        for listener in world.trace.listeners["command_began"]:
+            listener(self._host.id, command)
         self._open[self._serial] = pending
         self._attempt(pending)
         return self._serial
@@ -182,6 +185,8 @@ class RetryingClient:
                     listener(source, reply.term, command.after)
             if self._on_acknowledged is not None:
                 self._on_acknowledged(self._host.id, command.serial)
+            for listener in world.trace.listeners["command_succeeded"]:
+                listener(self._host.id, command.command, command.invoked_at, reply.value, source, reply.term)
             self._complete(command, "ok", reply.value, source, reply.term)
             return
         # If the network duplicates messages, another copy of this request may have been accepted.
@@ -417,6 +422,7 @@ def workload(does: Does[Settings], parameters: type[Settings]) -> WorkloadSpec:
         if not keeps_log(world.protocol):
             raise UserError(f"{does.__name__}: the nodes of {name} keep no log for clients to write to")
 
+        ReadChecker(world)
         client = ExtraNode(lambda host, image: Client(host, world, does, values))
         return dict.fromkeys(world.group.clients, client)
 

@@ -22,6 +22,7 @@ from sim.workloads.application import Application, Applications
 from sim.workloads.client import ClientParameters, check_clients, create_clients, name_clients
 from sim.workloads.registry import BUILT_IN, RESOURCE, ExtraNode, WorkloadSpec, keeps_log
 from sim.workloads.resource import Action, AnomalyChecker, Resource, ResourceImage, StoreReply, StoreWrite
+from sim.workloads.stale_reads import ReadChecker
 
 if TYPE_CHECKING:
     from sim.engine.node import Node
@@ -278,6 +279,8 @@ def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:
 
     if _has_replicas(parameters, world.protocol):
         return replicated_database.create_clients(world, parameters, _draw_write, parameters.health_check)
+    if parameters.reads:
+        ReadChecker(world)
     if not _name_resources(parameters, world.protocol):
         return create_clients(world, parameters, draw)
     updates = UpdateChecker(world)
