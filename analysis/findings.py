@@ -17,10 +17,11 @@ from analysis.measures.columns import Row
 from analysis.measures.election_time import TIMES
 from analysis.measures.expectations import ConditionOutcome
 from analysis.measures.facts import Facts
-from analysis.measures.metrics import NEEDS_WORKLOAD, Metrics, anomaly_metric
+from analysis.measures.metrics import Metrics, anomaly_metric
 from analysis.measures.outage_reasons import OutageReason
 from analysis.render.finding import CODE_OF_ANOMALY, MODEL_LIMIT, Finding, violation_code
 from protocols.api import SECOND
+from sim.accuracy import IGNORED_FAULT
 from sim.trace.expectation import PERCENTILES, VIOLATION_PREFIX
 from sim.trace.records import (
     BoundMeasured,
@@ -60,7 +61,20 @@ def findings_of(
             yield report_unmet(outcome)
     if any(change.new and change.new.node == change.old.node for change in facts.leader_changes):
         yield Finding("same-leader-again")
+    if facts.start.adverse_settings and _may_be_due_to_settings(metrics):
+        yield Finding("adverse-settings", {"settings": list(facts.start.adverse_settings)})
     yield from _caveats(facts)
+
+
+def _may_be_due_to_settings(metrics: Metrics) -> bool:
+    """Return whether the run had harm, or a loss of service or of a leader that no single fault explains."""
+    facts = metrics.facts
+    if any(metrics[name] for name in ("split_brain_incidents", "recovery_timeouts", *ANOMALY_CODES)):
+        return True
+    if metrics["downtime"] and not facts.outages:
+        return True
+    causes = [change.fault for change in facts.leader_changes] + [outage.fault for outage in facts.outages]
+    return None in causes
 
 
 # Safety ---------------------------------------------------------------------------------------------
@@ -184,16 +198,19 @@ def _recovery(metrics: Metrics) -> Iterator[Finding]:
     if metrics["recovery_timeouts"]:
         fields = {"bound": facts.start.recovery_bound_ns / SECOND}
         yield Finding("recovery-overdue", fields, metric="recovery_timeouts", detail=_describe_waits(facts))
-    first_ns = facts.first_leader_ns
+    first_ns, last = facts.first_leader_ns, facts.timeline.moments[-1]
     was_late = first_ns is not None and first_ns > facts.start.duration_ns
     if was_late or (is_down and first_ns is None):
         yield Finding("no-leader", metric="not_recovered" if is_down else "", detail=_describe_waits(facts))
         if facts.leaderships and not was_late:
             yield Finding("leader-never-served")
     elif is_down:
-        yield Finding("not-recovered", metric="not_recovered", detail=_describe_waits(facts))
-        if any(not outage.recovered and outage.reason is OutageReason.NO_QUORUM for outage in facts.outages):
+        fields = {"duration": facts.availability.downtime_ns / SECOND}
+        yield Finding("not-recovered", fields, metric="not_recovered", detail=_describe_waits(facts))
+        if last.reason is OutageReason.NO_QUORUM:
             yield Finding("quorum-lost")
+    elif 0 < last.reached < 1:
+        yield Finding("clients-cut-off", {"share": 1 - last.reached})
     if (was_late or is_down) and (
         reason := facts.timeline.blocked_reason or _describe_missing_promotion(facts)
     ):
@@ -263,7 +280,9 @@ def _caveats(facts: Facts) -> Iterator[Finding]:
 def model_limit(deviation: tuple[str, str]) -> Finding:
     """Return the finding for one of `RunEnded.deviations`."""
     name, warning = deviation
-    return Finding(MODEL_LIMIT, {"name": name, "notice": warning})
+    return Finding(
+        "fault-not-simulated" if name == IGNORED_FAULT else MODEL_LIMIT, {"name": name, "notice": warning}
+    )
 
 
 def report_unmet(outcome: ConditionOutcome) -> Finding:
@@ -272,8 +291,8 @@ def report_unmet(outcome: ConditionOutcome) -> Finding:
     needed = PERCENTILES[condition.percentile or "max"][1]
     if outcome.ok is False:
         return Finding("expectation-failed", fields)
-    if condition.metric in NEEDS_WORKLOAD and outcome.measured is not None:
-        return Finding("needs-workload", fields)
+    if outcome.doubt:
+        return Finding(outcome.doubt, fields)
     if outcome.reason:
         return Finding("history-undecided", {"reason": outcome.reason})
     if outcome.at_least is None and needed > 1:

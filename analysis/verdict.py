@@ -103,7 +103,7 @@ class Verdict:
     A run also fails if an expectation does not hold, or if no leader was effective within the recovery bound,
     although no fault prevented one (`recovery_timeouts`). The bound is ten times the protocol's longest
     timer, or the deadline of `liveness:`. Otherwise it is inconclusive if a fault that is not random never
-    hit a node, if it ends without a leader (`not_recovered`), if the invariants or its `liveness:` were not
+    hit a node, if it ends during an outage (`not_recovered`), if the invariants or its `liveness:` were not
     checked, if a precondition does not hold, or if an expectation depends on something that was not measured.
 
     Attributes:

@@ -690,7 +690,7 @@ class Expect(dict[str, Any]):
             no_leader_share: fraction of the period of availability in which there was neither an effective leader nor split brain (fraction); a percentage such as >= 95%
             one_leader_share: fraction of the period of availability in which there was an effective leader, or a released lock, and no split brain (fraction); a percentage such as >= 95%
             split_brain_share: fraction of the period of availability in which there was split brain (fraction); a percentage such as >= 95%
-            not_recovered: 1 if the run ended without an effective leader even after its extension, and otherwise 0 (count); an integer such as 0 or >= 1
+            not_recovered: 1 if the run ended without an effective leader, or with clients that reach one but are not served (count); an integer such as 0 or >= 1
             recovery_timeouts: times that no leader became effective within the recovery bound, although no fault prevented one (count); an integer such as 0 or >= 1
             leadership_lost: times that a leader lost its leadership, even if it regained it; releasing a lock does not count (count); an integer such as 0 or >= 1
             leader_changes: elections that replaced a leader, even by the same node; acquiring a released lock does not count (count); an integer such as 0 or >= 1
@@ -729,7 +729,7 @@ class Scenario(_Scenario):
             nodes: message processing time and start time of processes
             liveness: heal all faults, then require a leader to serve by a deadline
             faults: faults to inject; each has one timing and one action
-            stop_when: event that ends the run early
+            stop_when: event that ends the run early; during split brain, one client_timeout later
             stop_after_faults: end the run this long after its last fault has ended (or begun, if it has no duration)
             client_timeout: how long a write may wait before the cluster counts as unavailable
             tie_break: order of simultaneous events: as scheduled (fifo) or random (seeded)

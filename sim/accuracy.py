@@ -34,6 +34,8 @@ Trait = Literal[
     "stepped down",
 ]
 """What a run had. "clients" write to the cluster itself, and "no leader" is about the end of the run."""
+IGNORED_FAULT = "ignored-fault"
+"""The name of a deviation by which a fault has no effect. A run that meets it is inconclusive."""
 
 
 @dataclass(frozen=True, slots=True)

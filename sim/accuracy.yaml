@@ -8,7 +8,8 @@
 #
 # A deviation has a `text`, and either says in `no_warning` why it needs no warning, or has:
 #
-#   name     identifies it in the finding `model-limit`; of several with one name, a run reports the first that it meets
+#   name     identifies it in the finding `model-limit`; of several with one name, a run reports the first that it meets.
+#            The name `ignored-fault` makes the run inconclusive
 #   warning  which figure is off, in which direction, and by how much if that is known
 #   when     the condition under which a run gets that warning
 #
@@ -491,7 +492,7 @@ protocols:
           the times to promote, stop, recover and rewind, are settings.
         no_warning: The scenario sets these times, and the figures hold for them.
       - text: Faults of PostgreSQL's disk have no effect.
-        name: no-disk
+        name: ignored-fault
         when: {fault: [disk, slow disk], of: contender}
         warning: The figures are too optimistic, because a faulty disk has no effect on the simulated PostgreSQL. To
           let a member hang, use `pause` or `freeze`.

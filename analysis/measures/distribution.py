@@ -140,16 +140,17 @@ def largest(distributions: Sequence[Distribution], percentile: str) -> Observed 
     """Return the largest value that a percentile has in any distribution, or None if one has too few runs.
 
     Leader changes that were blocked, or that no fault began directly, may be rare however many runs
-    there are. If they are too few, their maximum stands in for the percentile.
+    there are, and so may one line of a fault that has several. The maximum then stands in for it.
     """
-    if all(distribution.percentile(percentile) is None for distribution in distributions):
+    sampled = {line.fault for line in distributions if line.percentile(percentile) is not None}
+    if not sampled:
         return None
     known = []
     for distribution in distributions:
-        is_exception = distribution.blocked or distribution.from_last_contact or distribution.fault is None
-        value = distribution.percentile(percentile) or (
-            distribution.percentile("max") if is_exception else None
-        )
+        may_be_rare = distribution.blocked or distribution.from_last_contact or distribution.fault is None
+        value = distribution.percentile(percentile)
+        if value is None and (may_be_rare or distribution.fault in sampled):
+            value = distribution.percentile("max")
         if value is None:
             return None
         known.append(value)

@@ -65,7 +65,7 @@ def find_leader_changes(
             blocked_ns=election_ns - timeline.electable_ns(onset.at_ns, elected_ns),
             phases=campaigns.phases(onset.at_ns, old, new) if new else Phases(),
             onset_ns=onset.at_ns,
-            last_contact_ns=onsets.get_last_contact_ns(replacement),
+            last_contact_ns=onsets.find_last_contact_ns(replacement),
             from_last_contact=onset.from_last_contact,
             planned=onset.planned,
             fault=onset.fault,

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import math
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from typing import Any
 
 from analysis.measures import linearizability
+from analysis.measures.clipping import Doubt, measure_clipping
 from analysis.measures.columns import by_line, table_rows, times_of
 from analysis.measures.distribution import Observed, largest
 from analysis.measures.election_time import TIMES
-from analysis.measures.metrics import NEEDS_WORKLOAD, Metrics, format_metric, is_unfinished
+from analysis.measures.metrics import Metrics, format_metric, is_unfinished
 from sim.trace.expectation import PERCENTILES, Condition
 from sim.trace.records import ReadsChecked
 
@@ -26,6 +28,7 @@ class ConditionOutcome:
         at_least: A lower bound, if `measured` is None because the run ended too early. The bound may be
             enough to decide the condition.
         reason: Why a history of operations could not be checked for linearizability, or "".
+        doubt: Why the measured value does not decide the condition, as the code of a finding, or None.
     """
 
     condition: Condition
@@ -33,6 +36,7 @@ class ConditionOutcome:
     ok: bool | None
     at_least: float | None = None
     reason: str = ""
+    doubt: Doubt | None = None
 
     @property
     def word(self) -> str:
@@ -69,8 +73,9 @@ def outcome_in(metrics: Metrics, condition: Condition) -> ConditionOutcome:
     if is_unfinished(metrics, condition.metric):
         return outcome_of(condition, None, metrics[condition.metric])
     outcome = outcome_of(condition, metrics[condition.metric], metrics.at_least(condition.metric))
-    if metrics.facts.may_miss_outages:
-        outcome = allow_for_missed_outages(outcome)
+    if outcome.measured is not None:
+        worst = measure_clipping(metrics.facts).find_worst(condition.metric, outcome.measured)
+        outcome = allow_for(worst, outcome)
     if outcome.ok is None and condition.metric == linearizability.METRIC:
         history = metrics.facts.client_history
         if isinstance(history, linearizability.Undecided):
@@ -84,12 +89,12 @@ def _has_judged_all_writes(metrics: Metrics) -> bool:
     return bool(has_writes) and not metrics["detail.at_end.pending_writes"]
 
 
-def allow_for_missed_outages(outcome: ConditionOutcome) -> ConditionOutcome:
-    """Return an outcome as undecided if outages that only a workload would have shown could change it."""
-    condition, worst = outcome.condition, NEEDS_WORKLOAD.get(outcome.condition.metric)
-    if worst is None or outcome.measured is None:
-        return outcome
-    return replace(outcome, ok=_decide(condition, outcome.measured, worst))
+def allow_for(worst_values: Iterable[tuple[Doubt, float]], outcome: ConditionOutcome) -> ConditionOutcome:
+    """Return an outcome as undecided if one of the values that its metric could have would change it."""
+    for doubt, worst in worst_values:
+        if outcome.measured is not None and _decide(outcome.condition, outcome.measured, worst) is None:
+            return replace(outcome, ok=None, doubt=doubt)
+    return outcome
 
 
 def outcome_of_percentile(condition: Condition, observed: Observed | None) -> ConditionOutcome:

@@ -90,7 +90,14 @@ class Facts:
     @property
     def unseen_faults(self) -> list[FaultSpan]:
         """The occurrences of faults whose harm only requests or writes can show, such as loss or latency."""
-        return [span for span in self.faults if not (span.start.missed or span.is_visible_without_requests)]
+        struck = [span for span in self.faults if not span.start.missed]
+        # A primary that has lost its replicas can keep its role, and refuse all writes.
+        may_refuse = self.start.replication and not self.has_workload
+        return [
+            span
+            for span in struck
+            if not span.is_visible_without_requests or (may_refuse and span.can_impair)
+        ]
 
     @property
     def may_miss_outages(self) -> bool:

@@ -41,11 +41,16 @@ class FaultSpan:
         return self.is_in_timeline or self.start.category == "daemon"
 
     @property
+    def is_repair(self) -> bool:
+        """Whether it undoes other faults."""
+        return self.start.category in ("heal", "restart")
+
+    @property
     def is_visible_without_requests(self) -> bool:
         """Whether it harms clients only through processes, links and leaders, which every run records."""
         if self.start.custom:  # it can do anything, whatever its category says
             return False
-        return self.can_impair or self.start.category in ("clock", "admin", "heal", "restart")
+        return self.can_impair or self.is_repair or self.start.category in ("clock", "admin")
 
     @property
     def description(self) -> str:
@@ -128,11 +133,23 @@ class FaultHistory:
         strike at any time, so beside them a fault must be in effect, and have begun within that bound.
         """
         recent_ns = from_ns - self._start.recovery_bound_ns
-        spans = self.select_started(recent_ns if self._start.background_faults else 0, to_ns)
-        suspects = [span.start for span in spans if span.to_ns >= from_ns]
+        suspects = [span.start for span in self._select_in_effect(from_ns, to_ns)]
         if not suspects and not self._start.background_faults:
-            suspects = [span.start for span in spans if span.to_ns >= recent_ns]
+            suspects = [span.start for span in self._select_in_effect(recent_ns, to_ns)]
         return suspects[-1] if len({suspect.fault for suspect in suspects}) == 1 else None
+
+    def find_earliest_cause_ns(self, from_ns: int, to_ns: int) -> int:
+        """Return when the first fault began that can explain a silence between two times, or 0 if none can.
+
+        A wrong clock stops no message, so it counts only if no other fault was in effect.
+        """
+        spans = self._select_in_effect(from_ns, to_ns)
+        causes = [span for span in spans if span.start.category != "clock"] or spans
+        return causes[0].from_ns if causes else 0
+
+    def _select_in_effect(self, from_ns: int, to_ns: int) -> list[FaultSpan]:
+        earliest_ns = from_ns - self._start.recovery_bound_ns if self._start.background_faults else 0
+        return [span for span in self.select_started(earliest_ns, to_ns) if span.to_ns >= from_ns]
 
     def name_cause(self, fault: FaultStarted | None, at_ns: int) -> str:
         """Return a fault's description or else its action; without a fault, "none" or "unknown"."""

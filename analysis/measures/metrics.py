@@ -18,7 +18,6 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
-from math import inf
 from typing import TypeVar, get_args
 
 from analysis.formatting import format_value
@@ -193,8 +192,10 @@ for _name, _leaders, _doc in (
 
 @metric("not_recovered", unit="count")
 def not_recovered(facts: Facts) -> Value:
-    """1 if the run ended without an effective leader even after its extension, and otherwise 0."""
-    return int(not facts.timeline.moments[-1].reached and not facts.was_stopped)
+    """1 if the run ended without an effective leader, or with clients that reach one but are not served."""
+    last = facts.timeline.moments[-1]
+    is_down = not last.reached or last.served < last.reached
+    return int(is_down and not facts.was_stopped)
 
 
 @metric("recovery_timeouts", unit="count")
@@ -656,8 +657,6 @@ def _is_property(name: str) -> bool:
 
 UNFINISHED = {"split_brain_time": "detail.at_end.split_brain"}
 """The metrics that keep their value when it is only a lower bound, each with the metric that says so."""
-NEEDS_WORKLOAD = {"outages": inf, "longest_outage": inf, "downtime": inf, "availability": 0}
-"""The metrics that are only a bound if a run `may_miss_outages`, each with its worst possible value."""
 
 
 def is_unfinished(metrics: Metrics, name: str) -> bool:

@@ -6,10 +6,9 @@ The first of these rules that applies decides:
 2. The leader was asked to leave, as by a leadership transfer. The onset is the request.
 3. The liveness check crashed the leader, without any fault. The onset is the crash.
 4. Nothing marks the failure, as under packet loss. The onset is the leader's last contact with the servers
-   that it needs.
+   that it needs, or the start of the fault if that is later.
 
-The first two rules also give the cause. Otherwise a fault is named only if it is the single suspect, and it
-does not move the onset.
+The first two rules also give the cause. Otherwise a fault is named only if it is the single suspect.
 """
 
 from __future__ import annotations
@@ -21,7 +20,7 @@ from analysis.measures.fault_effects import Impairment
 from analysis.measures.fault_history import FaultHistory, FaultSpan
 from analysis.measures.succession import Leader, Replacement
 from analysis.measures.timeline import Timeline
-from sim.trace.records import FaultStarted, LastContact, Record, RunStarted, Stalled, get_start
+from sim.trace.records import FaultStarted, LastContact, Record, Stalled, get_start
 
 
 class Onset(NamedTuple):
@@ -30,7 +29,7 @@ class Onset(NamedTuple):
     Attributes:
         fault: The cause, if it is known.
         planned: Whether the leader itself was stopped or asked to leave on purpose.
-        from_last_contact: Whether rule 4 applied.
+        from_last_contact: Whether rule 4 applied, and no fault began later than that contact.
     """
 
     at_ns: int
@@ -45,7 +44,7 @@ class Onsets:
     def __init__(self, records: Sequence[Record], timeline: Timeline, history: FaultHistory) -> None:
         self._start, self._timeline, self._history = get_start(records), timeline, history
         contacts = (record for record in records if type(record) is LastContact)
-        self._contacts_ns = {(contact.at_ns, contact.node): contact.contact_ns for contact in contacts}
+        self._contacts = {(contact.at_ns, contact.node): contact for contact in contacts}
         # Only a stall of the protocol's own log shows that the leader has lost touch with its quorum.
         uses_log = not (self._start.resources or self._start.replication)
         self._stalls = [record for record in records if type(record) is Stalled] if uses_log else []
@@ -59,19 +58,25 @@ class Onsets:
         # If a leader was lost before the first fault, later losses need not be due to faults either.
         if not self._history.has_hit(self._timeline.replacements[0].lost_ns):
             return onset
-        return onset._replace(fault=self._history.find_suspect(onset.at_ns, replacement.lost_ns))
+        fault = self._history.find_suspect(onset.at_ns, replacement.lost_ns)
+        struck_ns = self._history.find_earliest_cause_ns(onset.at_ns, replacement.lost_ns)
+        if struck_ns > onset.at_ns:  # until then, the leader was only between two heartbeats
+            return Onset(struck_ns, fault)
+        return onset._replace(fault=fault)
 
-    def get_last_contact_ns(self, replacement: Replacement) -> int:
-        """Return when the old leader was last in contact with the servers that it needs."""
-        old, _, lost_ns = replacement
-        # The record is missing only if an exception ended the run.
-        return self._contacts_ns.get((lost_ns, old.node), lost_ns)
+    def find_last_contact_ns(self, replacement: Replacement) -> int:
+        """Return when the old leader lost contact with the servers that it needs, and never got over it."""
+        contact = self._contacts.get((replacement.lost_ns, replacement.old.node))
+        if contact is None:  # an exception has ended the run
+            return replacement.lost_ns
+        fatal = (from_ns for from_ns, to_ns in contact.silences if not self._has_survived(to_ns, contact))
+        return min([contact.contact_ns, *fatal])
 
     def _apply_rules(self, replacement: Replacement) -> Onset:
         old, new, lost_ns = replacement
         impairment = self._timeline.impairments.latest(old.node, lost_ns)
         request = self._find_request_to_leave(old, lost_ns)
-        if impairment and impairment.fault and _explains_loss(impairment, replacement, request, self._start):
+        if impairment and impairment.fault and self._explains_loss(impairment, replacement, request):
             onset = Onset(max(impairment.from_ns, old.since_ns), impairment.fault)
             elected_ns = new.since_ns if new else self._timeline.to_ns
             faults = self._history.select_started(old.since_ns, lost_ns)
@@ -82,6 +87,39 @@ class Onsets:
             return Onset(lost_ns, None)
         return Onset(self._find_silence_ns(replacement), None, from_last_contact=True)
 
+    def _explains_loss(
+        self, impairment: Impairment, replacement: Replacement, request: FaultStarted | None
+    ) -> bool:
+        """Return whether an impairment explains the end of a leadership.
+
+        A lease that was not renewed during a pause may expire only after the pause. An impairment that lasted
+        4 s therefore also explains a loss in the 4 s after its end, unless the leader has survived it.
+        """
+        to_ns = impairment.to_ns
+        if to_ns is None:
+            return True
+        if to_ns <= replacement.old.since_ns or (request and request.at_ns > to_ns):
+            return False
+        if replacement.lost_ns - to_ns > min(to_ns - impairment.from_ns, self._start.recovery_bound_ns):
+            return False
+        contact = self._contacts.get((replacement.lost_ns, replacement.old.node))
+        return contact is None or not self._has_survived(to_ns, contact)
+
+    def _has_survived(self, healed_ns: int, contact: LastContact) -> bool:
+        """Return whether a leader was in contact again after a disturbance, and kept its role.
+
+        The first messages may be those that depose it. The contact must therefore have lasted until all
+        timers from the disturbance had run out, or until another fault struck.
+        """
+        # TCP can stay silent for long after a partition has healed.
+        ends_ns = (to_ns for from_ns, to_ns in contact.silences if from_ns < healed_ns)
+        resumed_ns = max([healed_ns, *ends_ns])
+        if contact.contact_ns < healed_ns:
+            return False
+        if contact.contact_ns - resumed_ns > self._start.timer_ns:
+            return True
+        return any(not span.is_repair for span in self._history.select_started(resumed_ns + 1, contact.at_ns))
+
     def _find_request_to_leave(self, leader: Leader, lost_ns: int) -> FaultStarted | None:
         """Return the last fault within the recovery bound that asked a leader to leave, if any."""
         recent_ns = max(leader.since_ns, lost_ns - self._start.recovery_bound_ns)
@@ -91,30 +129,13 @@ class Onsets:
     def _find_silence_ns(self, replacement: Replacement) -> int:
         """Return since when the old leader had been out of contact, or had committed nothing in time."""
         old, _, lost_ns = replacement
-        silent_ns = min(self.get_last_contact_ns(replacement), _find_stall_ns(self._stalls, old, lost_ns))
+        silent_ns = min(self.find_last_contact_ns(replacement), _find_stall_ns(self._stalls, old, lost_ns))
         if silent_ns > old.since_ns:
             return silent_ns
         # A leader that has heard from nobody since its election may not need to, as in Bully. Its last
         # contact then does not tell when it failed, and the latest fault is the best estimate.
         faults = self._history.select_started(old.since_ns, lost_ns)
         return max((span.from_ns for span in faults if span.start.category != "clock"), default=old.since_ns)
-
-
-def _explains_loss(
-    impairment: Impairment, replacement: Replacement, request: FaultStarted | None, start: RunStarted
-) -> bool:
-    """Return whether an impairment explains the end of a leadership.
-
-    A lease that was not renewed during a pause may expire only after the pause. An impairment that lasted
-    4 s therefore also explains a loss in the 4 s after its end, but none after the recovery bound or after a
-    request to leave.
-    """
-    to_ns = impairment.to_ns
-    if to_ns is None:
-        return True
-    if to_ns <= replacement.old.since_ns or (request and request.at_ns > to_ns):
-        return False
-    return replacement.lost_ns - to_ns <= min(to_ns - impairment.from_ns, start.recovery_bound_ns)
 
 
 def _resolve_overlap(

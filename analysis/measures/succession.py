@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from analysis.measures.released_locks import LockRelease, has_freed_the_lock
 from sim.trace.cluster_state import State
-from sim.trace.records import Crashed, Followed, Led, Record
+from sim.trace.records import Campaigned, Crashed, Followed, Led, Record
 
 
 class Leader(NamedTuple):
@@ -30,7 +30,7 @@ class Succession:
     """Tells the elections that replace a leader from those that do not.
 
     The first election replaces nobody. Neither does the acquisition of a released lock, or a rival beside a
-    sound leader, which is split brain.
+    sound leader, which is split brain, or a second winner of the same election.
     """
 
     def __init__(self, cluster: State, releases: Mapping[tuple[int, str], LockRelease]) -> None:
@@ -40,6 +40,7 @@ class Succession:
         self.stale: set[str] = set()  # the leaders that have a successor
         self.replacements: list[Replacement] = []
         self.releases: list[LockRelease] = []  # those that freed the lock
+        self._campaigned_ns: dict[str, int] = {}  # when each node last became a candidate
         self._incumbent: Leader | None = None  # whom the next election replaces
         self._stepped_down_ns: int | None = None  # when the incumbent stepped down
 
@@ -49,6 +50,8 @@ class Succession:
             case Led() if self._cluster.leader_terms.get(record.node) != record.term:
                 self._note_election(record)
                 self._mark_stale(record)
+            case Campaigned():
+                self._campaigned_ns[record.node] = record.at_ns
             case Followed() | Crashed():
                 self._note_step_down(record.at_ns, record.node)
                 self.stale.discard(record.node)
@@ -71,7 +74,7 @@ class Succession:
         self.leaders[led.node] = new
         if old is not None and old.node != new.node and self._is_rival(new, old):
             return
-        if old is not None and before is None:
+        if old is not None and before is None and not self._has_won_too(new, old):
             self.replacements.append(Replacement(old, new, self._lost_ns(led.at_ns)))
         self._appoint(new)
 
@@ -80,6 +83,13 @@ class Succession:
         if self._stepped_down_ns is not None or is_impaired(old.node):
             return False
         return new.term <= old.term or is_impaired(new.node)
+
+    def _has_won_too(self, new: Leader, old: Leader) -> bool:
+        """Return whether both won one election, as peers that need no votes can. Neither has failed then."""
+        start = self._cluster.start
+        if start.needs_quorum_to_serve or start.contenders != start.servers or old.node not in self.leaders:
+            return False
+        return new.node != old.node and self._campaigned_ns.get(new.node, new.since_ns) <= old.since_ns
 
     def _mark_stale(self, led: Led) -> None:
         """Of a new leader and each other one, mark the one with the lower term, or else the earlier one."""

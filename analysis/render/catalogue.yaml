@@ -160,8 +160,11 @@ recovery-overdue:
 not-recovered:
   severity: error
   title: no recovery
-  one: The cluster did not recover. No leader was serving when the run ended.
-  many: The cluster did not recover in {runs:,} of {total:,} runs. No leader was serving when they ended.
+  one: >-
+    The cluster did not recover. The downtime was {duration:seconds}, and service had not resumed when the run ended.
+  many: >-
+    The cluster did not recover in {runs:,} of {total:,} runs. Their downtime was up to {duration:seconds}, and
+    service had not resumed when they ended.
   about: >-
     The run ended during an outage, although it was extended to give the cluster time. The length of that
     outage is only a lower bound. If that is the point of the scenario, expect `not_recovered`.
@@ -207,6 +210,35 @@ nothing-to-time:
     Election time and failover time run from the failure of a leader, and handover time from a graceful stop or
     a transfer. If the leader did not change in that way, there is no such time. To bound
     every interruption, expect `longest_outage` instead.
+startup-not-counted:
+  severity: inconclusive
+  title: limits that leave out a late start
+  one: >-
+    Whether {name} is {expected} cannot be decided, because the first leader was delayed, and the time before it
+    is not counted.
+  about: >-
+    Availability is measured from the first effective leader on. The condition would have another outcome if the
+    wait for that leader counted as an outage. Let the faults strike later, or put a limit on `startup_time`.
+downtime-unfinished:
+  severity: inconclusive
+  title: limits on an unfinished outage
+  one: >-
+    Whether {name} is {expected} cannot be decided, because the last outage went on after the time that was
+    measured.
+  about: >-
+    Downtime counts until the scenario's `duration` or its `stop_when`. The condition could have another outcome
+    if the rest of the last outage counted too. Lengthen the run, or put the limit on `availability`.
+leader-still-paused:
+  severity: inconclusive
+  title: limits on a leader that is still paused
+  one: Whether {name} is {expected} cannot be decided, because a leader was still paused when the run ended.
+  about: A paused leader does its harm when it resumes. Let the run go on until after the pause.
+fault-not-simulated:
+  severity: inconclusive
+  title: a fault that the model ignores
+  one: "{notice}"
+  many: "In {runs:,} of {total:,} runs: {notice}"
+  about: A fault struck something that the model leaves out, so the run does not show what the real system would do.
 needs-workload:
   severity: inconclusive
   title: limits that need a workload
@@ -420,6 +452,13 @@ no-fault-struck:
   one: None of the scenario's faults struck, so they tested nothing.
   about: >-
     Faults with a low rate rarely strike in a short run. `leadersim year` estimates what rare faults cost.
+clients-cut-off:
+  severity: warning
+  title: clients that are still cut off
+  one: When the run ended, a partition still kept {share:share} of the clients from the leader.
+  many: At the end of {runs:,} of {total:,} runs a partition still kept some clients from the leader.
+  about: >-
+    The other clients were served, so the cluster counts as recovered. The downtime includes those that were cut off.
 first-leader-late:
   severity: warning
   title: a late first leader
@@ -579,11 +618,18 @@ failover-impossible:
   many: "In {runs:,} of {total:,} runs: {reason}"
   about: >-
     Too few sentinels were left to agree on a failover, or no remaining node was allowed or fit to take over.
+adverse-settings:
+  severity: note
+  title: the network, clocks or disks as a cause
+  one: "Possible causes among the scenario's settings: {settings:and}."
+  about: >-
+    The settings of `network:`, `clocks:` and `disk:` can do harm as faults do, alone or together with one. Those
+    named here are large beside the protocol's timers or `client_timeout`. `leadersim explain` tries the run without them.
 quorum-lost:
   severity: note
   title: a lost quorum
-  one: No leader could be elected, because there was no quorum.
-  many: In {runs:,} of {total:,} runs no leader could be elected, because there was no quorum.
+  one: When the run ended, no leader could be elected, because there was no quorum.
+  many: At the end of {runs:,} of {total:,} runs no leader could be elected, because there was no quorum.
   about: >-
     No contender reached a working majority of the servers. A correct protocol stops then, rather than risk
     split brain.

@@ -132,6 +132,8 @@ def _downtime(runs: Runs) -> Iterator[str]:
     for reason, times in _downtime_by_reason(runs):
         (observed,) = times.observations
         yield part_of(run["downtime"] * SECOND, observed.value * SECOND, reason)
+    if run["delay_s"]:
+        yield f"not counting the first {format_seconds(run['delay_s'])}, in which no leader served"
     outages = runs.rows("outages")
     longest = max(outages, key=lambda row: row["duration_s"], default=None)
     # A run that `stop_when` ends at an election is not known to have had a lasting outage.

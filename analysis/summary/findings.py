@@ -25,7 +25,7 @@ SUBJECTS = ("name", "property", "fault", "notice", "bound")
 """The fields that tell apart findings which share a code, but are each about something else."""
 _SUMMED = {"fenced-split-brain": "rejected", "uncaught-exception": "count", "program-exited": "count"}
 """The fields that are totals over all runs. Any other field is that of the run with the finding's seed."""
-_RANKED_BY = {"not-recovered": "downtime", "job-overlap": "split_brain_time"}
+_RANKED_BY = {"job-overlap": "split_brain_time"}
 """The metric by which the worst run is chosen, for findings without a `duration` or a `count`."""
 _ONLY_AS_REASON = ("expectations-unknown", "liveness-not-checked")
 """The findings that are left out unless they decide the verdict of their run."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable, Iterator
 
+from analysis.measures.clipping import measure_clipping
 from analysis.measures.columns import AT_LEAST, Row, Rows, table_rows
 from analysis.measures.metrics import METRICS, Metrics
 from analysis.render import Finding, Severity
@@ -32,14 +33,13 @@ def rows_of(metrics: Metrics, verdict: Verdict, names: Iterable[str], tables: It
         "system": start.system or start.protocol,
         "fencing": fencing if start.resources else "",
         "has_workload": facts.has_workload,
-        "may_miss_outages": facts.may_miss_outages,
         "ends_with_leader": facts.timeline.moments[-1].reached > 0,
         "acts_alone": start.leaders_act_alone,
         "health_check_s": start.health_check_ns / 1e9 if start.replication and start.clients else None,
         "start_s": None if start.time_of_day_ns is None else start.time_of_day_ns / 1e9,
         "timeout_s": start.client_timeout_ns / 1e9,
         "duration_s": facts.duration_ns / 1e9,
-        "period_s": facts.availability.period_ns / 1e9,
+        **measure_clipping(facts)._asdict(),
     }
     for name in names:
         run[name] = metrics[name]

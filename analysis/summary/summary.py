@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import shlex
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from copy import copy
 from dataclasses import dataclass, field, replace
@@ -14,10 +14,12 @@ from typing import Any
 from analysis.confidence import Estimate
 from analysis.findings import ANOMALY_CODES, report_unmet
 from analysis.formatting import format_seconds
+from analysis.measures.clipping import Clipping, Doubt
+from analysis.measures.distribution import Observed
 from analysis.measures.election_time import TIMES
 from analysis.measures.expectations import (
     ConditionOutcome,
-    allow_for_missed_outages,
+    allow_for,
     outcome_of,
     outcome_of_percentile,
 )
@@ -177,7 +179,24 @@ class Summary(Runs, Displayed):
                 condition, None, max((percentile.value for percentile in known if percentile), default=None)
             )
             return bounded if bounded.ok is False else outcome
-        return allow_for_missed_outages(outcome) if self.runs_with("may_miss_outages") else outcome
+        return allow_for(self._find_worst_percentiles(condition), outcome)
+
+    def _find_worst_percentiles(self, condition: Condition) -> Iterator[tuple[Doubt, float]]:
+        """Yield each reason why a percentile over the runs could be worse, with its worst value."""
+        metric, values = condition.metric, self.values(condition.metric)
+        worst: defaultdict[Doubt, dict[int, list[Observed]]] = defaultdict(dict)  # by doubt and seed
+        for run in self.rows("runs"):
+            if run["seed"] in values:
+                clipping = Clipping(*(run[column] for column in Clipping._fields))
+                for doubt, value in clipping.find_worst(metric, run[metric]):
+                    worst[doubt][run["seed"]] = [Observed(value)]
+        for doubt, by_seed in worst.items():
+            measured = self.distribution(metric)
+            percentile = replace(measured, by_seed=measured.by_seed | by_seed).percentile(
+                condition.percentile
+            )
+            if percentile is not None:
+                yield doubt, percentile.value
 
     def _with_notices(self, notices: Iterable[Finding]) -> Summary:
         """Return a copy that also has these findings."""
@@ -339,9 +358,13 @@ class Summary(Runs, Displayed):
             return Conclusion(status, LABELS[status], text if is_safe else "", deciding)
         sentences = [self._describe_pass(deciding)]
         # A page leads with the verdict, and a long outage must not hide behind it.
-        longest = max(self.values("longest_outage").values(), default=0)
-        if self.runs == 1 and longest > self.setting("timeout_s"):
-            sentences.insert(0, f"The downtime was {format_seconds(sum(self.values('downtime').values()))}.")
+        downtime = max(self.values("downtime").values(), default=0)
+        longest = max((outage["duration_s"] for outage in self.rows("outages")), default=0)
+        if max(downtime, longest) > self.setting("timeout_s"):
+            amount = format_seconds(downtime) if self.runs == 1 else f"up to {format_seconds(downtime)}"
+            if not all(outage["recovered"] for outage in self.rows("outages")):
+                amount += ", and the last outage had not ended"
+            sentences.insert(0, f"The downtime was {amount}.")
         # A condition that allows anything, as those of --safety do, has checked nothing.
         has_expectations = self._expect or any(
             row["section"] == "expect" and row["expected"] not in self._allowances

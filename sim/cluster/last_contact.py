@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 
 from protocols.quorum_rules import ClusterView
 from sim.engine.network.contact import Contact
@@ -42,17 +42,16 @@ class LastContacts:
             directions.append(
                 {server: links[server, node].contact for server in servers if (server, node) in links}
             )
-        contact_ns = min(self._silent_since(node, contacts) for contacts in directions)
-        self._world.trace.add_observation(LastContact(self._world.now, node, contact_ns))
-
-    def _silent_since(self, node: str, contacts: Mapping[str, Contact]) -> int:
-        """Return when the leader lost contact with its quorum.
-
-        That is its last contact, unless a long silence has ended recently, which means no longer ago than it
-        lasted. Such a silence may still be why the leader is replaced, so its start is returned instead.
-        """
         now_ns = self._world.now
-        since_ns = self._contact_before(node, contacts, now_ns + 1)
+        contact_ns = min(
+            now_ns, *(self._contact_before(node, contacts, now_ns + 1) for contacts in directions)
+        )
+        silences = {silence for contacts in directions for silence in self._find_silences(node, contacts)}
+        self._world.trace.add_observation(LastContact(now_ns, node, contact_ns, tuple(sorted(silences))))
+
+    def _find_silences(self, node: str, contacts: Mapping[str, Contact]) -> Iterator[tuple[int, int]]:
+        """Yield the long silences of the leader's quorum that ended no longer ago than they lasted."""
+        now_ns = self._world.now
         for contact in contacts.values():
             for own_ns, to_ns in contact.silences:
                 # The quorum's silence began no earlier than this server's, nor before the election.
@@ -60,8 +59,7 @@ class LastContacts:
                     continue
                 from_ns = self._contact_before(node, contacts, to_ns)
                 if to_ns - from_ns > max(contact.long_silence_ns, now_ns - to_ns):
-                    since_ns = min(since_ns, from_ns)
-        return min(since_ns, now_ns)
+                    yield from_ns, to_ns
 
     def _contact_before(self, node: str, contacts: Mapping[str, Contact], at_ns: int) -> int:
         """Return the latest time from which on enough servers had been in contact, before `at_ns`."""

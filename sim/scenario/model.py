@@ -199,7 +199,9 @@ class Scenario(Model):
     faults: tuple[FaultField, ...] = Field(
         (), description="faults to inject; each has one timing and one action"
     )
-    stop_when: Trigger | None = Field(None, description="event that ends the run early")
+    stop_when: Trigger | None = Field(
+        None, description="event that ends the run early; during split brain, one client_timeout later"
+    )
     stop_after_faults_ns: PositiveDuration | None = Field(
         None,
         alias="stop_after_faults",

@@ -63,10 +63,10 @@ def test_returning_follower_does_not_date_the_change_back_to_its_isolation() -> 
     assert digits(run("follower-returns").metrics["failover_time"], 2) == 0.13
 
 
-def test_failover_of_a_holder_that_writes_on_begins_at_its_last_renewal() -> None:
+def test_failover_of_a_holder_that_writes_on_begins_with_the_fault() -> None:
     metrics = run("holder-writes-on").metrics
 
-    assert digits(metrics["failover_time"]) == 15.4
+    assert digits(metrics["failover_time"]) == 10.5  # its lease of 15 s was last renewed 4.9 s before
     assert digits(metrics["downtime"], 2) == 0.47
 
 

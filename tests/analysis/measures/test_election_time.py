@@ -363,24 +363,22 @@ def test_a_leader_without_any_contact_since_its_election_is_timed_from_the_lates
 def test_a_silence_counts_in_full_even_if_it_is_longer_than_the_recovery_bound() -> None:
     """Nothing gets through from 5 s to 25 s, and the bound is 3 s.
 
-    The last contact is at most a heartbeat interval and a latency before that. An election follows within a
-    few timeouts of 0.3 s.
+    An election follows within a few timeouts of 0.3 s.
     """
     slow = {"at": "5s", "degrade": {"latency": "60s"}, "for": "20s"}
     workload = {"name": "database-primary", "rate": "10/s"}
     result = leadersim.run({"duration": "30s", "protocol": "raft", "workload": workload, "faults": [slow]})
     first, *_ = result.metrics.facts.leader_changes
 
-    assert 4.9e9 <= first.onset_ns <= 5e9
+    assert first.onset_ns == 5e9
     assert 20 <= first.election.value <= 21
-    assert (first.cause, first.from_last_contact) == ("degrade", True)
+    assert first.cause == "degrade"
 
 
 @pytest.mark.parametrize(
     ("faults", "cause"),
     [
         pytest.param([DISK], "disk", id="in effect"),
-        pytest.param([replace(DISK, at_ns=40)], "disk", id="begun at the loss"),
         pytest.param([replace(DISK, at_ns=41)], "none", id="begun after the loss"),
         pytest.param([replace(DISK, missed=True)], "none", id="missed"),
         pytest.param([DISK, disk_ends(20)], "disk", id="ended recently"),
@@ -389,12 +387,16 @@ def test_a_silence_counts_in_full_even_if_it_is_longer_than_the_recovery_bound()
         pytest.param([DISK, disk_ends(25), fault(12, 1, "degrade", "a")], "unknown", id="two in effect"),
     ],
 )
-def test_the_cause_is_the_only_fault_in_effect_and_never_moves_the_onset(
+def test_the_cause_is_the_only_fault_in_effect_and_a_later_contact_is_the_onset(
     faults: list[Record], cause: str
 ) -> None:
     found = lost_at(40, *faults, CONTACT)
 
     assert (found.onset_ns, found.cause) == (25, cause)
+
+
+def test_a_cause_that_began_after_the_last_contact_is_the_onset() -> None:
+    assert lost_at(40, replace(DISK, at_ns=30), CONTACT).onset_ns == 30
 
 
 @pytest.mark.parametrize(

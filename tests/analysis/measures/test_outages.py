@@ -213,12 +213,12 @@ def test_a_short_outage_is_listed_if_a_leader_was_lacking_in_any_part_of_it() ->
     assert (outage.from_ns, outage.to_ns, outage.downtime_ns) == (20, 24, 3)
 
 
-def test_failures_that_last_to_the_end_are_a_censored_outage_but_no_lack_of_a_leader() -> None:
+def test_failures_that_last_to_the_end_are_a_censored_outage_and_no_recovery() -> None:
     """An outage that is still going on counts, however short it is so far."""
     metrics = measured(failing(END - 2, END), clients="k")
 
     assert (metrics["longest_outage"], metrics.at_least("longest_outage")) == (None, 2e-9)
-    assert (metrics["not_recovered"], metrics["recovery_timeouts"]) == (0, 0)
+    assert (metrics["not_recovered"], metrics["recovery_timeouts"]) == (1, 0)
 
 
 # Released locks ----------------------------------------------------------------------------------

@@ -79,7 +79,7 @@ def test_an_unrecovered_outage_is_never_a_duration() -> None:
 
     assert "not-recovered" in serious_codes(summary)
     assert [label for label, lines in figures_of(summary).items() if "6.0 s" in str(lines)] == ["downtime"]
-    assert not any("6.0 s" in finding.text for finding in summary.findings)
+    assert "downtime was 6.0 s" in finding_of(summary, "not-recovered").text
     assert summary.mean("failover_time") is None
 
 
@@ -153,11 +153,12 @@ def test_a_limit_that_only_a_workload_could_decide_says_so() -> None:
     ("slow_in", "limit", "status", "code"),
     [
         (set(), 2, "pass", None),
-        ({1}, 2, "inconclusive", "needs-workload"),
+        ({1}, 2, "pass", None),
+        ({1, 2}, 2, "inconclusive", "needs-workload"),
         ({1}, 1, "fail", "expectation-failed"),
     ],
 )
-def test_a_percentile_of_downtime_needs_a_workload_if_any_run_does(
+def test_a_percentile_of_downtime_needs_a_workload_if_enough_runs_do_to_move_it(
     slow_in: set[int], limit: int, status: str, code: str | None
 ) -> None:
     """Each run is without a leader for 1 s."""

@@ -59,7 +59,7 @@ def contact_ms(*sendings: Sending, lost_ms: int = 1000, rules: QuorumRules = TO_
     cluster.nodes["n1"].stop_leading("timeout")
     (record,) = of(cluster, LastContact)
     assert (record.at_ns, record.node) == (lost_ms * MS, "n1")
-    return float(record.contact_ns / MS)
+    return float(min([record.contact_ns, *(from_ns for from_ns, _ in record.silences)]) / MS)
 
 
 # Enough servers ----------------------------------------------------------------------------------

@@ -1,0 +1,188 @@
+"""When an election time starts, when a cluster has recovered, and which limits a run can decide."""
+
+from __future__ import annotations
+
+import pytest
+import yaml
+
+import leadersim
+from leadersim import Result
+from tests.support.paths import ROOT
+
+CASES = ROOT / "tests" / "data" / "results" / "measures"
+RAFT = {
+    "schema": 2,
+    "duration": "10s",
+    "protocol": {"name": "raft", "nodes": 3},
+    "network": {"latency": {"uniform": ["1ms", "3ms"]}},
+}
+DATABASE = "workload: {name: database-primary, rate: 20/s}"
+
+
+def write(*lines: str) -> dict[str, object]:
+    """Return a scenario of three Raft nodes, with these lines added or replaced."""
+    return {**RAFT, **yaml.safe_load("\n".join(lines))}
+
+
+def run(*lines: str) -> Result:
+    return leadersim.run(write(*lines))
+
+
+def list_codes(result: Result) -> list[str]:
+    return [finding.code for finding in result.summary.findings]
+
+
+# The onset of a leader change --------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("timeout", ["10s", "40s"])
+def test_election_time_does_not_start_before_the_crash_of_a_server(timeout: str) -> None:
+    overrides = {"protocol.session_timeout": timeout}
+    result = leadersim.run(CASES / "election-starts-before-the-crash.yaml", overrides=overrides, seed=0)
+
+    assert result.metrics["election_time"] == pytest.approx(0.65, abs=0.05)
+
+
+def test_drifting_clock_does_not_move_the_onset_before_the_latency() -> None:
+    drift, latency = (
+        "{at: 1s, clock: {of: leader, rate: 1%}}",
+        "{at: 5s, degrade: {from: leader, latency: 2s}, for: 1h}",
+    )
+
+    assert run(f"faults: [{drift}, {latency}]").leader_changes.onset_s[0] == 5
+
+
+@pytest.mark.parametrize("at_s", [12.2, 13])
+def test_crash_that_the_leader_survived_is_not_charged(at_s: float) -> None:
+    result = leadersim.run(CASES / "healed-fault-is-charged.yaml", overrides={"faults.1.at": f"{at_s}s"})
+    (change,) = result.leader_changes.to_dict("records")
+
+    assert change["onset_s"] == at_s
+    assert change["cause"] == "degrade"
+
+
+@pytest.mark.parametrize("latency", ["1ms", "{uniform: [1ms, 3ms]}"])
+def test_winners_of_one_bully_election_do_not_replace_each_other(latency: str) -> None:
+    fault = "faults: [{at: 5s, degrade: {latency: 60s}, for: 1h}]"
+    result = run("protocol: bully", f"network: {{latency: {latency}}}", fault)
+    (election_s,) = result.leader_changes.election_s
+
+    assert 0.6 <= election_s <= 0.71  # failure_timeout and answer_timeout, less at most one heartbeat
+
+
+# Recovery ----------------------------------------------------------------------------------------
+
+
+def test_cluster_whose_requests_keep_failing_has_not_recovered() -> None:
+    verdict = leadersim.run(CASES / "outage-never-ends-passes.yaml").verdict
+
+    assert verdict.status == "inconclusive"
+    assert verdict.reasons == ("not-recovered",)
+    assert verdict.findings[0].fields["duration"] == pytest.approx(5, abs=0.5)
+
+
+def test_client_behind_a_lasting_partition_is_only_named() -> None:
+    summary = run(DATABASE, "faults: [{at: 5s, isolate: c1}]").summary
+
+    assert summary.status == "pass"
+    assert summary.deciding is not None
+    assert summary.deciding.code == "clients-cut-off"
+
+
+def test_quorum_that_has_returned_is_no_reason_for_the_end() -> None:
+    crash, latency = (
+        "{at: 2s, crash: [leader, n1, n2], restart_after: 1s}",
+        "{at: 2s, degrade: {latency: 60s}, for: 1h}",
+    )
+    codes = list_codes(run("protocol: {name: raft, nodes: 4}", f"faults: [{crash}, {latency}]"))
+
+    assert "not-recovered" in codes
+    assert "quorum-lost" not in codes
+
+
+# Limits that hold only for a clipped figure ------------------------------------------------------
+
+LATE_OUTAGE = "faults: [{at: 9s, crash: all, restart_after: 3s}]"
+"""One second of this outage lies within the duration, and over two after it."""
+
+
+@pytest.mark.parametrize(
+    ("limit", "status"),
+    [
+        ("downtime: < 0.5s", "fail"),
+        ("downtime: < 2s", "inconclusive"),
+        ("downtime.p50: < 2s", "inconclusive"),
+        ("downtime: < 5s", "pass"),
+        ("downtime.p50: < 5s", "pass"),
+        ("availability: '> 85%'", "pass"),
+    ],
+)
+def test_rest_of_the_last_outage_counts_against_a_limit_on_downtime(limit: str, status: str) -> None:
+    assert (
+        leadersim.sweep(write(LATE_OUTAGE, f"expect: {{{limit}}}"), seeds=2, jobs=1).summary.status == status
+    )
+
+
+def test_fault_that_delays_the_first_leader_leaves_the_availability_undecided() -> None:
+    assert leadersim.run(CASES / "late-first-leader-meets-gate.yaml").verdict.reasons == (
+        "startup-not-counted",
+    )
+
+
+def test_harmless_fault_before_the_first_leader_leaves_no_doubt() -> None:
+    assert (
+        run("faults: [{at: 0s, clock: {of: n1, rate: 1%}}]", "expect: {downtime: 0s}").verdict.status
+        == "pass"
+    )
+
+
+def test_run_does_not_stop_before_its_split_brain_is_seen() -> None:
+    assert leadersim.run(CASES / "stop-when-hides-split-brain.yaml").metrics["split_brain_incidents"] == 1
+
+
+def test_leader_that_never_resumes_leaves_split_brain_undecided() -> None:
+    lease = "protocol: {name: lock-server, ttl: 3s}"
+    result = run(lease, "faults: [{at: 5s, pause: leader, for: 1h}]", "expect: {split_brain_incidents: 0}")
+
+    assert result.verdict.reasons == ("leader-still-paused",)
+
+
+@pytest.mark.slow
+def test_fault_that_the_model_ignores_is_inconclusive() -> None:
+    assert leadersim.run(CASES / "patroni-disk-meets-gate.yaml").verdict.reasons == ("fault-not-simulated",)
+
+
+@pytest.mark.parametrize(("workload", "status"), [("", "inconclusive"), (DATABASE, "fail")])
+def test_primary_without_its_replicas_meets_no_limit_on_availability(workload: str, status: str) -> None:
+    result = run(
+        "duration: 40s",
+        "protocol: {name: redis-sentinel, min_replicas_to_write: 1}",
+        workload,
+        "faults: [{at: 10s, crash: followers, restart_after: 20s}]",
+        "expect: {availability: '> 99%'}",
+    )
+
+    assert result.verdict.status == status
+
+
+# Settings as causes ------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(
+    ("setting", "phrase"),
+    [
+        ("network: {latency: 400ms}", "network latency of up to 400ms"),
+        ("clocks: {drift: {contenders: -60%, servers: 60%}}", "clock drift of up to 60%"),
+    ],
+)
+def test_setting_is_named_if_no_fault_explains_an_outage(setting: str, phrase: str) -> None:
+    protocol = "protocol: {name: lock-server, ttl: 1s}"
+    findings = {finding.code: finding for finding in run(protocol, setting).summary.findings}
+
+    assert findings["adverse-settings"].fields["settings"] == [phrase]
+
+
+def test_setting_is_not_named_if_a_fault_explains_everything() -> None:
+    assert "adverse-settings" not in list_codes(
+        run("clocks: {drift: 1%}", "faults: [{at: 5s, crash: leader}]")
+    )
