@@ -12,6 +12,7 @@ from operator import attrgetter
 
 from analysis.formatting import format_seconds, format_value
 from analysis.grouping import group_by
+from analysis.measures import linearizability
 from analysis.measures.assumptions import bounds
 from analysis.measures.columns import Row
 from analysis.measures.election_time import TIMES
@@ -167,6 +168,8 @@ def _find_exceeded_assumptions(facts: Facts) -> Iterator[Finding]:
         "delay": any(fault is None or fault.category != "pause" for fault in faults),
     }
     for held in bounds(facts.of(BoundMeasured)):
+        if held.property == linearizability.PROPERTY:  # a read lease has no part in who leads
+            continue
         if held.exceeded_by and is_relevant.get(held.bound, True):  # a clock is wrong whatever else happens
             yield Finding("assumption-exceeded", bound_fields(facts.start.protocol, asdict(held)))
 

@@ -95,8 +95,8 @@ class Verdict:
     - a stale read, unless the settings declare that reads may be stale;
     - split brain, unless the store checks fencing tokens.
 
-    Two nodes that both consider themselves leader after a fault that the protocol does not claim to
-    tolerate count only as split brain, and so not at all if they are fenced.
+    After a fault that the protocol does not claim to tolerate, a violated invariant is recorded, but only its
+    harm is unsafe. Two leaders then count only as split brain, and so not at all if they are fenced.
 
     An unsafe run fails. If `expect:` names the metrics of all that was unsafe, it is "unsafe_as_expected".
 

@@ -38,7 +38,7 @@ class Attempt:
 
     run: Run
     error: str = ""  # the exception that ended it
-    lapsed: frozenset[str] = frozenset()  # guarantees whose condition was broken
+    lapsed: frozenset[str] = frozenset()  # properties whose own assumptions were broken
     broken_assumption: str = ""  # how the run left the protocol's fault model, if it did
     ignored: tuple[str, ...] = ()  # properties whose violations did not end it
     event_counts: Counter[tuple[str, str]] = field(default_factory=Counter)  # by kind of event, and class

@@ -23,6 +23,7 @@ class BoundHeld:
     measured: float
     worst_of: str
     exceeded_by: float | None
+    property: str
 
 
 def bounds(records: Sequence[Record]) -> list[BoundHeld]:
@@ -38,5 +39,12 @@ def _judge_bound(record: BoundMeasured) -> BoundHeld:
     beyond = 0 if record.assumed is None else max(0, record.measured - record.assumed)
     measured = record.measured / scale
     return BoundHeld(
-        record.bound, unit, assumed, must_tolerate, measured, record.worst_of, beyond / scale or None
+        record.bound,
+        unit,
+        assumed,
+        must_tolerate,
+        measured,
+        record.worst_of,
+        beyond / scale or None,
+        record.property,
     )

@@ -47,8 +47,8 @@ assumption-broken:
     The invariant {property} was violated in {runs:,} of {total:,} runs. For example: {evidence}. The faults
     had broken an assumption of the protocol: {assumption}.
   about: >-
-    An invariant did not hold after a fault that the protocol does not claim to tolerate, such as too much
-    clock drift or a disk that loses its contents. That is no bug in the protocol, but the harm is as real.
+    Committed data was lost, or a service worked without being the only leader, after a fault that the protocol does
+    not claim to tolerate, such as a disk that loses its contents. That is no bug in the protocol, but the harm is as real.
     To accept it, expect `detail.violations.assumptions_broken`.
 same-term:
   severity: unsafe
@@ -511,6 +511,15 @@ safety-not-guaranteed:
     Nothing unsafe happened, but the faults exceeded a limit on which the protocol's safety rests, and no
     store checks fencing tokens. Whether that does harm depends on when they strike. Run more seeds, let the
     faults strike within a range of times, or use fencing.
+reads-not-guaranteed:
+  severity: warning
+  title: fresh reads not guaranteed
+  one: >-
+    With these settings, a {bound} of more than {assumed} can make the reads of {protocol} stale. The largest
+    here was {measured} ({where}).
+  about: >-
+    The run exceeded a limit on which the protocol's reads rest, as Raft's lease reads rest on
+    `clock_drift_bound`. `stale_reads` counts the reads that did return an old value.
 unsafe-settings:
   severity: warning
   rule: true

@@ -8,7 +8,7 @@ from typing import Any
 
 from analysis.measures.metrics import LIVENESS
 from analysis.render.catalogue import Severity, catalogue, fill
-from sim.trace.records import Violated
+from sim.trace.records import LOST_STATE, Violated
 
 MODEL_LIMIT = "model-limit"
 """The one warning that is about the model, and so never counts against the system that is simulated."""
@@ -28,6 +28,8 @@ CODE_OF_ANOMALY = {
     "refused_below_limit": "refused-below-the-limit",
 }
 """The anomalies of workloads, the most severe first, each with the code of its finding."""
+_HARMFUL = LOST_STATE | {"exclusive_work", "leader_writes", "uncaught_exception"}
+"""The properties whose violation is itself the harm, such as a lost write or two nodes at the same work."""
 _CODE_OF_PROPERTY = {
     "stale_write": "stale-write",
     "uncaught_exception": "uncaught-exception",
@@ -144,10 +146,10 @@ def by_severity(findings: Iterable[Finding]) -> list[Finding]:
 def violation_code(violation: Violated) -> str:
     """Return the code of the finding that reports a violation, or "" if none does.
 
-    A protocol promises nothing beyond its assumptions. What matters then is the harm, and two nodes that
-    consider themselves leader, or a late write, are judged as split brain and as stale writes.
+    A protocol promises nothing beyond its assumptions, so only harm counts there. Split brain, stale writes
+    and stale reads have findings of their own.
     """
     name, is_beyond_assumptions = violation.property, violation.broken_assumption
-    if is_beyond_assumptions and name in ("exclusive_leadership", "stale_write", *LIVENESS):
+    if is_beyond_assumptions and name not in _HARMFUL:
         return ""
     return _CODE_OF_PROPERTY.get(name, "assumption-broken" if is_beyond_assumptions else "invariant-violated")

@@ -10,6 +10,7 @@ from typing import Any
 
 from analysis.findings import bound_fields
 from analysis.grouping import group_by
+from analysis.measures import linearizability
 from analysis.measures.columns import Row
 from analysis.render import Finding, Severity
 from analysis.summary.rows import findings_in
@@ -192,12 +193,14 @@ def _on_the_workload(runs: Runs, has_faults: bool) -> Iterator[Finding]:
 def on_assumptions(runs: Runs, protocol: str, was_unsafe: bool) -> Iterator[Finding]:
     """Yield, for each limit that the protocol assumes, how close the worst run came to it."""
     rows = (row for row in runs.rows("assumptions") if row["assumed"] is not None and row["measured"])
-    for group in group_by(rows, itemgetter("bound")).values():
+    for group in group_by(rows, itemgetter("bound", "assumed", "property")).values():
         worst = max(group, key=lambda row: row["measured"])
         fields = bound_fields(protocol, worst)
         is_notable = worst["bound"] != "delay" or worst["measured"] >= worst["assumed"] / 10
         if worst["exceeded_by"] and runs.setting("fencing") != "fenced":
-            if not was_unsafe:  # otherwise each run has named the limits that can explain its harm
+            if worst["property"] == linearizability.PROPERTY:
+                yield Finding("reads-not-guaranteed", fields, worst["seed"])
+            elif not was_unsafe:  # otherwise each run has named the limits that can explain its harm
                 yield Finding("safety-not-guaranteed", fields, worst["seed"])
         elif is_notable:  # every run has some delay
             yield Finding("safety-margin", fields, worst["seed"])

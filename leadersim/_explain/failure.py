@@ -162,8 +162,7 @@ def _is_waived(property: str, scenario: Scenario | None) -> bool:
     """Return whether the settings give up this guarantee, so that only an expectation has it checked."""
     if scenario is None:
         return False
-    conditions = scenario.protocol.spec.conditions(scenario.protocol.parameters)
-    return property in conditions and conditions[property] is None
+    return property in scenario.protocol.spec.find_waived(scenario.protocol.parameters)
 
 
 def finding_to_explain(result: Result) -> Finding | None:

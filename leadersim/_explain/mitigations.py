@@ -30,6 +30,7 @@ from protocols.api import (
     timeout_fields,
 )
 from protocols.common.validation import round_up
+from sim.cluster.fault_model import combine, strictest_assumptions
 from sim.cluster.topology import Topology
 from sim.faults.process import Pause
 from sim.rng.distributions import Distribution
@@ -258,7 +259,7 @@ def _longer_pauses(scenario: Scenario) -> Iterator[Mitigation]:
     """Yield a pause bound that covers the scenario's longest pause, or else a half or a quarter of it."""
     protocol = scenario.protocol
     field = next(iter(fields_of_kind(protocol.parameters, "pause_bound")), None)
-    tolerated = protocol.spec.assumptions_for(protocol.parameters).pause_ns
+    tolerated = strictest_assumptions(protocol.spec, protocol.parameters).pause_ns
     if field is None or tolerated is None:  # there is no such parameter, or it has no effect
         return
     longest = max(
@@ -354,7 +355,7 @@ def _is_allowed(scenario: Scenario, values: Mapping[str, Any]) -> bool:
         rule.code not in before or values.keys() & rule.parameters for rule in spec.rules(new, environment)
     ):
         return False
-    return _tolerates(spec.assumptions_for(new), spec.assumptions_for(old))
+    return _tolerates(combine(spec.assumptions_for(new)), combine(spec.assumptions_for(old)))
 
 
 def _tolerates(new: Assumptions, old: Assumptions) -> bool:

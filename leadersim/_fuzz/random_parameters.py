@@ -135,7 +135,7 @@ class ParameterSampler:
 
     def _lost_guarantees(self, parameters: Any) -> int:
         """Return the number of guarantees that the protocol gives up with these settings."""
-        return sum(condition is None for condition in self.spec.conditions(parameters).values())
+        return len(self.spec.find_waived(parameters))
 
     def _find_most_guarantees(self, current: Any) -> Any:
         """Return the settings, with one changed if the protocol then guarantees more."""
@@ -157,13 +157,16 @@ class ParameterSampler:
         valid = [
             new for variant in candidates for new in (variant, *self._switched(variant)) if self.is_valid(new)
         ]
-        baseline = self._conditions(current)
-        return [new for new in dict.fromkeys(valid) if self._conditions(new) > baseline]
+        baseline = self._count_bounded(current)
+        return [new for new in dict.fromkeys(valid) if self._count_bounded(new) > baseline]
 
-    def _conditions(self, parameters: Any) -> int:
-        return sum(
-            condition not in (None, Assumptions()) for condition in self.spec.conditions(parameters).values()
-        )
+    def _count_bounded(self, parameters: object) -> int:
+        """Return the number of guarantees that have limits of their own."""
+        bounded: set[str] = set()
+        for assumed in self.spec.assumptions_for(parameters):
+            if assumed != Assumptions(properties=assumed.properties):
+                bounded.update(assumed.properties)
+        return len(bounded - self.spec.find_waived(parameters))
 
     def _switched(self, current: Any) -> Iterator[Any]:
         """Yield the settings with one flag or choice changed."""

@@ -289,7 +289,13 @@ class BaselineCheck:
         if self.summary.status in ("fail", "crashed"):
             return  # the findings of the runs already explain this verdict
         # These warnings report no harm. The first runs may have them even if the whole sweep does not.
-        known = (*self.before.findings, "safety-not-guaranteed", MODEL_LIMIT, *UNTESTED)
+        known = (
+            *self.before.findings,
+            "safety-not-guaranteed",
+            "reads-not-guaranteed",
+            MODEL_LIMIT,
+            *UNTESTED,
+        )
         for finding in self.summary.findings:
             if finding.severity in _HARM and finding.code not in known:
                 yield Finding("new-since-baseline", {"code": finding.code}, finding.seed)

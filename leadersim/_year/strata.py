@@ -54,7 +54,7 @@ AFTER_ANOMALIES = (
     "leader_changes", "downtime",
 )  # fmt: skip
 """The figures that every incident has and that are less severe than anomalies, the most severe first."""
-_ABOUT_ONE_RUN = (*UNTESTED, "safety-not-guaranteed")
+_ABOUT_ONE_RUN = (*UNTESTED, "safety-not-guaranteed", "reads-not-guaranteed")
 """Warnings about what one run shows. The estimates over all incidents take their place."""
 VIOLATIONS = (
     "invariant-violated",

@@ -251,8 +251,10 @@ NOTES: dict[str, tuple[str, ...]] = {
     "session_expired": ("session",),  # the leader found it expired, and will close it
     # By this process's clock, that node's lease now ends `length` ns from now, or is gone if that is 0.
     "lease_observed": ("holder", "length"),
-    # The process detected that the condition of a guarantee (`ProtocolSpec.conditions`) no longer holds.
-    "condition_broken": ("property",),
+    # These two end the guarantee of one of `Assumptions.properties`. `reason` is a clause that follows the
+    # node's name. `round_trip` is how long the reply took, in ns, which `must_tolerate` may have to cover.
+    "reply_late": ("property", "round_trip"),
+    "condition_broken": ("property", "reason"),
 }
 
 

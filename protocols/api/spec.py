@@ -76,16 +76,24 @@ class Role:
 class Assumptions:
     """The fault model under which a protocol is safe. A limit of None means that it needs none.
 
-    A violation that occurs after a run has exceeded a limit is reported as beyond the assumptions.
+    Assumptions decide who is blamed. A violation that occurs after a run has exceeded a limit is still
+    recorded, but as beyond the assumptions. A protocol states several `Assumptions` if its properties or its
+    roles need different limits.
 
     Attributes:
-        clock_rate_ppm: The largest rate error of any clock, in parts per million.
+        clock_rate_ppm: The largest rate error of a clock, in parts per million.
         pause_ns: The longest process pause, in nanoseconds.
-        stable_storage: Whether data that a disk reported as durable must survive a crash.
+        stable_storage: Whether data that a disk reported as durable must survive a crash. False
+            applies to the whole protocol.
         clock_error_ns: The largest difference between a wall clock and true time, in nanoseconds.
         delay_ns: The longest message delay, in nanoseconds.
         down_at_once: The largest number of nodes that are down at the same time. Without stable storage, a
             restarted node counts as down until it leads or knows a leader.
+        roles: The roles whose clocks and pauses are limited: "contender", "server", or by default both.
+        properties: The properties that rest on these assumptions, beginning with the one that users rely on.
+            The default is all. A property that is named here is checked, and a process may end its guarantee
+            with the notes `condition_broken` and `reply_late`.
+        waived_because: A clause that says why the settings do not guarantee the `properties` at all.
 
     Example:
         >>> from leadersim.protocol import SECOND, Assumptions
@@ -99,6 +107,15 @@ class Assumptions:
     clock_error_ns: int | None = None
     delay_ns: int | None = None
     down_at_once: int | None = None
+    roles: tuple[Literal["contender", "server"], ...] = ("contender", "server")
+    properties: tuple[str, ...] = ()
+    waived_because: str = ""
+
+    def __post_init__(self) -> None:
+        if not self.roles or not set(self.roles) <= {"contender", "server"}:
+            raise ValueError(f'roles is a tuple of "contender" and "server", not {self.roles!r}')
+        if self.waived_because and not self.properties:
+            raise ValueError("waived_because needs the properties that are waived")
 
 
 @dataclass(frozen=True, slots=True)
@@ -115,8 +132,8 @@ class ProtocolSpec:
         rules: A function from the parameters and an `Environment` to a `BrokenRule` for each rule that
             accepted settings break. `run`, `tune`, `explain` and `check` all apply these rules.
         term_name: The protocol's own word for a term, such as "epoch" or "ballot".
-        assumptions: The fault model under which the protocol is safe.
-        assume: A function from the parameters to the assumptions. If given, it replaces `assumptions`.
+        assumptions: The fault model under which the protocol is safe: one `Assumptions`, or a function from
+            the parameters to any number of them.
         exclusive_leadership: Whether two nodes that consider themselves leader at the same time are a
             violation. This is true for leases, and false for Raft.
         ordered_terms: Whether a later leadership always has a higher term. If false, terms only identify
@@ -142,9 +159,6 @@ class ProtocolSpec:
         times_ns: The time scales of the protocol in nanoseconds, used if no parameter is a duration.
         presets: The product defaults that a scenario can select with `preset:`.
         guarantees: The names of the invariants that are checked in addition to the generic ones.
-        conditions: A function from the parameters to conditional guarantees. It maps the name of an invariant
-            to the further assumptions that it needs, or to None if these parameters do not guarantee it. The
-            invariant is no longer checked once the run exceeds those assumptions.
         workload: For a protocol that issues its own writes, the workload that checks them. It replaces the
             scenario's workload, and its parameters are None.
         hosting: Executes the runs of a hosted program; `service` sets it. None for a state machine.
@@ -170,8 +184,7 @@ class ProtocolSpec:
     roles: tuple[Role, ...]
     check: Callable[[Any], Iterable[str]] = lambda parameters: ()
     term_name: str = "term"
-    assumptions: Assumptions = Assumptions()
-    assume: Callable[[Any], Assumptions] | None = None
+    assumptions: Assumptions | Callable[[Any], Iterable[Assumptions]] = Assumptions()
     exclusive_leadership: bool = False
     ordered_terms: bool = True
     releases_lock: bool = False
@@ -183,7 +196,6 @@ class ProtocolSpec:
     times_ns: tuple[int, ...] = (100_000_000,)
     presets: tuple[Preset, ...] = ()
     guarantees: tuple[str, ...] = ()
-    conditions: Callable[[Any], Mapping[str, Assumptions | None]] = lambda parameters: {}
     workload: Workload | None = None
     hosting: Hosting | None = None
     notices: Callable[[Any], Iterable[str]] = lambda parameters: ()
@@ -208,13 +220,24 @@ class ProtocolSpec:
         """Whether `leadersim.service` made it from a user's program, unlike a hosted database."""
         return self.is_hosted and not self.replication
 
-    def assumptions_for(self, parameters: object) -> Assumptions:
+    def assumptions_for(self, parameters: object) -> tuple[Assumptions, ...]:
         """Return the protocol's assumptions for an instance of its parameters dataclass.
 
         Args:
             parameters: An instance of the dataclass `ProtocolSpec.parameters`.
         """
-        return self.assumptions if self.assume is None else self.assume(parameters)
+        if isinstance(self.assumptions, Assumptions):
+            return (self.assumptions,)
+        return tuple(self.assumptions(parameters))
+
+    def find_waived(self, parameters: object) -> set[str]:
+        """Return the names of the properties that these parameters do not guarantee.
+
+        Args:
+            parameters: An instance of the dataclass `ProtocolSpec.parameters`.
+        """
+        waivers = (assumed for assumed in self.assumptions_for(parameters) if assumed.waived_because)
+        return {name for waiver in waivers for name in waiver.properties}
 
     def guarantees_for(self, parameters: object) -> tuple[str, ...]:
         """Return the names of the non-generic invariants that hold with these parameters.
@@ -222,13 +245,14 @@ class ProtocolSpec:
         Args:
             parameters: An instance of the dataclass `ProtocolSpec.parameters`.
         """
-        conditions = self.conditions(parameters)
-        names = [*self.guarantees, *conditions]
+        names, waived = list(self.guarantees), self.find_waived(parameters)
+        for assumed in self.assumptions_for(parameters):
+            names += assumed.properties
         if self.exclusive_leadership:
             names.append("exclusive_leadership")
             if self.ordered_terms:
                 names.append("token_order")
-        return tuple(name for name in dict.fromkeys(names) if conditions.get(name, True) is not None)
+        return tuple(name for name in dict.fromkeys(names) if name not in waived)
 
 
 # Advice on settings -----------------------------------------------------------------------------

@@ -243,7 +243,7 @@ SPEC = ProtocolSpec(
     roles=roles(Bully),
     quorum_rules=lambda parameters: NoQuorum(),
     check=check,
-    assume=lambda parameters: Assumptions(
-        pause_ns=parameters.answer_timeout // 2, delay_ns=parameters.answer_timeout // 2
-    ),
+    assumptions=lambda parameters: [
+        Assumptions(pause_ns=parameters.answer_timeout // 2, delay_ns=parameters.answer_timeout // 2)
+    ],
 )

@@ -65,12 +65,14 @@ def check(parameters: RingParameters) -> Iterator[str]:
         )
 
 
-def conditions(parameters: RingParameters) -> dict[str, Assumptions | None]:
-    """Return the liveness condition: an election must skip all crashed members before the next one starts."""
-    ends = (
-        parameters.fault_tolerant and parameters.failure_timeout > parameters.nodes * parameters.hop_timeout
-    )
-    return {} if ends else {"convergence": None}
+def assume(parameters: RingParameters) -> Iterator[Assumptions]:
+    """Yield the assumptions. An election must skip all crashed members before the next one starts."""
+    yield Assumptions(delay_ns=parameters.hop_timeout // 2)
+    has_time = parameters.failure_timeout > parameters.nodes * parameters.hop_timeout
+    if not (parameters.fault_tolerant and has_time):
+        yield Assumptions(
+            properties=("convergence",), waived_because="an election may never pass the crashed members"
+        )
 
 
 @message
@@ -248,6 +250,5 @@ SPEC = ProtocolSpec(
     roles=roles(RingMember),
     quorum_rules=lambda parameters: NoQuorum(),
     check=check,
-    assume=lambda parameters: Assumptions(delay_ns=parameters.hop_timeout // 2),
-    conditions=conditions,
+    assumptions=assume,
 )

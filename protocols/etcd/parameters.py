@@ -26,9 +26,9 @@ from protocols.lease.base import check_rate_bound, shorten_for_drift
 from protocols.raft.parameters import (
     NO_RANGE,
     RaftParameters,
+    assume_for_service,
     check_features,
     inherit,
-    service_conditions,
     timeouts,
 )
 
@@ -216,28 +216,35 @@ class NaiveParameters(EtcdParameters):
     recheck_key: ClassVar[bool] = False  # type: ignore[misc]
 
 
-def conditions(parameters: EtcdParameters) -> dict[str, Assumptions | None]:
-    """Return the conditional guarantees for these parameters.
+def assume(parameters: EtcdParameters) -> Iterator[Assumptions]:
+    """Yield the assumptions of the election and of the servers.
 
     Exclusive leadership requires that a session ends at the client before it expires in etcd. Convergence is
     not guaranteed if etcd's servers may fail to elect a leader.
     """
-    exclusive = (
+    ends_in_time = (
         parameters.deadline == "request"
         and parameters.obey_done
         and parameters.ensure_leadership
         and parameters.reads != "unsafe_lease"
     )
-    bounds = Assumptions(
-        clock_rate_ppm=round(parameters.rate_bound * 1_000_000), pause_ns=parameters.pause_bound
-    )
-    guarantees = {"exclusive_leadership": bounds if exclusive else None, **service_conditions(parameters)}
-    return guarantees | lessor_conditions(parameters)
+    exclusive = ("exclusive_leadership",)
+    yield Assumptions(properties=exclusive, clock_rate_ppm=round(parameters.rate_bound * 1_000_000))
+    if ends_in_time:
+        yield Assumptions(properties=exclusive, pause_ns=parameters.pause_bound)
+    else:
+        yield Assumptions(properties=exclusive, pause_ns=0, roles=("contender",))
+        yield Assumptions(
+            properties=exclusive, waived_because="a client may lead after its lease has expired"
+        )
+    yield from assume_for_service(parameters)
+    yield from assume_for_lessor(parameters)
 
 
-def lessor_conditions(parameters: EtcdParameters) -> dict[str, Assumptions | None]:
-    """Return the guarantee that lapses if a renewal overtakes a checkpoint; see `Lessor._renew`."""
-    return {"session_lifetime": Assumptions()} if parameters.lease_checkpoint_interval else {}
+def assume_for_lessor(parameters: EtcdParameters) -> Iterator[Assumptions]:
+    """Yield the guarantee that lapses if a renewal overtakes a checkpoint; see `Lessor._renew`."""
+    if parameters.lease_checkpoint_interval:
+        yield Assumptions(properties=("session_lifetime",))
 
 
 def check(parameters: EtcdParameters) -> Iterator[str]:

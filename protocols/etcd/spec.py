@@ -11,9 +11,9 @@ from protocols.etcd.parameters import (
     PRESETS,
     EtcdParameters,
     NaiveParameters,
+    assume,
+    assume_for_lessor,
     check,
-    conditions,
-    lessor_conditions,
     notices,
 )
 from protocols.etcd.service import EtcdService
@@ -21,8 +21,9 @@ from protocols.etcd.store import EtcdMachine
 from protocols.raft import server_role
 
 
-def _naive_conditions(parameters: EtcdParameters) -> dict[str, Assumptions | None]:
-    return {"token_order": None, **lessor_conditions(parameters)}
+def _assume_for_naive(parameters: EtcdParameters) -> Iterator[Assumptions]:
+    yield Assumptions(properties=("token_order",), waived_because="this recipe does not order its leaders")
+    yield from assume_for_lessor(parameters)
 
 
 def _rules(parameters: EtcdParameters, environment: Environment) -> Iterator[BrokenRule]:
@@ -44,7 +45,7 @@ def make_spec(
     """Return the specification of an etcd cluster whose clients are instances of `contender`.
 
     With `naive`, the recipe is fixed and any split brain is a violation. Otherwise exclusive leadership is
-    checked only under `conditions`, because etcd's client may end a session later than the server does.
+    checked only as `assume` says, because etcd's client may end a session later than the server does.
     """
     return ProtocolSpec(
         name=name,
@@ -62,7 +63,7 @@ def make_spec(
         releases_lock=True,
         presets=PRESETS,
         guarantees=("session_lifetime",),
-        conditions=_naive_conditions if naive else conditions,
+        assumptions=_assume_for_naive if naive else assume,
     )
 
 

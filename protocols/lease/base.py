@@ -65,22 +65,26 @@ def shorten_for_drift(length_ns: int, rate_bound: float) -> int:
     return length_ns * (PPM - ppm) // (PPM + ppm)
 
 
-def assume_bounds(parameters: Any) -> Assumptions:
-    """Derive the assumptions of a lease protocol from its parameters. Pass it as `ProtocolSpec.assume`.
+def assume_bounds(parameters: Any) -> list[Assumptions]:
+    """Derive the assumptions of a lease from its parameters. Pass it as `ProtocolSpec.assumptions`.
 
     Args:
         parameters: An object with `rate_bound` (a fraction) and `pause_bound` (nanoseconds).
 
     Returns:
-        The assumptions that no clock drifts more, and no process is paused longer, than these bounds.
+        The assumptions that no clock drifts more, and no contender is paused longer, than these bounds. A
+        paused server only lets a lease expire later.
 
     Example:
         >>> from types import SimpleNamespace
         >>> from leadersim.protocol import assume_bounds
-        >>> assume_bounds(SimpleNamespace(rate_bound=0.001, pause_bound=0)).clock_rate_ppm
+        >>> assume_bounds(SimpleNamespace(rate_bound=0.001, pause_bound=0))[0].clock_rate_ppm
         1000
     """
-    return Assumptions(clock_rate_ppm=round(parameters.rate_bound * PPM), pause_ns=parameters.pause_bound)
+    return [
+        Assumptions(clock_rate_ppm=round(parameters.rate_bound * PPM)),
+        Assumptions(pause_ns=parameters.pause_bound, roles=("contender",)),
+    ]
 
 
 def clock_must_not_step(name: str, clock: str) -> Iterator[str]:

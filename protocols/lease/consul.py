@@ -39,7 +39,7 @@ from protocols.lease.consul_rpc import Failed, Pool, Respond
 from protocols.raft import server_role
 from protocols.raft.hashicorp import CONSUL, ConsulParameters, make_autopilot
 from protocols.raft.log import RaftStorage
-from protocols.raft.parameters import RaftParameters, inherit, service_conditions
+from protocols.raft.parameters import RaftParameters, assume_for_service, inherit
 from protocols.raft.server import Raft
 from protocols.raft.service import Member, Proposal, Service
 
@@ -684,7 +684,7 @@ SPEC = ProtocolSpec(
     term_name="index",
     releases_lock=True,
     presets=PRESETS,
-    conditions=lambda parameters: service_conditions(parameters.raft),
+    assumptions=lambda parameters: assume_for_service(parameters.raft),
     rules=lambda parameters, environment: CONSUL.rules(parameters.cluster, environment),
     notices=notices,
 )

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import partial
 
 from protocols.api import (
@@ -193,18 +193,15 @@ def notices(parameters: DatabaseRowParameters) -> Iterator[str]:
         )
 
 
-def conditions(parameters: DatabaseRowParameters) -> dict[str, Assumptions | None]:
-    """Return the guarantees that hold only until an asynchronous standby is promoted."""
-    if parameters.unsafe or parameters.synchronous or not parameters.replicas:
-        return {}
-    return dict.fromkeys(NEED_EVERY_COMMIT, Assumptions())
-
-
-def assume(parameters: DatabaseRowParameters) -> Assumptions:
-    """Return the assumptions under which at most one client owns the row at a time."""
+def assume(parameters: DatabaseRowParameters) -> Iterator[Assumptions]:
+    """Yield the assumptions under which at most one client owns the row at a time."""
     if parameters.time == "client":
-        return Assumptions(clock_rate_ppm=0, pause_ns=0, clock_error_ns=0)
-    return replace(assume_bounds(parameters), clock_error_ns=parameters.clock_error)
+        yield Assumptions(clock_rate_ppm=0, pause_ns=0, clock_error_ns=0, roles=("contender",))
+    else:
+        yield from assume_bounds(parameters)
+        yield Assumptions(clock_error_ns=parameters.clock_error, roles=("server",))
+    if parameters.replicas and not (parameters.synchronous or parameters.unsafe):
+        yield Assumptions(properties=NEED_EVERY_COMMIT)  # until the standby is promoted
 
 
 # The row, and statements on it ----------------------------------------------------------------------
@@ -591,8 +588,9 @@ class Database(TcpServer):
             self.host.narrate("could not be promoted, because it was not in sync")
             self._listen()
             return
-        for guarantee in conditions(self.parameters):
-            self.host.note("condition_broken", guarantee)
+        if not self.parameters.synchronous:
+            for guarantee in NEED_EVERY_COMMIT:
+                self.host.note("condition_broken", guarantee, "was promoted, and may lack commits")
         self.timeline += 1
         self.primary, self.connected, self.complete = True, False, False
         self.host.save(Promoted(self.timeline, True, False))
@@ -707,10 +705,9 @@ SPEC = ProtocolSpec(
     roles=(contender_role(RowContender), server_role(Database, lambda parameters: 1 + parameters.replicas)),
     check=check,
     rules=partial(reply_rules, "request_timeout", check),
-    assume=assume,
+    assumptions=assume,
     exclusive_leadership=True,
     releases_lock=True,
     quorum_rules=lambda parameters: PrimaryAndStandby(needed=1) if parameters.replicas else QuorumRules(),
-    conditions=conditions,
     notices=notices,
 )

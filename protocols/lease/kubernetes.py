@@ -259,34 +259,41 @@ def rules(parameters: KubernetesParameters, environment: Environment) -> Iterato
     )
 
 
-def assume(parameters: KubernetesParameters) -> Assumptions:
+def _divide_margin(parameters: KubernetesParameters) -> Assumptions:
     """Return the assumptions under which at most one contender leads at a time.
 
     Half of the margin between `acting` and `waiting` is allotted to clock drift: two rates within p of true
     time have a ratio of at most (1 + p) / (1 - p). The rest is allotted to the delay of a reply. Without a
-    margin, no bound on either makes the timers safe; see `conditions`.
+    margin, no bound on either makes the timers safe; see `assume`. The API server never judges an expiry, so
+    its clock does not matter, and its pause only makes replies late.
     """
     acting, waiting = parameters.acting, parameters.waiting
     if acting >= waiting:
-        return Assumptions(pause_ns=0)
+        return Assumptions(pause_ns=0, roles=("contender",))
     ratio = (1 + waiting / acting) / 2
     rate = (ratio - 1) / (ratio + 1)
     delay = int(waiting / (1 + rate) - acting / (1 - rate))
-    return Assumptions(clock_rate_ppm=int(rate * PPM), pause_ns=0, delay_ns=max(delay, 0))
+    return Assumptions(
+        clock_rate_ppm=int(rate * PPM), pause_ns=0, delay_ns=max(delay, 0), roles=("contender",)
+    )
 
 
-def conditions(parameters: KubernetesParameters) -> dict[str, Assumptions | None]:
-    """Return the conditions for exclusive leadership: a leader must stop before its Lease expires.
+def assume(parameters: KubernetesParameters) -> Iterator[Assumptions]:
+    """Yield the assumptions of exclusive leadership: a leader must stop before its Lease expires.
 
     IsLeader() only compares identities, so a partitioned leader that relies on it never stops. Otherwise, if
     the timers leave a margin, the guarantee holds until a leader uses it up by a release after a failed
     renewal (`LeaderElector.run`) or by a late reply (`LeaderElector._watch_margin`), or releases the Lease of
     its successor (`LeaderElector.release`).
     """
+    yield _divide_margin(parameters)
     if parameters.unsafe:
-        return {}
-    safe = parameters.is_leader == "callbacks" and parameters.acting < parameters.waiting
-    return dict.fromkeys(("exclusive_leadership", "token_order"), Assumptions() if safe else None)
+        return
+    exclusive = ("exclusive_leadership", "token_order")
+    if parameters.is_leader == "callbacks" and parameters.acting < parameters.waiting:
+        yield Assumptions(properties=exclusive)
+    else:
+        yield Assumptions(properties=exclusive, waived_because="a leader may act after its Lease has expired")
 
 
 # Messages -----------------------------------------------------------------------------------------
@@ -461,8 +468,9 @@ class LeaderElector(TcpContender):
         self._noted_holder: NodeId | None = None  # of the last `lease_observed`
         self._pinged_at: int | None = None
         self._health = host.timer("health check", self._check_health)
-        self._slack = parameters.unnoticed + (assume(parameters).delay_ns or 0)
+        self._slack = parameters.unnoticed + (_divide_margin(parameters).delay_ns or 0)
         self._changed: tuple[LeaderElectionRecord | None, int] = None, 0  # see `_watch_margin`
+        self._round_trip = 0  # from that change to the latest successful write
         self._margin = host.timer("margin", self._on_margin_used)
 
     def run(self) -> Script:
@@ -488,7 +496,9 @@ class LeaderElector(TcpContender):
                 )
             if parameters.release_on_cancel:
                 if not cancelled:
-                    self.host.note("condition_broken", "exclusive_leadership")
+                    self.host.note(
+                        "condition_broken", "exclusive_leadership", "went on leading during its release"
+                    )
                 yield from self.release(self.term)
             if not cancelled and parameters.is_leader == "callbacks":
                 # The context of a leader that failed to renew is cancelled only here, after the release.
@@ -595,7 +605,9 @@ class LeaderElector(TcpContender):
             if lease.record.holder_identity != self.identity:
                 if self.parameters.release_checks_holder:
                     return
-                self.host.note("condition_broken", "exclusive_leadership")
+                self.host.note(
+                    "condition_broken", "exclusive_leadership", "released the Lease of its successor"
+                )
             wall = self.host.wall()
             record = LeaderElectionRecord("", 1, wall, wall, lease.record.leader_transitions)
             reply = yield from self._ask(
@@ -628,18 +640,19 @@ class LeaderElector(TcpContender):
         if TCP retransmits its reply, or if it repeats the renewal time of a write that timed out. A standby
         counts from the first write that looks like this one.
         """
-        late = self.host.now() - self._changed[1] - self._slack
+        self._round_trip = self.host.now() - self._changed[1]
+        late = self._round_trip - self._slack
         if late <= 0:
             self._margin.cancel()
         elif late < self.parameters.acting:
             self._margin.set(self.parameters.acting - late)
         else:  # a successor may lead already
-            self.host.note("condition_broken", "exclusive_leadership")
-            self.host.note("condition_broken", "token_order")
+            self.host.note("reply_late", "exclusive_leadership", self._round_trip)
+            self.host.note("reply_late", "token_order", self._round_trip)
 
     def _on_margin_used(self) -> None:
         if self.term is not None:
-            self.host.note("condition_broken", "exclusive_leadership")
+            self.host.note("reply_late", "exclusive_leadership", self._round_trip)
 
     def _observe(self, lease: StoredLease) -> None:
         """Record the Lease that was read. The observation time advances only if it looks different."""
@@ -779,9 +792,8 @@ SPEC = ProtocolSpec(
     roles=(contender_role(LeaderElector), server_role(ApiServer)),
     check=check,
     term_name="transition",
-    assume=assume,
+    assumptions=assume,
     exclusive_leadership=True,
-    conditions=conditions,
     presets=PRESETS,
     rules=rules,
     notices=notices,

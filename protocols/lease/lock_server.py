@@ -7,7 +7,7 @@ sequencer (Burrows, OSDI 2006, §2.4) and Kleppmann's fencing token ("How to do 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import partial
 
 from protocols.api import (
@@ -168,9 +168,15 @@ def check(parameters: LockServerParameters) -> Iterator[str]:
         )
 
 
-def assume(parameters: LockServerParameters) -> Assumptions:
-    """Return the assumptions under which at most one client holds the lock at a time."""
-    return replace(assume_bounds(parameters), stable_storage=parameters.durable != "nothing")
+def assume(parameters: LockServerParameters) -> Iterator[Assumptions]:
+    """Yield the assumptions under which at most one client holds the lock at a time."""
+    yield from assume_bounds(parameters)
+    yield Assumptions(stable_storage=parameters.durable != "nothing")
+    # A lease on a wall clock has no margin for a step of that clock.
+    if parameters.client_clock == "wall":
+        yield Assumptions(clock_error_ns=0, roles=("contender",))
+    if parameters.server_clock == "wall":
+        yield Assumptions(clock_error_ns=0, roles=("server",))
 
 
 # Messages -----------------------------------------------------------------------------------------
@@ -544,7 +550,7 @@ SPEC = ProtocolSpec(
     check=check,
     rules=partial(reply_rules, "request_timeout", check),
     term_name="token",
-    assume=assume,
+    assumptions=assume,
     exclusive_leadership=True,
     releases_lock=True,
 )

@@ -203,24 +203,24 @@ def notices(parameters: RedlockParameters) -> Iterator[str]:
         )
 
 
-def conditions(parameters: RedlockParameters) -> dict[str, Assumptions | None]:
-    """Return the conditions under which at most one client, and eventually one, holds the lock.
+def assume(parameters: RedlockParameters) -> Iterator[Assumptions]:
+    """Yield the assumptions under which at most one client, and eventually one, holds the lock.
 
     A node that `forgets` ends the first guarantee when it restarts. A quorum larger than a majority tolerates
     fewer crashed nodes. Clients that do not release partial locks can block each other indefinitely.
     """
-    found: dict[str, Assumptions | None] = {}
+    yield from _divide_margin(parameters)
+    yield Assumptions(pause_ns=0, roles=("contender",), stable_storage=parameters.persistence == "always")
     if parameters.forgets and not parameters.unsafe:
-        found["exclusive_leadership"] = Assumptions()
+        yield Assumptions(properties=("exclusive_leadership",))
     if not parameters.release_failed:
-        found["convergence"] = None
+        yield Assumptions(properties=("convergence",), waived_because="clients keep partial locks")
     elif parameters.quorum > parameters.servers // 2 + 1:
-        found["convergence"] = Assumptions(down_at_once=parameters.servers - parameters.quorum)
-    return found
+        yield Assumptions(properties=("convergence",), down_at_once=parameters.servers - parameters.quorum)
 
 
-def assume(parameters: RedlockParameters) -> Assumptions:
-    """Return the assumptions under which at most one client holds the lock at a time.
+def _divide_margin(parameters: RedlockParameters) -> Iterator[Assumptions]:
+    """Yield the limits on clocks.
 
     With drift factor f and TTL T, half of the margin f T is allotted to the rate error r of the holder's
     clock: (1 - f) / (1 - r) <= 1 - f / 2. The other half is allotted to the nodes' wall clocks, which expire
@@ -229,12 +229,8 @@ def assume(parameters: RedlockParameters) -> Assumptions:
     factor = parameters.drift_factor if parameters.count_elapsed else 0
     rate = factor / 2 / (1 - factor / 2)
     error = int(parameters.ttl * factor / 4) + (PRECISION // 2 if parameters.count_elapsed else 0)
-    return Assumptions(
-        clock_rate_ppm=int(rate * PPM),
-        pause_ns=0,
-        stable_storage=parameters.persistence == "always",
-        clock_error_ns=error,
-    )
+    yield Assumptions(clock_rate_ppm=int(rate * PPM))
+    yield Assumptions(clock_error_ns=error, roles=("server",))
 
 
 # Messages: `value` is the random value of a lock, `ttl` is in ns --------------------------------------
@@ -337,7 +333,7 @@ class RedisNode(TcpServer):
             self.host.save(self.key)  # marks later starts as restarts, even without persistence
         elif parameters.forgets:
             self.host.narrate("served at once after its restart, which may have lost a lock")
-            self.host.note("condition_broken", "exclusive_leadership")
+            self.host.note("condition_broken", "exclusive_leadership", "may have lost a lock in its restart")
         elif parameters.persistence != "always":
             self._silent_until = self.host.now() + parameters.ttl
             self.host.narrate(
@@ -472,10 +468,9 @@ SPEC = ProtocolSpec(
     check=check,
     rules=partial(reply_rules, "node_timeout", check),
     term_name="value",
-    assume=assume,
+    assumptions=assume,
     exclusive_leadership=True,
     releases_lock=True,
-    conditions=conditions,
     notices=notices,
     ordered_terms=False,
     quorum_rules=lambda parameters: IndependentServers(needed=parameters.majority),

@@ -18,6 +18,7 @@ from dataclasses import dataclass, replace
 from protocols.api import (
     MS,
     SECOND,
+    Assumptions,
     BrokenRule,
     Environment,
     Group,
@@ -288,8 +289,11 @@ SPEC = ProtocolSpec(
     releases_lock=True,
     schedule=lambda parameters: (parameters.interval, parameters.job_duration),
     presets=PRESETS,
-    # Nobody leads between two runs, and overlapping runs are measured as split brain.
-    conditions=lambda parameters: dict.fromkeys(("convergence", "lasting_split", "stability")),
+    # Overlapping runs are measured as split brain.
+    assumptions=Assumptions(
+        properties=("convergence", "lasting_split", "stability"),
+        waived_because="nobody leads between two runs",
+    ),
     rules=rules,
     notices=notices,
 )

@@ -11,7 +11,7 @@ from protocols.api import BrokenRule, Environment, Group, Host, Preset, Protocol
 from protocols.common.client_sessions import StateMachine, with_sessions
 from protocols.raft.log import RaftStorage
 from protocols.raft.observer import Observer
-from protocols.raft.parameters import PYSYNCOBJ_0_3, RaftParameters, check, conditions, quorum_rules
+from protocols.raft.parameters import PYSYNCOBJ_0_3, RaftParameters, assume, check, quorum_rules
 from protocols.raft.server import Raft
 from protocols.raft.service import Member, Service, add_service
 
@@ -75,7 +75,7 @@ def make_spec(
         term_name="term",
         presets=(PYSYNCOBJ_0_3,),
         guarantees=("term_origin", "answer_origin", "needless_truncation", "durable_acknowledgement"),
-        conditions=conditions,
+        assumptions=assume,
         quorum_rules=quorum_rules,
     )
 
@@ -115,7 +115,7 @@ def product_spec(
         rules=rules,
         notices=notices,
         presets=presets,
-        conditions=lambda settings: conditions(settings.raft),
+        assumptions=lambda settings: assume(settings.raft),
         quorum_rules=lambda settings: quorum_rules(settings.raft),
     )
 

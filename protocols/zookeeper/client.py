@@ -40,8 +40,8 @@ Done = Callable[[str, Any], None]
 class ZooKeeperClient:
     """A client handle. It calls `changed(state)` on a state change and `event(event)` when a watch fires.
 
-    It calls `late()` after a reply that took more than a sixth of the session timeout. Only invariant
-    checking uses that.
+    It calls `late(round_trip)` after a reply that took more than a sixth of the session timeout. Only
+    invariant checking uses that.
     """
 
     def __init__(
@@ -51,7 +51,7 @@ class ZooKeeperClient:
         parameters: ZooKeeperParameters,
         changed: Callable[[str], None],
         event: Callable[[WatchedEvent], None],
-        late: Callable[[], None],
+        late: Callable[[int], None],
     ) -> None:
         self._host = host
         self._parameters = parameters
@@ -199,8 +199,9 @@ class ZooKeeperClient:
         self._time_answer(sent_at)
 
     def _time_answer(self, sent_at: int) -> None:
-        if self._host.now() - sent_at > self.timeout // 6:
-            self._late()
+        round_trip = self._host.now() - sent_at
+        if round_trip > self.timeout // 6:
+            self._late(round_trip)
 
     # Calls and pings ----------------------------------------------------------------------------
 

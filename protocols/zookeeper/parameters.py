@@ -9,7 +9,7 @@ initLimit and syncLimit), `FastLeaderElection.java` (finalizeWait and the notifi
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import ClassVar
 
 from protocols.api import MS, SECOND, Assumptions, BrokenRule, Environment, Preset, Remark, Setting, parameter
@@ -234,24 +234,26 @@ def notices(parameters: ZooKeeperParameters) -> Iterator[str]:
         yield "reconnect_delay has no effect, because kazoo has its own exponential back-off"
 
 
-def ensemble_conditions(parameters: EnsembleParameters, servers: int) -> dict[str, Assumptions | None]:
-    """Return the conditions under which the ensemble is guaranteed to elect a leader.
+def assume_for_ensemble(parameters: EnsembleParameters, servers: int) -> Iterator[Assumptions]:
+    """Yield a waiver unless the ensemble is guaranteed to elect a leader.
 
     A follower that connects too early must have time to retry. A server that has a quorum needs a gap of
     `finalize_wait` between the votes that all the others resend, even if their clocks run 25 % fast.
     """
     falls_silent = parameters.notification_max > 1.25 * (servers - 1) * parameters.finalize_wait
     tries_again = parameters.connect_retry < parameters.init_limit * parameters.tick_time
-    return {} if tries_again and falls_silent else {"convergence": None, "stability": None}
+    if not (tries_again and falls_silent):
+        yield Assumptions(properties=("convergence", "stability"), waived_because="an election may never end")
 
 
-def conditions(parameters: ZooKeeperParameters) -> dict[str, Assumptions | None]:
-    """Return the conditional guarantees of the servers and of their clients."""
-    return ensemble_conditions(parameters, parameters.servers) | _client_conditions(parameters)
+def assume(parameters: ZooKeeperParameters) -> Iterator[Assumptions]:
+    """Yield the assumptions of the servers and of their clients."""
+    yield from assume_for_ensemble(parameters, parameters.servers)
+    yield from _assume_for_clients(parameters)
 
 
-def _client_conditions(parameters: ZooKeeperParameters) -> dict[str, Assumptions | None]:
-    """Return the conditions for exclusive leadership and increasing tokens.
+def _assume_for_clients(parameters: ZooKeeperParameters) -> Iterator[Assumptions]:
+    """Yield the assumptions of exclusive leadership and increasing tokens.
 
     Both rely on a leader stepping down when it is Disconnected. No process may pause, and a session must
     outlast the time that a server needs to notice that it has lost its quorum.
@@ -259,17 +261,21 @@ def _client_conditions(parameters: ZooKeeperParameters) -> dict[str, Assumptions
     A client is Disconnected after two thirds of its session timeout. With clock rates off by 10 %, that
     leaves a sixth as the longest safe reply delay. The leading contender reports any slower reply itself.
     """
-    long_enough = parameters.grant_timeout(parameters.session_timeout) >= parameters.safe_session
-    bounds = Assumptions(pause_ns=0) if long_enough else None
+    exclusive = ("exclusive_leadership",)
+    both = (*exclusive, "token_order")
+    if parameters.grant_timeout(parameters.session_timeout) >= parameters.safe_session:
+        yield Assumptions(properties=both, pause_ns=0)
+    else:
+        yield Assumptions(properties=both, pause_ns=0, roles=("contender",))
+        yield Assumptions(properties=both, waived_because="a server without a quorum may outlast a session")
     if parameters.recipe == "kazoo":
-        # kazoo's leader continues until its function returns, even if the session is lost.
-        return {"exclusive_leadership": None, "lasting_split": None, "token_order": bounds}
+        reason = "a leader continues until its function returns, even if the session is lost"
+        yield Assumptions(properties=(*exclusive, "lasting_split"), waived_because=reason)
+        return
+    yield Assumptions(properties=exclusive, clock_rate_ppm=100_000)
     if parameters.recipe == "herd":
-        # This leader receives an event for every change, so it stays connected even if its own packets no
-        # longer reach a server.
-        return {"exclusive_leadership": None, "token_order": bounds}
-    exclusive = bounds and replace(bounds, clock_rate_ppm=100_000)
-    return {"exclusive_leadership": exclusive, "token_order": bounds}
+        reason = "events keep a leader connected even if its own packets reach no server"
+        yield Assumptions(properties=exclusive, waived_because=reason)
 
 
 def check_ensemble(parameters: EnsembleParameters) -> Iterator[str]:

@@ -125,13 +125,13 @@ class Contender:
             self.leading, self.resigned = None, False
             self.host.follow(reason)
 
-    def _on_late(self) -> None:
+    def _on_late(self, round_trip: int) -> None:
         """Report that a slow reply has voided the guarantee of exclusive leadership.
 
         The client's timeout runs from the arrival of the reply, but the session's from that of the request.
         """
         if self.leading is not None:
-            self.host.note("condition_broken", "exclusive_leadership")
+            self.host.note("reply_late", "exclusive_leadership", round_trip)
 
     def resign(self) -> None:
         """Ask the recipe to hand the leadership to the next candidate."""

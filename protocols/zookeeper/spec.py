@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
 
-from protocols.api import BrokenRule, EmptyStorage, Process, ProtocolSpec, Role
+from protocols.api import Assumptions, BrokenRule, EmptyStorage, Process, ProtocolSpec, Role
 from protocols.quorum_rules import QuorumRules
 from protocols.zookeeper.history import ZooKeeperStorage
 from protocols.zookeeper.parameters import (
@@ -14,10 +14,10 @@ from protocols.zookeeper.parameters import (
     FixedRecipeParameters,
     ZabParameters,
     ZooKeeperParameters,
+    assume,
+    assume_for_ensemble,
     check,
     check_ensemble,
-    conditions,
-    ensemble_conditions,
     notices,
     rules,
 )
@@ -37,7 +37,7 @@ ENSEMBLE = ProtocolSpec(
     term_name="epoch",
     quorum_rules=lambda parameters: QuorumRules(needed_to_serve=True),
     guarantees=("primary_order", "step_down"),
-    conditions=lambda parameters: ensemble_conditions(parameters, parameters.nodes),
+    assumptions=lambda parameters: assume_for_ensemble(parameters, parameters.nodes),
 )
 
 
@@ -55,7 +55,7 @@ def with_clients(name: str, summary: str, contender: Callable[..., Process]) -> 
         term_name="czxid",
         releases_lock=True,
         guarantees=("primary_order", "ephemeral_lifetime", "session_lifetime"),
-        conditions=conditions,
+        assumptions=assume,
         rules=rules,
         notices=notices,
     )
@@ -88,6 +88,9 @@ NAIVE_CREATE = replace(
         "UNSAFE: like zk-create-watch, but every client that sees the deletion leads",
         NaiveCreate,
     ),
-    conditions=lambda parameters: {"exclusive_leadership": None, "token_order": None},
+    assumptions=Assumptions(
+        properties=("exclusive_leadership", "token_order"),
+        waived_because="every client that sees the deletion leads",
+    ),
     rules=lambda parameters, environment: [BrokenRule.unsafe("this recipe lets several nodes lead at once")],
 )

@@ -22,4 +22,4 @@ expect:
   # The leader is replaced one election timeout after its last heartbeat at the earliest, which is 0.9 s after the
   # partition, and steps down after two timeouts at the latest. It may therefore serve stale reads for 1.1 s.
   stale_leader_time: < 1.15s
-  detail.violations.linearizability: 1
+  stale_reads: ">= 1"

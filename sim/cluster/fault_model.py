@@ -6,29 +6,28 @@ has exceeded only the protocol's bound, the violation counts, because the protoc
 A bound that the protocol does not assume cannot put a violation beyond the assumptions.
 
 Parameters that break a rule, and lying disks under a protocol that needs stable storage, are also beyond the
-assumptions. Two leaders in one term fail a run whatever assumption it has broken.
+assumptions. So is a property that the settings waive, whatever the scenario must tolerate.
 
-Only contenders and servers are measured, and only up to the time of the violation.
+Only the roles that an assumption names are measured, and only up to the time of the violation.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from dataclasses import dataclass, fields
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
 from protocols.api import SECOND, Assumptions, ProtocolSpec
+from sim.invariants.registry import OF_LIVENESS
 from sim.syntax.quantities import write_duration
 from sim.trace.records import BoundMeasured
 
 if TYPE_CHECKING:
-    from sim.engine.node import Node
     from sim.engine.world import World
     from sim.scenario import Scenario
+    from sim.scenario.model import MustTolerate
 
 PPB_PER_PPM = 1000
-UNCONDITIONAL = "election_safety"
-"""The property whose violation fails a run whatever assumption was broken before."""
 Measured = tuple[int, str]
 """The worst value so far, and its node or link ("n1>n2"). The name may be empty if the value is 0."""
 _MEANINGS = {
@@ -43,17 +42,15 @@ _MEANINGS = {
 class Bound:
     """A limit in ppb or nanoseconds, as the protocol assumes it and as the scenario requires it.
 
-    `must_tolerate` comes from the scenario. None means that no limit was stated.
+    `must_tolerate` comes from the scenario. None means that no limit was stated. The clocks and pauses of
+    `nodes` are limited, for the sake of `properties` or, if that is empty, of all.
     """
 
     name: str
     assumed: int | None
     must_tolerate: int | None
-
-    @property
-    def of_interest(self) -> bool:
-        """True if the protocol or the scenario names this bound."""
-        return self.assumed is not None or self.must_tolerate is not None
+    nodes: tuple[str, ...] = ()
+    properties: tuple[str, ...] = ()
 
     def is_broken(self, measured: int) -> bool:
         """Return whether `measured` exceeds the protocol's assumption."""
@@ -74,14 +71,52 @@ def _limits(assumed: Assumptions) -> dict[str, int | None]:
     }
 
 
-def strictest_assumptions(spec: ProtocolSpec, parameters: Any) -> Assumptions:
-    """Return the fault model within which all guarantees of a protocol hold, also the conditional ones."""
-    every = [spec.assumptions_for(parameters), *filter(None, spec.conditions(parameters).values())]
-    strictest: dict[str, Any] = {}
-    for limit in fields(Assumptions):
-        values = [getattr(assumed, limit.name) for assumed in every]
-        strictest[limit.name] = min((value for value in values if value is not None), default=None)
-    return Assumptions(**strictest)
+def combine(assumptions: Sequence[Assumptions]) -> Assumptions:
+    """Return the lowest limit of each kind, for all roles and properties."""
+
+    def find_lowest(limits: Iterable[int | None]) -> int | None:
+        return min((limit for limit in limits if limit is not None), default=None)
+
+    return Assumptions(
+        clock_rate_ppm=find_lowest(assumed.clock_rate_ppm for assumed in assumptions),
+        pause_ns=find_lowest(assumed.pause_ns for assumed in assumptions),
+        stable_storage=all(assumed.stable_storage for assumed in assumptions),
+        clock_error_ns=find_lowest(assumed.clock_error_ns for assumed in assumptions),
+        delay_ns=find_lowest(assumed.delay_ns for assumed in assumptions),
+        down_at_once=find_lowest(assumed.down_at_once for assumed in assumptions),
+    )
+
+
+def strictest_assumptions(spec: ProtocolSpec, parameters: object) -> Assumptions:
+    """Return the fault model within which all guarantees of a protocol hold."""
+    waived = spec.find_waived(parameters)
+    stated = spec.assumptions_for(parameters)
+    return combine(
+        [assumed for assumed in stated if not assumed.properties or set(assumed.properties) - waived]
+    )
+
+
+def find_common_assumptions(spec: ProtocolSpec, parameters: object) -> Assumptions:
+    """Return the fault model beyond which a protocol guarantees nothing."""
+    return combine([assumed for assumed in spec.assumptions_for(parameters) if not assumed.properties])
+
+
+def _list_bounds(world: World, assumptions: Sequence[Assumptions], required: MustTolerate) -> Iterator[Bound]:
+    """Yield each limit of the protocol, and those that only the scenario states."""
+    members = {"contender": world.contenders, "server": world.servers}
+    required_limits = {
+        "clock_rate": required.clock_rate_ppb,
+        "clock_error": required.clock_error_ns,
+        "pause": required.pause_ns,
+        "delay": required.delay_ns,
+    }
+    for name, must_tolerate in required_limits.items():
+        limiting = [assumed for assumed in assumptions if _limits(assumed)[name] is not None]
+        for assumed in limiting:
+            nodes = tuple(node for role in assumed.roles for node in members[role])
+            yield Bound(name, _limits(assumed)[name], must_tolerate, nodes, assumed.properties)
+        if must_tolerate is not None and not limiting:
+            yield Bound(name, None, must_tolerate, tuple(world.roles))
 
 
 class FaultModel:
@@ -89,48 +124,37 @@ class FaultModel:
 
     def __init__(self, world: World, scenario: Scenario) -> None:
         self._world = world
-        self._nodes: list[Node] = [world.nodes[name] for name in world.roles]
-        assumed, required = world.protocol.assumptions_for(world.parameters), scenario.must_tolerate
-        limits = _limits(assumed)
-        self._bounds = (
-            Bound("clock_rate", limits["clock_rate"], required.clock_rate_ppb),
-            Bound("clock_error", limits["clock_error"], required.clock_error_ns),
-            Bound("pause", limits["pause"], required.pause_ns),
-            Bound("delay", limits["delay"], required.delay_ns),
-        )
-        self._stable_storage, self._down_at_once = assumed.stable_storage, assumed.down_at_once
-        self._conditions = dict(world.protocol.conditions(world.parameters))
+        self._assumptions = world.protocol.assumptions_for(world.parameters)
+        self._required = scenario.must_tolerate
+        self._bounds = tuple(_list_bounds(world, self._assumptions, self._required))
+        self._named = {name for assumed in self._assumptions for name in assumed.properties}
+        self._stable_storage = all(assumed.stable_storage for assumed in self._assumptions)
+        self._has_delay_bound = any(bound.name == "delay" for bound in self._bounds)
+        # What, apart from a bound, has first ended the guarantee of a property. The key None stands for all.
+        self._lapses: dict[str | None, str] = {}
         self._down: set[str] = set()
-        self._most_down = 0
-        rules = [
-            rule for block in (scenario.protocol, scenario.workload) if block for rule in block.broken_rules
-        ]
-        self._broken = f"the parameters break a rule: {rules[0]}" if rules else ""
         self._paused_at: dict[str, int] = {}
-        self._pause: Measured = (0, "")
+        self._longest_pauses = dict.fromkeys(world.roles, 0)  # of those that have ended
         self._delay: Measured = (0, "")
-        self._measures: dict[str, Callable[[], Measured]] = {
-            "clock_rate": lambda: max((node.clock.worst_ppb, node.name) for node in self._nodes),
-            "clock_error": lambda: max((node.clock.worst_error_ns(), node.name) for node in self._nodes),
-            "pause": self._longest_pause,
-            "delay": lambda: self._delay,
-        }
+        for block in (scenario.protocol, scenario.workload):
+            if block and block.broken_rules:
+                self._lapse((), f"the parameters break a rule: {block.broken_rules[0]}")
+        for assumed in self._assumptions:
+            if assumed.waived_because:
+                self._lapse(assumed.properties, f"with these settings, {assumed.waived_because}")
         world.finalizers.append(self._close)
         world.trace.listen("paused", self._on_paused)
         world.trace.listen("resumed", self._on_resumed)
         world.trace.listen("crashed", self._on_resumed)
-        world.trace.listen("condition_broken", self._lapse)
-        every = [assumed, *filter(None, self._conditions.values())]
-        self._has_delay_bound = required.delay_ns is not None or any(
-            assumed.delay_ns is not None for assumed in every
-        )
-        if any(assumed.down_at_once is not None for assumed in every):
+        world.trace.listen("condition_broken", self._on_condition_broken)
+        world.trace.listen("reply_late", self._on_reply_late)
+        if any(assumed.down_at_once is not None for assumed in self._assumptions):
             self._track_down_nodes(not self._stable_storage)
 
     def break_assumption(self, assumption: str) -> None:
         """Record that storage was not stable, if the protocol assumes that it is."""
         if self._stable_storage:
-            self._broken = self._broken or assumption
+            self._lapse((), assumption)
 
     def make_delay_listener(self, source: str, target: str) -> Callable[[int], None] | None:
         """Return the callback for the message delays of a link, or None if no delay bound applies.
@@ -147,38 +171,65 @@ class FaultModel:
 
         return took
 
-    def broken_assumptions(self) -> tuple[str, str]:
+    def broken_assumptions(self, property: str | None = None) -> tuple[str, str]:
         """Describe the assumptions that the run has broken so far.
+
+        Args:
+            property: The property whose own assumptions count, besides those that all properties share.
 
         Returns:
             Two strings, each of which may be empty. The first lists what puts a violation beyond the
             assumptions. The second lists exceeded bounds that do not, because the scenario requires the
             protocol to tolerate them.
         """
-        measured = [(bound, *self._measures[bound.name]()) for bound in self._bounds]
-        outside = [self._describe(*row) for row in measured if row[0].is_outside(row[1])]
-        tolerated = [self._describe(*row) for row in measured if row[0].is_broken(row[1])]
-        return "; ".join(filter(None, (self._broken, *outside))), "" if outside else "; ".join(tolerated)
+        outside = [reason for name, reason in self._lapses.items() if name in (None, property)]
+        tolerated = []
+        for bound in self._bounds:
+            if not bound.properties or property in bound.properties:
+                measured, where = self._measure(bound)
+                if bound.is_outside(measured):
+                    outside.append(self._describe(bound, measured, where))
+                elif bound.is_broken(measured):
+                    tolerated.append(self._describe(bound, measured, where))
+        return "; ".join(outside), "" if outside else "; ".join(tolerated)
 
     @property
     def lapsed(self) -> frozenset[str]:
-        """The conditional guarantees that are no longer checked."""
-        return frozenset(name for name in self._conditions if not self.is_guaranteed(name))
+        """The properties whose own assumptions no longer hold."""
+        return frozenset(name for name in self._named if not self.is_guaranteed(name))
 
     def is_guaranteed(self, property: str) -> bool:
-        """Return whether the property's condition, if it has one, has held so far."""
-        if property not in self._conditions:
-            return True
-        condition = self._conditions[property]
-        if condition is None:
+        """Return whether the assumptions that name this property have held so far."""
+        own_bounds = (bound for bound in self._bounds if property in bound.properties)
+        # `must_tolerate` demands safety, and not that the cluster makes progress.
+        is_exceeded = Bound.is_broken if property in OF_LIVENESS else Bound.is_outside
+        if any(is_exceeded(bound, self._measure(bound)[0]) for bound in own_bounds):
             return False
-        limits = _limits(condition).items()
-        kept = all(self._measures[name]()[0] <= limit for name, limit in limits if limit is not None)
-        return kept and (condition.down_at_once is None or self._most_down <= condition.down_at_once)
+        return property not in self._lapses
 
-    def _lapse(self, node: str, property: str) -> None:
-        if property in self._conditions:  # an unconditional guarantee cannot lapse
-            self._conditions[property] = None
+    def _lapse(self, properties: tuple[str, ...], reason: str) -> None:
+        """End the guarantee of these properties or, if there are none, of all."""
+        for name in properties or (None,):
+            self._lapses.setdefault(name, reason)
+
+    def _on_condition_broken(self, node: str, property: str, reason: str) -> None:
+        if property in self._named:  # a process cannot take back any other guarantee
+            self._lapse((property,), f"{node} {reason}")
+
+    def _on_reply_late(self, node: str, property: str, round_trip_ns: int) -> None:
+        if round_trip_ns > 2 * (self._required.delay_ns or 0):
+            self._on_condition_broken(node, property, f"waited {_duration(round_trip_ns)} for a reply")
+
+    def _measure(self, bound: Bound) -> Measured:
+        nodes = self._world.nodes
+        match bound.name:
+            case "clock_rate":
+                return max((nodes[name].clock.worst_ppb, name) for name in bound.nodes)
+            case "clock_error":
+                return max((nodes[name].clock.worst_error_ns(), name) for name in bound.nodes)
+            case "pause":
+                return max((self._measure_longest_pause(name), name) for name in bound.nodes)
+        return self._delay
 
     def _describe(self, bound: Bound, measured: int, where: str) -> str:
         assert bound.assumed is not None
@@ -197,12 +248,11 @@ class FaultModel:
         def down(node: str) -> None:
             if node in roles:
                 self._down.add(node)
-                self._most_down = max(self._most_down, len(self._down))
-            if self._down_at_once is not None and self._most_down > self._down_at_once:
-                self._broken = self._broken or (
-                    f"{self._most_down} nodes were down at once; "
-                    f"{self._world.protocol.name} tolerates {self._down_at_once}"
-                )
+            count, protocol = len(self._down), self._world.protocol.name
+            for assumed in self._assumptions:
+                if assumed.down_at_once is not None and count > assumed.down_at_once:
+                    reason = f"{count} nodes were down at once; {protocol} tolerates {assumed.down_at_once}"
+                    self._lapse(assumed.properties, reason)
 
         listen("crashed", down)
         for kind in ("led", "leader_known") if until_led else ("started",):
@@ -214,27 +264,27 @@ class FaultModel:
 
     def _on_resumed(self, node: str) -> None:
         if node in self._paused_at:
-            pause_ns = self._world.now - self._paused_at.pop(node)
-            self._pause = max(self._pause, (pause_ns, node))
+            self._longest_pauses[node] = self._measure_longest_pause(node)
+            del self._paused_at[node]
 
-    def _longest_pause(self) -> Measured:
-        lasting = [(self._world.now - since, node) for node, since in self._paused_at.items()]
-        return max([self._pause, *lasting])
+    def _measure_longest_pause(self, node: str) -> int:
+        now = self._world.now
+        return max(self._longest_pauses[node], now - self._paused_at.get(node, now))
 
     def _close(self) -> None:
-        """Record the worst value of each bound that the protocol or the scenario names."""
+        """Record the worst value of each bound."""
         for bound in self._bounds:
-            if bound.of_interest:
-                worst, where = self._measures[bound.name]()
-                record = BoundMeasured(
-                    self._world.now,
-                    bound.name,
-                    bound.assumed,
-                    bound.must_tolerate,
-                    worst,
-                    where if worst else "",
-                )
-                self._world.trace.add_event(record)
+            worst, where = self._measure(bound)
+            record = BoundMeasured(
+                self._world.now,
+                bound.name,
+                bound.assumed,
+                bound.must_tolerate,
+                worst,
+                where if worst else "",
+                next(iter(bound.properties), ""),
+            )
+            self._world.trace.add_event(record)
 
 
 def ratio(ppb: int) -> str:

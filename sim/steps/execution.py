@@ -31,7 +31,7 @@ from protocols.api import (
 )
 from protocols.common import tcp
 from protocols.testing import group_of
-from sim.cluster.fault_model import PPB_PER_PPM, strictest_assumptions
+from sim.cluster.fault_model import PPB_PER_PPM, find_common_assumptions, strictest_assumptions
 from sim.engine.clock import BILLION, WALL_EPOCH_NS
 from sim.engine.handlers import unknown_note
 from sim.engine.run_limits import check_time
@@ -267,7 +267,7 @@ class Execution:
         group = replace(group_of(spec, parameters), clients=(CLIENT,) if keeps_log(spec) else ())
         self.world = StepWorld(spec, parameters, group, self._post, self._report)
         self.machines = {node: StepHost(self, node) for node in self.world.roles}
-        self._down_at_once = spec.assumptions_for(parameters).down_at_once
+        self._down_at_once = find_common_assumptions(spec, parameters).down_at_once
         self._channels: defaultdict[tuple[NodeId, NodeId, int, bool], deque[Sent]] = defaultdict(deque)
         self._requests: dict[int, tuple[Request, int]] = {}  # each with the newest term that had answered
         self._newest_answer = -1

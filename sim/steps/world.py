@@ -50,7 +50,7 @@ class StepWorld:
         stalled: The pending saves of each node whose disk is stalled. Other disks save at once.
         leading: The term of each node that considers itself leader, whether contender or server.
         down: The nodes that count towards `Assumptions.down_at_once`.
-        lapsed: The conditional guarantees that do not hold, or no longer do.
+        lapsed: The properties that are waived, or whose own assumptions no longer hold.
         soon: The calls that follow as soon as the current handler returns.
     """
 
@@ -79,13 +79,13 @@ class StepWorld:
         self._starts: Counter[NodeId] = Counter()
         self._terms, self._service_terms = Terms(spec.ordered_terms), Terms(ordered=True)
         self._listeners: defaultdict[str, list[Callable[..., None]]] = defaultdict(list)
-        self._conditions = spec.conditions(parameters)
-        self.lapsed = {name for name, condition in self._conditions.items() if condition is None}
+        self._assumptions = spec.assumptions_for(parameters)
+        self.lapsed = spec.find_waived(parameters)
         self.listen("condition_broken", self._lapse)
+        self.listen("reply_late", self._lapse)
         # Without stable storage, a restarted node has recovered only once it knows a leader.
-        recoveries = (
-            ("started",) if spec.assumptions_for(parameters).stable_storage else ("led", "leader_known")
-        )
+        has_stable_storage = all(assumed.stable_storage for assumed in self._assumptions)
+        recoveries = ("started",) if has_stable_storage else ("led", "leader_known")
         for kind in recoveries:
             self.listen(kind, lambda node, *values: self.down.discard(node))
         invariants.attach(invariants.find_applicable(spec, parameters), self, self.listen, self.report)
@@ -102,12 +102,12 @@ class StepWorld:
             listener(node, *values)
 
     def report(self, property: str, nodes: tuple[str, ...], evidence: str) -> None:
-        """Report a violation, unless the condition of that guarantee was broken earlier."""
+        """Report a violation within the assumptions. This engine looks for bugs, and measures no harm."""
         if property not in self.lapsed:
             self._report(property, evidence)
 
-    def _lapse(self, node: NodeId, property: str) -> None:
-        if property in self._conditions:  # an unconditional guarantee cannot lapse
+    def _lapse(self, node: NodeId, property: str, cause: object) -> None:
+        if any(property in assumed.properties for assumed in self._assumptions):
             self.lapsed.add(property)
 
     # Processes ----------------------------------------------------------------------------------
@@ -135,9 +135,9 @@ class StepWorld:
             for record in process.unsynced():
                 self.storages[node].apply(record)
         self.down.add(node)
-        for name, condition in self._conditions.items():
-            if condition and condition.down_at_once is not None and len(self.down) > condition.down_at_once:
-                self.lapsed.add(name)
+        for assumed in self._assumptions:
+            if assumed.down_at_once is not None and len(self.down) > assumed.down_at_once:
+                self.lapsed.update(assumed.properties)
         self.note(node, "crashed")
 
     def exit(self, node: NodeId, reason: str) -> None:

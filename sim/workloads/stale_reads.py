@@ -120,7 +120,7 @@ class ReadChecker:
 
     def _finish(self) -> None:
         world = self._world
-        is_waived = world.protocol.conditions(world.parameters).get("linearizability", True) is None
+        is_waived = "linearizability" in world.protocol.find_waived(world.parameters)
         if self._has_read:
             may_be_stale = is_waived and self._reads_from_protocol
             world.trace.add_observation(ReadsChecked(world.now, may_be_stale, self._obstacle))

@@ -110,12 +110,18 @@ def test_a_violation_fails_the_run() -> None:
         ("detail.violations.assumptions_broken >= 0", EXPECTED),
     ],
 )
-def test_a_violation_beyond_the_assumptions_is_unsafe(expect: str, status: str) -> None:
+def test_a_harmful_violation_beyond_the_assumptions_is_unsafe(expect: str, status: str) -> None:
     """The protocol had not promised to prevent it, but the harm is the same."""
-    found = verdict(violated("monotone_term", "lying fsync"), expect=expect)
+    found = verdict(violated("exclusive_work", "a pause"), expect=expect)
 
-    assert (found.status, found.violations) == (status, (violated("monotone_term", "lying fsync"),))
+    assert (found.status, found.violations) == (status, (violated("exclusive_work", "a pause"),))
     assert expect or found.reasons == ("assumption-broken",)
+
+
+@pytest.mark.parametrize("name", ["monotone_term", "token_order", "read_lease", "answer_order"])
+def test_a_violation_beyond_the_assumptions_passes_if_it_did_no_harm(name: str) -> None:
+    assert verdict(violated(name, "lying fsync")).status == "pass"
+    assert verdict(violated(name)).status == "fail"
 
 
 def test_expecting_violations_beyond_the_assumptions_excuses_no_bug() -> None:
@@ -147,7 +153,7 @@ def test_a_violation_that_is_demanded_does_not_fail(name: str, metric: str, stat
         ("stale_write", "", EXPECTED),
         ("fencing", "", "fail"),
         ("election_safety", "", "fail"),
-        ("election_safety", "lying fsync", EXPECTED),
+        ("leader_completeness", "lying fsync", EXPECTED),
         ("convergence", "", "fail"),
     ],
 )

@@ -163,7 +163,7 @@ def test_explain_blames_a_new_fault_and_tunes_a_new_lease_protocol(
         roles=tuple(replace(role, create=partial(borrowed, role.create)) for role in lock_server.SPEC.roles),
         check=lambda sessions: lock_server.SPEC.check(as_lock_server(sessions)),
         rules=lambda sessions, environment: (),
-        assume=None,
+        assumptions=Assumptions(),
         presets=(),
     )
     monkeypatch.setitem(registry._registered, "sessions", spec)

@@ -48,7 +48,7 @@ from protocols import registry
 from protocols.api import Assumptions, ProtocolSpec, fields_of_kind
 from protocols.lease.base import PPM
 from protocols.testing import group_of
-from sim.cluster.fault_model import strictest_assumptions
+from sim.cluster.fault_model import find_common_assumptions, strictest_assumptions
 from sim.rng.streams import Seed, Stream
 from sim.syntax.quantities import duration
 from sim.workloads.registry import keeps_log
@@ -328,8 +328,8 @@ class CaseGenerator:
         return config
 
     def _fault_model(self, rng: Stream, parameters: Any) -> Assumptions:
-        """Return the protocol's assumptions, usually tightened by those of its conditional guarantees."""
-        tolerates = self.spec.assumptions_for(parameters)
+        """Return the protocol's assumptions, usually tightened by those of single properties."""
+        tolerates = find_common_assumptions(self.spec, parameters)
         if rng.chance(0.7):
             tolerates = strictest_assumptions(self.spec, parameters)
         # Drift adds up in the wall clock, and nothing counts once its error has passed the bound.

@@ -15,7 +15,7 @@ from leadersim._steps.verdict import judged
 from protocols import registry
 from protocols.api import ProtocolSpec
 from protocols.testing import group_of
-from sim.cluster.fault_model import PPB_PER_PPM, strictest_assumptions
+from sim.cluster.fault_model import PPB_PER_PPM, find_common_assumptions, strictest_assumptions
 from sim.engine.collector import quiet_collector
 from sim.rng.streams import Seed
 from sim.steps.execution import Execution, Setup
@@ -27,7 +27,7 @@ TURNS = (300, 1000, 2000)
 
 def is_asynchronous(spec: ProtocolSpec) -> bool:
     """Return whether a protocol is safe in any order of events, unlike a lease. Step search suits it best."""
-    assumed = spec.assumptions_for(spec.parameters())
+    assumed = find_common_assumptions(spec, spec.parameters())
     return (
         takes_steps(spec) and len(spec.roles) == 1 and assumed.pause_ns is None and assumed.delay_ns is None
     )

@@ -123,12 +123,11 @@ def test_all_names_of_the_catalogue_and_the_violated_properties_are_there() -> N
 def test_a_metric_has_the_type_of_its_unit() -> None:
     """Counts and bytes are int, never None (but damage is, without a store); others float or None."""
     for name, value in measured().items():
-        if name.startswith("detail.anomalies") or name == "stale_writes":
+        if name.startswith("detail.anomalies") or name in ("stale_writes", "stale_reads"):
             assert value is None
             continue
         unit = METRICS[name].unit if name in METRICS else "count"
-        if name != "stale_reads":  # nobody reads in this run
-            assert type(value) in ((int,) if unit in ("count", "bytes") else (float, type(None))), name
+        assert type(value) in ((int,) if unit in ("count", "bytes") else (float, type(None))), name
 
 
 def test_a_run_without_a_leader_is_all_downtime() -> None:

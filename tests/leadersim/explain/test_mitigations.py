@@ -11,7 +11,7 @@ import pytest
 from leadersim._explain.mitigations import Mitigation, mitigations, priced
 from leadersim._run.loading import from_dict
 from protocols import registry
-from protocols.api import SECOND, parameter
+from protocols.api import SECOND, Assumptions, parameter
 from protocols.lease.lock_server import SPEC as LOCK_SERVER
 from protocols.registry import BUILT_IN
 from sim.scenario import Scenario
@@ -36,7 +36,7 @@ OWN = replace(
     name="own",
     parameters=OwnParameters,
     check=lambda parameters: (),
-    assume=None,
+    assumptions=Assumptions(),
     presets=(),
     rules=lambda parameters, environment: (),
 )

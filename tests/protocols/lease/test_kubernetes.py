@@ -388,7 +388,7 @@ def test_a_renewal_that_is_answered_after_the_lease_may_have_ended_voids_the_gua
     solo.pass_time(delay_s * SECOND)
     solo.hear(WriteReply(asked.request, StoredLease(asked.record, 13)))
 
-    assert (Noted("condition_broken", ("token_order",)) in solo.host.effects) == is_broken
+    assert (Noted("reply_late", ("token_order", delay_s * SECOND)) in solo.host.effects) == is_broken
 
 
 def test_a_refused_renewal_is_retried_at_the_next_tick_of_the_retry_period() -> None:

@@ -9,6 +9,7 @@ import pytest
 from protocols import registry
 from protocols.api import SECOND
 from protocols.lease.base import shorten_for_drift
+from sim.cluster.fault_model import strictest_assumptions
 
 PROTOCOLS = (
     "lock-server",
@@ -99,7 +100,7 @@ def test_a_shortened_lease_ends_before_the_granted_one(rate_bound: float) -> Non
 def test_what_a_protocol_needs_is_declared(protocol: str) -> None:
     """Every lease has a bound on clock rates and on pauses."""
     spec = registry.get(protocol)
-    assumed = spec.assumptions_for(spec.parameters())
+    assumed = strictest_assumptions(spec, spec.parameters())
 
     assert assumed.clock_rate_ppm is not None
     assert assumed.pause_ns is not None

@@ -20,7 +20,7 @@ from protocols.raft.messages import (
     RequestVoteReply,
     size_of,
 )
-from protocols.raft.parameters import RaftParameters, check, conditions
+from protocols.raft.parameters import RaftParameters, check
 from tests.support.raft import RaftBench, request
 
 
@@ -80,7 +80,7 @@ def test_the_specification_has_one_role_that_is_contender_and_server() -> None:
 
     assert (SPEC.name, SPEC.term_name, SPEC.exclusive_leadership) == ("raft", "term", False)
     assert (role.name, role.prefix, role.count(RaftParameters())) == ("contender", "n", 5)
-    assert SPEC.assumptions.stable_storage
+    assert all(assumed.stable_storage for assumed in SPEC.assumptions_for(RaftParameters(reads="lease")))
     assert RaftBench(3).group.servers == RaftBench(3).group.contenders == ("n1", "n2", "n3")
 
 
@@ -115,9 +115,9 @@ def test_a_snapshot_has_the_size_of_its_state() -> None:
 def test_a_steady_leader_is_promised_unless_removed_servers_can_depose_it() -> None:
     """Removed servers keep campaigning, and only sticky voters ignore them (Raft §6)."""
     fixed, open_, sticky = (
-        conditions(RaftParameters(membership=membership, voter_stickiness=sticks))
+        SPEC.find_waived(RaftParameters(membership=membership, voter_stickiness=sticks))
         for membership, sticks in (("fixed", False), ("single", False), ("single", True))
     )
 
-    assert {"convergence", "stability"} <= open_.keys()
-    assert not {"convergence", "stability"} & (fixed.keys() | sticky.keys())
+    assert {"convergence", "stability"} <= open_
+    assert not {"convergence", "stability"} & (fixed | sticky)

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from protocols.api import MS, Assumptions, Stop
+from protocols.api import MS, Stop
 from protocols.testing import Noted
 from protocols.zookeeper.messages import WatchedEvent
-from protocols.zookeeper.parameters import ZooKeeperParameters, conditions
+from protocols.zookeeper.parameters import ZooKeeperParameters
 from protocols.zookeeper.recipes import (
     BY_NAME,
     LEADER,
@@ -20,6 +20,8 @@ from protocols.zookeeper.recipes import (
     Recipe,
     Sequential,
 )
+from protocols.zookeeper.spec import SPEC
+from sim.cluster.fault_model import strictest_assumptions
 from tests.support.zookeeper import Desk
 
 ALL = [*BY_NAME.values()]
@@ -168,17 +170,15 @@ def test_only_the_naive_version_leads_without_a_node(recipe: type[Recipe], leads
 def test_a_leader_gives_up_before_its_session_ends_whatever_the_clocks_do() -> None:
     """The leader's slow clock measures two thirds of the session. A herd's leader has no such guarantee."""
     sequential, herd = (
-        conditions(ZooKeeperParameters(session_timeout=40_000 * MS, recipe=recipe))
-        for recipe in ("sequential", "herd")
+        ZooKeeperParameters(session_timeout=40_000 * MS, recipe=recipe) for recipe in ("sequential", "herd")
     )
-    promise = sequential["exclusive_leadership"]
+    promise = strictest_assumptions(SPEC, sequential)
 
-    assert isinstance(promise, Assumptions)
     assert promise.clock_rate_ppm is not None
     off = promise.clock_rate_ppm / 1_000_000
     left = 1 / (1 + off) - (2 / 3) / (1 - off)
     assert left == pytest.approx(1 / 6, abs=0.01)
-    assert herd["exclusive_leadership"] is None
+    assert "exclusive_leadership" in SPEC.find_waived(herd)
 
 
 def test_curator_does_not_lead_with_the_node_of_another_session() -> None:
@@ -272,6 +272,6 @@ def test_a_late_reply_voids_exclusive_leadership_only_if_the_leader_gets_it(lead
     if not leads:
         desk.other()
     desk.settle()
-    desk.client.late()
+    desk.client.late(5000 * MS)
 
-    assert (Noted("condition_broken", ("exclusive_leadership",)) in desk.host.effects) == leads
+    assert (Noted("reply_late", ("exclusive_leadership", 5000 * MS)) in desk.host.effects) == leads

@@ -1,4 +1,4 @@
-"""The limits of guarantees, as found by fuzzing. A failure beyond them is not a violation."""
+"""The limits of guarantees, as found by fuzzing. A failure beyond them is not a bug."""
 
 from __future__ import annotations
 
@@ -15,12 +15,15 @@ from tests.support.faults import at, of, world
 
 def guarantees_a_leader(name: str, **settings: Any) -> bool:
     spec = registry.get(name)
-    return "convergence" not in spec.conditions(replace(spec.parameters(), **settings))
+    return "convergence" not in spec.find_waived(replace(spec.parameters(), **settings))
 
 
-@pytest.mark.parametrize(("latency", "leaders", "lapsed"), [("9s", 1, False), ("28s", 2, True)])
+@pytest.mark.parametrize(
+    ("latency", "tolerated", "leaders", "lapsed"),
+    [("9s", "1s", 1, False), ("28s", "1s", 2, True), ("28s", "30s", 2, False)],
+)
 def test_a_late_answer_lets_a_zookeeper_client_lead_too_long(
-    latency: str, leaders: int, lapsed: bool
+    latency: str, tolerated: str, leaders: int, lapsed: bool
 ) -> None:
     """The last ping arrives by 42 s, so the session ends by 105 s. The client waits 40 s from the answer.
 
@@ -34,11 +37,15 @@ def test_a_late_answer_lets_a_zookeeper_client_lead_too_long(
     ]
     protocol = {"name": "zookeeper-election", "nodes": 2, "servers": 1, "session_timeout": "60s"}
     protocol["tick_time"] = "3s"  # servers grant at most 20 ticks
-    cluster = at(world(faults, protocol=protocol, duration="110s"), 107_000)
+    cluster = at(
+        world(faults, protocol=protocol, duration="110s", must_tolerate={"delay": tolerated}), 107_000
+    )
 
     assert sum(cluster.leading_term(node) is not None for node in cluster.contenders) == leaders
     assert ("exclusive_leadership" in cluster.fault_model.lapsed) == lapsed
-    assert of(cluster, Violated) == []
+    assert [bool(violation.broken_assumption) for violation in of(cluster, Violated)] == [lapsed] * (
+        leaders - 1
+    )
 
 
 @pytest.mark.parametrize("isolated", [False, True])
@@ -55,7 +62,7 @@ def test_kubernetes_guarantees_one_leader_until_one_releases_while_it_leads(isol
 def test_a_guarantee_without_a_condition_cannot_be_taken_back() -> None:
     cluster = world()
     for listener in cluster.trace.listeners["condition_broken"]:
-        listener("n1", "log_matching")
+        listener("n1", "log_matching", "gave up")
 
     assert cluster.fault_model.is_guaranteed("log_matching")
 

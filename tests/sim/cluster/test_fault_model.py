@@ -248,7 +248,7 @@ def test_bounds_are_in_the_result() -> None:
         "exceeded_by": 5.8,
     }
 
-    assert result.as_dict()["assumptions"][1] == pause
+    assert result.as_dict()["assumptions"][1] == pause | {"property": ""}
     assert list(result.assumptions["bound"]) == ["clock_rate", "pause"]
     assert result.assumptions["measured"].tolist() == [0.0, 6.0]
 
@@ -283,15 +283,18 @@ def test_without_stable_storage_a_node_is_down_until_it_knows_a_leader(
     assert bool(broken) is is_beyond
 
 
-@pytest.mark.parametrize(("pause", "violated"), [("100ms", {"exclusive_leadership"}), ("300ms", set())])
-def test_guarantee_under_a_condition_is_not_judged_once_that_is_broken(
-    pause: str, violated: set[str]
+@pytest.mark.parametrize(("pause", "is_excused"), [("100ms", False), ("300ms", True)])
+def test_a_violation_is_recorded_even_beyond_the_assumptions_of_its_property(
+    pause: str, is_excused: bool
 ) -> None:
     """Raft does not guarantee exclusive leadership; this variant does, as long as pauses are short."""
     raft = registry.get("raft")
-    bold = replace(raft, conditions=lambda _: {"exclusive_leadership": Assumptions(pause_ns=200 * MS)})
+    bold = replace(raft, assumptions=Assumptions(properties=("exclusive_leadership",), pause_ns=200 * MS))
     faults = [{"at": "3s", "pause": "a follower", "for": pause}, {"at": "5s", "isolate": "leader"}]
     cluster = build(Topology(from_dict(scenario(faults, protocol={"name": "raft"})), bold), 1)
     cluster.run()
 
-    assert {r.property for r in cluster.trace.events if type(r) is Violated} == violated
+    (violation,) = (record for record in cluster.trace.events if type(record) is Violated)
+    assert violation.property == "exclusive_leadership"
+    assert bool(violation.broken_assumption) == is_excused
+    assert cluster.fault_model.broken_assumptions("log_matching") == ("", "")

@@ -8,7 +8,7 @@ from typing import cast
 
 import pytest
 
-from protocols.api import Entry, ProtocolSpec
+from protocols.api import Assumptions, Entry, ProtocolSpec
 from sim.errors import UserError
 from sim.invariants import GENERIC, OPT_IN, Invariant, attach, find_applicable
 from sim.invariants.base import KINDS, REPORTS_MAX, Handler, list_handled_kinds, show
@@ -37,7 +37,9 @@ def test_opt_in_invariants_apply_only_to_protocols_that_guarantee_them() -> None
 
 def test_an_unknown_guarantee_is_refused() -> None:
     """A misspelt guarantee would silently go unchecked."""
-    misspelt = replace(SPEC, conditions=lambda _: {"exclusive_leader": None})
+    misspelt = replace(
+        SPEC, assumptions=Assumptions(properties=("exclusive_leader",), waived_because="it is")
+    )
 
     with pytest.raises(UserError, match="toy guarantees unknown properties: exclusive_leader;"):
         find_applicable(misspelt, NoParameters())

@@ -1,0 +1,159 @@
+"""Assumptions decide who is blamed, and never what is observed."""
+
+from __future__ import annotations
+
+import pytest
+
+import leadersim
+from analysis.result import Result
+from analysis.summary.summary import Summary
+from leadersim._cases.oracle import first_finding
+from sim.attempt import attempt
+from sim.engine.recorder import LEVELS
+from sim.engine.run_limits import EVENTS_MAX
+from tests.support.answers import finding_of
+from tests.support.scenarios import scenario_file
+
+SLOW_READ_LEASE = """
+duration: 16s
+protocol:
+  {name: raft, nodes: 3, election_timeout: [1s, 1200ms], heartbeat_interval: 100ms, reads: lease,
+   check_quorum: true, voter_stickiness: true}
+network: {latency: {uniform: [1ms, 3ms]}}
+workload: {name: database-primary, rate: 50/s, reads: 80%, keys: 1}
+faults:
+  - {at: 5s, clock: {of: leader, rate: -50%}}
+  - {at: 10s, partition: [[leader, c1], [others, c2]], for: 5s}
+"""
+SLOW_SESSION = """
+duration: 50s
+protocol: {name: zookeeper-election, tick_time: 200ms, max_session_timeout: 20s}
+network: {latency: {uniform: [1ms, 3ms]}}
+faults:
+  - {at: 10s, clock: {of: leader, rate: -50%}}
+  - {at: 20s..24s, partition: [[leader], [servers]], for: 20s}
+"""
+MUST_TOLERATE = "must_tolerate={clock_rate: 60%}"
+
+
+def run(text: str, *overrides: str) -> Result:
+    return leadersim.run(leadersim.loads(text), overrides=overrides)
+
+
+def list_codes(result: Result) -> list[str]:
+    return [finding.code for finding in result.summary.findings]
+
+
+def test_stale_reads_fail_a_run_beyond_the_assumptions_which_are_named() -> None:
+    result = run(SLOW_READ_LEASE)
+
+    assert result.verdict.reasons == ("stale-read",)
+    assert {violation.property for violation in result.violations} >= {"read_lease", "linearizability"}
+    assert result.metrics["detail.violations"] == 0
+    assert finding_of(result.summary, "reads-not-guaranteed").fields["measured"] == "50%"
+
+
+@pytest.mark.slow
+def test_stale_reads_are_the_same_at_every_trace_level_and_in_a_sweep() -> None:
+    scenario = leadersim.loads(SLOW_READ_LEASE)
+    summary = leadersim.sweep(scenario, seeds=2, jobs=1).summary
+    assert isinstance(summary, Summary)
+
+    for level in LEVELS:
+        result = leadersim.run(scenario, seed=1, trace=level)
+        assert result.metrics["stale_reads"] == summary.values("stale_reads")[1]
+        assert result.verdict.status == summary.status == "fail"
+
+
+@pytest.mark.parametrize("overrides", [(), (MUST_TOLERATE,)])
+def test_stale_reads_can_be_expected(overrides: tuple[str, ...]) -> None:
+    result = run(SLOW_READ_LEASE, "expect={stale_reads: '>= 1'}", *overrides)
+
+    assert result.verdict.status == "unsafe_as_expected"
+
+
+def test_a_read_lease_that_lasts_too_long_passes_if_nobody_reads() -> None:
+    result = run(SLOW_READ_LEASE, "workload.reads=0%")
+
+    assert [violation.property for violation in result.violations] == ["read_lease"]
+    assert result.metrics["stale_reads"] is None
+    assert result.verdict.status == "pass"
+
+
+@pytest.mark.parametrize("harmless", ["protocol.reads=read_index", "faults.0.clock.rate=-100ppm"])
+def test_reads_within_the_assumptions_raise_no_alarm(harmless: str) -> None:
+    result = run(SLOW_READ_LEASE, harmless)
+
+    assert result.metrics["stale_reads"] == 0
+    assert not any(finding.is_serious for finding in result.summary.findings)
+
+
+def test_reads_that_are_declared_as_possibly_stale_are_counted_and_pass() -> None:
+    file = scenario_file("cut-off-leader-unsafe-lease")
+    result = leadersim.run(file, overrides=["expect={}", MUST_TOLERATE])
+
+    assert finding_of(result.summary, "declared-stale-read").fields["count"] > 0
+    assert result.verdict.status == "pass"
+    assert leadersim.run(file, overrides=["expect={stale_reads: 0}"]).verdict.status == "fail"
+
+
+@pytest.mark.parametrize("text", [SLOW_READ_LEASE, SLOW_SESSION], ids=["raft", "zookeeper"])
+def test_must_tolerate_widens_the_bound_of_a_single_property(text: str) -> None:
+    assert run(text, "expect=safety").verdict.status == "unsafe_as_expected"
+    assert run(text, "expect=safety", MUST_TOLERATE).verdict.reasons == ("invariant-violated",)
+
+
+def test_must_tolerate_creates_no_guarantee() -> None:
+    result = run(SLOW_SESSION, "protocol.recipe=kazoo", "expect=safety", MUST_TOLERATE)
+
+    assert result.verdict.status == "unsafe_as_expected"
+
+
+@pytest.mark.parametrize("text", [SLOW_READ_LEASE, SLOW_SESSION], ids=["raft", "zookeeper"])
+def test_the_fuzzer_judges_only_within_the_assumptions(text: str) -> None:
+    assert first_finding(attempt(leadersim.loads(text), 1, EVENTS_MAX)) is None
+
+
+def test_a_fenced_zookeeper_passes_under_a_pause() -> None:
+    pause = "faults=[{at: 10s, pause: leader, for: 20s}]"
+    result = run(SLOW_SESSION, pause, "workload={name: external-store, rate: 2/s, fenced: true}")
+
+    assert result.metrics["detail.violations.exclusive_leadership"] == 1
+    assert result.verdict.status == "pass"
+
+
+def test_liveness_is_not_demanded_where_it_is_waived() -> None:
+    result = run("{duration: 60s, protocol: shedlock, liveness: {heal_at: 30s, within: 1s}}", MUST_TOLERATE)
+
+    assert result.metrics["detail.violations.convergence"] is None
+
+
+def test_drift_is_named_even_if_the_settings_waive_the_guarantee() -> None:
+    result = run("""
+        duration: 50s
+        protocol: zookeeper-election
+        clocks: {drift: {contenders: -30%, servers: 30%}}
+        faults: [{at: 20s..24s, partition: [[leader], [servers]], for: 20s}]
+    """)
+
+    assert finding_of(result.summary, "assumption-exceeded").fields["bound"] == "clock drift"
+
+
+@pytest.mark.parametrize(
+    ("protocol", "fault", "concerned", "unconcerned"),
+    [
+        ("{name: database-row, time: statement}", "clock: {of: NODE, step: -25s}", "s1", "n1"),
+        ("{name: database-row, time: client, unsafe: true}", "clock: {of: NODE, step: 1s}", "n1", "s1"),
+        ("redlock", "clock: {of: NODE, step: -25s}", "s1", "n1"),
+        ("kubernetes", "clock: {of: NODE, rate: 20%}", "n1", "s1"),
+        ("kubernetes", "pause: NODE, for: 1s", "n1", "s1"),
+        ("lock-server", "pause: NODE, for: 1s", "n1", "s1"),
+    ],
+)
+def test_an_assumption_concerns_only_its_roles(
+    protocol: str, fault: str, concerned: str, unconcerned: str
+) -> None:
+    text = f"{{duration: 20s, protocol: {protocol}, faults: [{{at: 10s, {fault}}}]}}"
+
+    assert "safety-not-guaranteed" in list_codes(run(text.replace("NODE", concerned)))
+    assert "safety-not-guaranteed" not in list_codes(run(text.replace("NODE", unconcerned)))

@@ -1,0 +1,75 @@
+"""Which reads are stale, and what happens if that cannot be told."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import pytest
+
+import leadersim
+from protocols.api import MS
+from sim.engine.kernel import Steps
+from sim.workloads.client import Client, workload
+from sim.workloads.stale_reads import Register
+from tests.support.answers import finding_of
+
+
+@pytest.mark.parametrize(
+    ("second_began", "read_began", "value", "overwriter"),
+    [
+        (20, 31, "old", "c2"),
+        (20, 31, "new", None),
+        (20, 30, "old", None),  # operations that touch are concurrent
+        (10, 31, "old", None),  # the writes may have taken effect in either order
+        (20, 11, None, "c1"),
+        (20, 5, None, None),
+    ],
+)
+def test_a_read_is_stale_only_if_its_value_was_certainly_overwritten(
+    second_began: int, read_began: int, value: str | None, overwriter: str | None
+) -> None:
+    register = Register()
+    register.begin_write("c1", "old", 0)
+    register.confirm("old", 10)
+    register.begin_write("c2", "new", second_began)
+    register.confirm("new", 30)
+
+    assert register.find_overwriter(value, read_began) == overwriter
+
+
+def test_a_write_with_an_unknown_outcome_may_take_effect_late() -> None:
+    register = Register()
+    register.begin_write("c1", "unanswered", 0)
+    register.begin_write("c2", "new", 20)
+    register.confirm("new", 30)
+
+    assert register.find_overwriter("unanswered", 40) is None
+
+
+@dataclass(frozen=True)
+class NoParameters:
+    pass
+
+
+def toggle(client: Client, parameters: NoParameters) -> Steps:
+    """Write the same two values again and again, and read them."""
+    for value in (1, 2) * 10:
+        yield client.execute("put", "key", value)
+        yield client.execute("get", "key")
+        yield client.sleep(100 * MS)
+
+
+TOGGLE = workload(toggle, NoParameters)
+
+
+@pytest.mark.parametrize(("expect", "status"), [({}, "pass"), ({"stale_reads": 0}, "inconclusive")])
+def test_reads_that_cannot_be_judged_change_only_a_verdict_that_depends_on_them(
+    expect: dict[str, int], status: str
+) -> None:
+    result = leadersim.run(
+        {"duration": "2s", "protocol": "raft", "workload": f"{__name__}:TOGGLE", "expect": expect}
+    )
+
+    assert result.metrics["stale_reads"] is None
+    assert finding_of(result.summary, "reads-not-checked")
+    assert result.verdict.status == status
