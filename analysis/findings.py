@@ -126,16 +126,14 @@ def _anomalies(metrics: Metrics) -> Iterator[Finding]:
         fields = {"count": count}
         if ANOMALY_CODES[metric] == "late-job":
             fields["delay"] = metrics["detail.anomalies.late_start.max"] or 0
+        elif ANOMALY_CODES[metric] == "early-job":
+            fields["advance"] = metrics["detail.anomalies.early_start.max"] or 0
         if metric == "stale_reads" and any(reads.may_be_stale for reads in metrics.facts.of(ReadsChecked)):
             yield Finding("declared-stale-read", fields, metric=metric)
         else:
             yield Finding(ANOMALY_CODES[metric], fields, metric=metric)
     if not counts and (count := metrics["detail.anomalies"]):
         yield Finding("anomaly", {"count": count}, metric="detail.anomalies")
-    if staleness := metrics["detail.anomalies.staleness.max"]:
-        longest = metrics["longest_outage"]  # None if it is censored
-        if longest is not None and staleness > max(metrics["downtime"] or 0, longest) + 2:
-            yield Finding("subscriber-outdated", {"duration": staleness})
 
 
 def _split_brain(metrics: Metrics) -> Iterator[Finding]:

@@ -545,13 +545,13 @@ class ExternalStore(_Workload):
 
 class JobScheduler(_Workload):
     def __init__(self, *, interval: str | None = None, work: str | None = None, catch_up: str | None = None, late_after: str | None = None, retry: str | None = None, fenced: bool | None = None, unsafe: bool | None = None) -> None:
-        r"""the leader starts jobs on a schedule; anomalies: duplicate, missed and late jobs
+        r"""the leader starts jobs on a schedule; anomalies: duplicate, missed, late and early jobs
 
         Args:
             interval: Time between two scheduled jobs.
             work: Time from the leadership check to starting the job. Must be shorter than interval.
             catch_up: A new leader skips jobs that are overdue by more than this. Set it above the failover time to miss no jobs.
-            late_after: A job counts as late if it starts more than this long after it was due, not counting work.
+            late_after: A job counts as late or early if it starts more than this long after or before it was due, not counting work and the usual latency.
             retry: Timeout after which a request to the executor is retried. Set it above the round-trip time.
             fenced: The executor checks fencing tokens and rejects old leaders.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
@@ -683,7 +683,7 @@ class Expect(dict[str, Any]):
             handover_time: longest time from a graceful stop or a leadership transfer until a new leader was effective (seconds); a duration such as < 1s
             acquire_time: longest time from the deliberate release of a lock to its next holder; this is not a leader change (seconds); a duration such as < 1s
             startup_time: time from the start of the run to the first effective leader (seconds); a duration such as < 1s
-            outages: periods in which some client reached no effective leader, or its requests failed (count); an integer such as 0 or >= 1
+            outages: periods in which some client reached no effective leader, or was not served in time (count); an integer such as 0 or >= 1
             longest_outage: duration of the longest outage, whether or not the leader changed; 0 if there was none (seconds); a duration such as < 1s
             downtime: time in which the average client was not served, from the first effective leader to the duration (seconds); a duration such as < 1s
             availability: fraction of the time in which the average client was served; without a workload, had a leader (fraction); a percentage such as >= 95%

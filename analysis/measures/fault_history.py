@@ -138,6 +138,11 @@ class FaultHistory:
             suspects = [span.start for span in self._select_in_effect(recent_ns, to_ns)]
         return suspects[-1] if len({suspect.fault for suspect in suspects}) == 1 else None
 
+    def find_lone_clock_fault(self, at_ns: int) -> FaultStarted | None:
+        """Return the only fault so far if it hit a clock, which stays wrong and can delay a later job."""
+        fault = None if self._start.background_faults else self.find_suspect(0, at_ns)
+        return fault if fault and fault.category == "clock" else None
+
     def find_earliest_cause_ns(self, from_ns: int, to_ns: int) -> int:
         """Return when the first fault began that can explain a silence between two times, or 0 if none can.
 

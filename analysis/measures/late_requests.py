@@ -1,7 +1,7 @@
 """When the writes of a leader, and the requests of a client, took longer than the client timeout.
 
-That a request is late is known only afterwards, so `Stalled` and `ClientFailed` each describe a period in the
-past. This module lets a replay know of each period from its start.
+That something is late is known only afterwards, so `Stalled`, `ClientFailed` and `DeliveryOverdue` each
+describe a period in the past. This module lets a replay know of each period from its start.
 """
 
 from __future__ import annotations
@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Collection, Sequence
 
-from sim.trace.records import ClientFailed, Record, RunEnded, Stalled
+from sim.trace.records import ClientFailed, DeliveryOverdue, Record, RunEnded, Stalled
 
 _Sender = tuple[str, int] | str
-"""A leader with its term, or a client."""
+"""A leader with its term, or a node that waits for a leader."""
 
 
 class LateRequests:
@@ -29,7 +29,7 @@ class LateRequests:
                 self._changes[record.since_ns][record.node, record.term] += 1
                 if record.until_ns < end.at_ns or ends_with_leader:
                     self._changes[record.until_ns][record.node, record.term] -= 1
-            elif type(record) is ClientFailed:
+            elif isinstance(record, ClientFailed | DeliveryOverdue):
                 self._changes[record.since_ns][record.node] += 1
                 if record.until_ns < end.at_ns:
                     self._changes[record.until_ns][record.node] -= 1
@@ -47,6 +47,6 @@ class LateRequests:
         """Return whether a leader is waiting for a write that will be late."""
         return bool(self._open_periods[leader, term])
 
-    def is_failing(self, client: str) -> bool:
-        """Return whether a client has had no timely success since it sent a request that had none."""
-        return bool(self._open_periods[client])
+    def is_failing(self, node: str) -> bool:
+        """Return whether a node waits for a timely success after a failed request, or for a late delivery."""
+        return bool(self._open_periods[node])

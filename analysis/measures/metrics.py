@@ -144,7 +144,7 @@ def startup_time(facts: Facts) -> Measurement:
 
 @metric("outages", unit="count")
 def outages(facts: Facts) -> Value:
-    """Periods in which some client reached no effective leader, or its requests failed."""
+    """Periods in which some client reached no effective leader, or was not served in time."""
     return len(facts.outages)
 
 

@@ -17,7 +17,7 @@ class OutageReason(StrEnum):
     UNREACHABLE = "leader unreachable"  # there is a leader, but clients do not reach it
     NO_STORE = "store unreachable"  # there is a leader, but it does not reach the store
     STALLED = "leader stalled"  # there is a leader, but its writes take longer than the client timeout
-    FAILING = "requests failed"  # clients reach an effective leader, but get no timely success
+    FAILING = "no service"  # clients reach an effective leader, but requests fail or deliveries are overdue
 
 
 def find_reason(

@@ -74,7 +74,7 @@ def find_outages(
         fault = fault or timeline.first_harmful_fault(from_ns, latest_ns)
         was_healthy = was_healthy and history.has_hit(latest_ns)
         if fault is None and not during and was_healthy:
-            fault = history.find_suspect(from_ns, latest_ns)
+            fault = history.find_suspect(from_ns, latest_ns) or history.find_lone_clock_fault(latest_ns)
         if fault and during and not is_within:
             # It has outlasted the change, which another fault that began in the meantime may explain.
             meanwhile = history.select_started(from_ns, during[-1].to_ns)

@@ -19,7 +19,7 @@ The three results are read from this table. `election_time` measures the distanc
 A leader is *effective* while a client reaches it and its writes would be accepted, which
 `sim.trace.cluster_state` decides. A client is *served* while it reaches an effective leader and is not
 *failing*. It is failing from when it sends a request that does not succeed in time until its next timely
-success.
+success, and while a job, an admission or a configuration is overdue.
 """
 
 from __future__ import annotations
@@ -150,6 +150,8 @@ class _Replay:
 
     def _subtract_failing(self, reached: float, effective: Collection[str]) -> float:
         """Return the fraction of the clients that are among the `reached`, and are not failing."""
+        if any(map(self._late.is_failing, self._cluster.start.resources)):
+            return 0.0  # no job starts, or no request is admitted, for anybody
         clients = self._cluster.running_clients
         served = [client for client in clients if not self._late.is_failing(client)]
         if served == clients:

@@ -397,7 +397,9 @@ over-the-limit:
   title: requests over the limit
   one: The rate limiter admitted {count:request|requests} over its limit.
   many: The rate limiter admitted requests over its limit in {runs:,} of {total:,} runs, at most {count:,} in a run.
-  about: Two leaders each handed out the budget of one window, or a new leader did not know what had been spent.
+  about: >-
+    No single limiter could have admitted these requests, wherever its windows began. Two leaders each handed out
+    a budget, a new leader did not know what had been spent, or a clock ran fast or jumped.
 anomaly:
   severity: warning
   title: anomalies
@@ -440,12 +442,6 @@ split-brain-at-end:
   one: The split brain was still going on when the run ended.
   many: The split brain was still going on at the end in {runs:,} of {total:,} runs.
   about: Its duration is only a lower bound. It may last until someone restarts a node.
-subscriber-outdated:
-  severity: warning
-  title: outdated subscribers
-  one: A subscriber received a new configuration {duration:seconds} late.
-  many: A subscriber received a new configuration late in {runs:,} of {total:,} runs, by up to {duration:seconds}.
-  about: A subscriber kept an old configuration for notably longer than the outages explain.
 no-fault-struck:
   severity: warning
   title: no fault struck
@@ -568,12 +564,18 @@ lock-left-free:
     No waiting node got the lock within notification_timeout in {runs:,} of {total:,} runs, at most
     {count:,} in a run.
   about: Contenders were waiting, and none acquired the lock in time. This usually reflects an outage.
+early-job:
+  severity: note
+  title: early jobs
+  one: The scheduler started {count:job|jobs} early, by up to {advance:seconds}.
+  many: Jobs started early in {runs:,} of {total:,} runs, at most {count:,} in a run and by up to {advance:seconds}.
+  about: A job started more than `late_after` ahead of its schedule, because the leader's clock was ahead.
 late-job:
   severity: note
   title: late jobs
   one: The scheduler started {count:job|jobs} late, by up to {delay:seconds}.
   many: Jobs started late in {runs:,} of {total:,} runs, at most {count:,} in a run and by up to {delay:seconds}.
-  about: A job started more than `late_after` behind its schedule. This usually reflects an outage.
+  about: A job started more than `late_after` behind its schedule, because of an outage or a clock that was behind.
 refused-below-the-limit:
   severity: note
   title: needless refusals
@@ -581,7 +583,7 @@ refused-below-the-limit:
   many: >-
     The rate limiter refused requests although it was below its limit in {runs:,} of {total:,} runs, at most
     {count:,} in a run.
-  about: A new leader must assume that the budget of the current window has been spent.
+  about: The leader's clock was slow or set back, or it spent its budget on requests that the backend never served.
 writes-not-replicated:
   severity: note
   title: writes that were not replicated

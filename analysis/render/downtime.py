@@ -29,7 +29,7 @@ REASONS = {
     ),
     OutageReason.NO_STORE: ReasonWords("store not reachable", "with a leader that could not reach the store"),
     OutageReason.STALLED: ReasonWords("writes stalled", "with a leader whose writes stalled"),
-    OutageReason.FAILING: ReasonWords("a leader, but no answers", "with a leader, but failing requests"),
+    OutageReason.FAILING: ReasonWords("a leader, but no service", "with a leader, but no service"),
 }
 
 

@@ -24,6 +24,7 @@ CODE_OF_ANOMALY = {
     "older_after_newer": "configuration-out-of-order",
     "admitted_over_limit": "over-the-limit",
     "missed_notifications": "lock-left-free",
+    "early_starts": "early-job",
     "late_starts": "late-job",
     "refused_below_limit": "refused-below-the-limit",
 }

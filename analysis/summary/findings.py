@@ -79,8 +79,8 @@ def _count_over_runs(alike: Sequence[Finding], runs: Runs) -> Finding:
     fields = dict(worst.fields)
     if name := _SUMMED.get(worst.code):
         fields[name] = sum(finding.fields[name] for finding in alike)
-    if "delay" in fields:
-        fields["delay"] = max(finding.fields["delay"] for finding in alike)
+    for name in fields.keys() & {"delay", "advance"}:
+        fields[name] = max(finding.fields[name] for finding in alike)
     return _among(runs, {finding.seed for finding in alike}, replace(worst, fields=fields))
 
 

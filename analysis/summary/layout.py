@@ -131,7 +131,7 @@ def on_slow_requests(summaries: Sequence[Runs]) -> Iterator[str]:
     affected = [runs for runs in with_clients if any(row["reason"] in slow for row in runs.rows("outages"))]
     if timeouts := sorted({runs.setting("timeout_s") for runs in affected}):
         limits = join_words([*map(format_seconds, timeouts)], "or")
-        yield f"Some downtime is due to requests that failed or took longer than client_timeout ({limits})."
+        yield f"Some downtime is due to failed requests or to waits beyond client_timeout ({limits})."
 
 
 def _on_safety(summaries: Sequence[Runs]) -> Iterator[str]:

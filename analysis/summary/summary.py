@@ -62,7 +62,7 @@ SUMMARY_METRICS = tuple(
         "detail.writes.refused", "detail.latency.p50", "detail.latency.p99", "detail.leaderships",
         "detail.at_end.paused_leaders", "detail.at_end.pending_writes", "detail.at_end.split_brain",
         "detail.operations.interval", "detail.writes.accepted",
-        "detail.anomalies.staleness.max", "detail.anomalies.late_start.max",
+        "detail.anomalies.early_start.max", "detail.anomalies.late_start.max",
     ))
 )  # fmt: skip
 """The metrics that a summary needs of each run."""

@@ -183,9 +183,10 @@ def _lost_by_primary(lost: AnomalyDetected) -> list[ChainStep]:
 
 
 def _anomaly(facts: Facts, anomaly: AnomalyDetected) -> ChainStep:
-    # The runs of a scheduled job are counted at the end, and what follows a missed one does not explain it.
-    is_backdated = facts.start.schedule_ns and anomaly.since_ns >= 0
-    at_ns = anomaly.since_ns if is_backdated else anomaly.at_ns
+    # Some anomalies are counted at the end, and what follows them does not explain them. But a scheduler may
+    # catch up on a job, so that is missed only through what happens after it was due.
+    could_catch_up = anomaly.anomaly == "jobs_missed" and not facts.start.schedule_ns
+    at_ns = anomaly.at_ns if could_catch_up else anomaly.began_ns
     name, node, detail = anomaly.anomaly, anomaly.node, anomaly.detail
     sentences = {
         "updates_lost": (

@@ -13,7 +13,7 @@ from sim.trace.records import FaultEnded, FaultStarted, Followed, Led, Record, g
 from sim.workloads.client import RetryingClient
 
 if TYPE_CHECKING:
-    from sim.engine.world import World
+    from sim.engine.world import AwaitedDeliveries, World
     from sim.faults import Fault
 
 RECOVERY_TIMERS = 10
@@ -48,14 +48,22 @@ class RunEnd:
         if self._random_faults and world.now <= 2 * world.scenario.duration_ns:
             self._latest_ns = world.now + world.scenario.client_timeout_ns + self._extension_ns
         # A client that is cut off stays so, and waiting for it would only prolong a split brain.
-        is_failing = any(self._is_failing(c) for c in state.running_clients if state.reaches_any(c, leaders))
+        clients = [client for client in state.running_clients if state.reaches_any(client, leaders)]
+        overdue = self._list_overdue([*clients, *state.start.resources]) if leaders else []
+        is_failing = bool(overdue) or any(map(self._is_failing, clients))
+        # Even a healthy leader may have nothing to deliver for one interval.
+        latest_ns = self._latest_ns + max((deliveries.interval_ns for deliveries in overdue), default=0)
         if self._was_released or (leaders and not state.is_change_due() and not is_failing):
             world.stop("duration")
-        elif world.now >= self._latest_ns:
+        elif world.now >= latest_ns:
             world.stop("duration" if leaders else "no leader")
         else:
             next_ns = world.now + world.scenario.client_timeout_ns
-            world.kernel.call_at(min(self._latest_ns, next_ns), self.check)
+            world.kernel.call_at(min(latest_ns, next_ns), self.check)
+
+    def _list_overdue(self, nodes: Sequence[str]) -> list[AwaitedDeliveries]:
+        awaited = self._world.deliveries
+        return [awaited[node] for node in nodes if node in awaited and awaited[node].is_overdue()]
 
     def _is_failing(self, client: str) -> bool:
         process = self._world.nodes[client].process

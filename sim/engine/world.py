@@ -97,6 +97,15 @@ class AnswerLog(Protocol):
         """Report that the requests up to `number` no longer wait."""
 
 
+class AwaitedDeliveries(Protocol):
+    """What a node expects from the leader at regular intervals, such as jobs."""
+
+    interval_ns: int
+
+    def is_overdue(self) -> bool:
+        """Return whether the next one should have arrived by now."""
+
+
 class World(Protocol):
     """A running simulation. `sim.cluster.cluster.Cluster` implements it."""
 
@@ -115,6 +124,7 @@ class World(Protocol):
     writes_accepted: int
     torn_write_nodes: list[str]  # nodes on which a crash currently leaves a torn write
     finalizers: list[Callable[[], None]]  # called at the end of the run
+    deliveries: dict[str, AwaitedDeliveries]  # by the node that waits for them
     checks: dict[str, bool]  # whether each property that no invariant watches has been checked yet
 
     @property

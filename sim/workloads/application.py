@@ -65,15 +65,19 @@ class Calls:
         self._number += 1
         self._send(StoreRead(term, self._number, query, self._get_predecessor(term)), then)
 
-    def write_once(self, term: int, action: Action, to: NodeId = RESOURCE, claim: int | None = None) -> None:
-        """Send a write in `term` without retrying it or waiting for the reply.
+    def write_once(self, term: int, action: Action) -> None:
+        """Send a write in `term` without retrying it or waiting for the reply."""
+        self._number += 1
+        self._node.trace.emit("store_requested_once", self._node.name, self._number)
+        self.pool.send(RESOURCE, StoreWrite(term, self._number, action, self._get_predecessor(term)))
 
-        `claim` replaces the expected owner, for resources that use a generation as their fencing token.
+    def push(self, term: int, action: Action, client: NodeId, generation: int | None) -> None:
+        """Send a write to a client once. A client that does not answer does not stall the leader.
+
+        `generation` is the fencing token if terms are unordered.
         """
         self._number += 1
-        expected = self._get_predecessor(term) if claim is None else claim
-        self._node.trace.emit("store_requested_once", self._node.name, self._number)
-        self.pool.send(to, StoreWrite(term, self._number, action, expected))
+        self.pool.send(client, StoreWrite(term, self._number, action, generation))
 
     def expect_next(self, within_ns: int) -> None:
         """Declare that the leader counts as stalled if its next request is not sent within this true time."""

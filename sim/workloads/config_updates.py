@@ -2,14 +2,14 @@
 
 The leader commits each configuration to the registry, which is the resource. Each number should be used only
 once. The leader then pushes the configuration to the subscribers, which are the client nodes ("c1", ...). A
-new leader reads the newest configuration from the registry and pushes it again, because the old leader may
-have failed before pushing it.
+new leader reads the newest number from the registry, and publishes the next configuration at once.
 
 A fenced subscriber rejects pushes from an old leader, and configurations older than its own. If terms are
 unordered, the subscribers use the fenced registry's count of its owners as the fencing token.
 
 Staleness is the time by which a subscriber waits longer than `interval` for a newer configuration. Its first
-wait begins when the first leader reaches the registry, just as the first election is not downtime.
+wait begins when the first leader reaches the registry, just as the first election is not downtime. A
+subscriber that waits for longer than the client timeout is not served; see `sim.workloads.deliveries`.
 """
 
 from __future__ import annotations
@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING
 from protocols.api import MS, NodeId, parameter, record
 from sim.rng.distributions import Constant
 from sim.workloads.application import Application, Applications
+from sim.workloads.deliveries import Deliveries
 from sim.workloads.registry import BUILT_IN, RESOURCE, ExtraNode, WorkloadSpec
 from sim.workloads.resource import Action, AnomalyChecker, Resource, ResourceImage, StoreReply, StoreWrite
 
@@ -74,22 +75,18 @@ class Publisher(Application):
         self._committing = False
 
     def start(self, term: int) -> None:
-        """Read the current configuration from the registry."""
-        self.calls.read(term, ("newest",), lambda reply: self._on_newest(term, reply))
+        """Read the number of the current configuration from the registry."""
+        self.calls.read(term, ("newest",), self._on_newest)
 
     def stop(self) -> None:
         """Stop publishing."""
         self._next.cancel()
         super().stop()
 
-    def _on_newest(self, term: int, reply: StoreReply) -> None:
+    def _on_newest(self, reply: StoreReply) -> None:
         if reply.accepted:
-            self._newest, self._committing = reply.result[0], False
-            if self._newest:  # wait one interval, or the next configuration could overtake this one
-                self._push(term, reply.result, reply)
-                self._next.set(self._parameters.interval)
-            else:
-                self._check()
+            self._newest, self._committing = reply.result, False
+            self._check()
 
     def _check(self) -> None:
         """Check leadership, then commit the next configuration when the work is done."""
@@ -114,7 +111,7 @@ class Publisher(Application):
         """Push a configuration. If terms are unordered, the generation in `reply` is the fencing token."""
         generation = None if reply.standing is None else reply.standing.admitted.generation
         for subscriber in name_subscribers(self._parameters):
-            self.calls.write_once(term, configuration, subscriber, generation)
+            self.calls.push(term, configuration, subscriber, generation)
 
 
 @record
@@ -162,10 +159,9 @@ class Registry(Resource):
         if self.image.is_changed_by(source, write):
             self.write(Configured(write.action[0], source, write.term))
 
-    def handle_read(self, query: Action) -> tuple[int, NodeId, int]:
-        """Return the number, publisher and term of the current configuration."""
-        newest = self.image.newest
-        return newest.number, newest.node, newest.term
+    def handle_read(self, query: Action) -> int:
+        """Return the number of the current configuration."""
+        return self.image.newest.number
 
 
 class Subscriber(Resource):
@@ -177,7 +173,7 @@ class Subscriber(Resource):
     def handle_write(self, source: NodeId, write: StoreWrite) -> int | None:
         """Apply a configuration. Return the previous number, or None if the configuration is ignored."""
         configuration, before = Configured(*write.action), self.image.newest
-        if configuration == before or (self.fence.fenced and configuration.number < before.number):
+        if self.fence.fenced and configuration.number < before.number:
             return None
         self.write(configuration)
         return before.number
@@ -190,7 +186,21 @@ class ConfigurationChecker(AnomalyChecker):
         super().__init__(world, SPEC.anomalies)
         self._publishers: dict[int, tuple[NodeId, int]] = {}
         self._newest_at = dict.fromkeys(name_subscribers(parameters), (0, 0))  # (number, arrival time)
-        self._interval_ns = parameters.interval
+        self._interval_ns, self._work_ns = parameters.interval, parameters.work
+        self._deliveries = {name: Deliveries(world, name, parameters.interval) for name in self._newest_at}
+        world.trace.listen("started", self._on_running)
+        world.trace.listen("resumed", self._on_running)
+
+    def on_read(self, term: int) -> None:
+        """Begin to wait for configurations when the first leader reaches the registry."""
+        super().on_read(term)
+        for deliveries in self._deliveries.values():
+            deliveries.expect(self.world.now + self._interval_ns + self._work_ns)
+
+    def _on_running(self, node: NodeId, *event: object) -> None:
+        """Begin a subscriber's wait anew, since no leader is to blame for what it has missed meanwhile."""
+        if node in self._deliveries and self.first_read_ns is not None:
+            self._deliveries[node].expect_next()
 
     def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: int | None) -> None:
         """Check a commit at the registry, or an update of a subscriber whose previous number was `result`."""
@@ -209,6 +219,8 @@ class ConfigurationChecker(AnomalyChecker):
         if number < before:
             detail = f"number {number} after number {before}"
             self.count("older_after_newer", subscriber, node, term, detail)
+        else:
+            self._deliveries[subscriber].expect_next()
         newest, since = self._newest_at[subscriber]
         if number > newest:
             self._measure_wait(since)

@@ -4,20 +4,25 @@ Job k is due k intervals after the start of the run. Like cron, the leader follo
 starts a job by sending a request to the executor, which is the resource. A new leader asks the executor which
 job ran last, and then starts the overdue jobs, except those that are overdue by more than `catch_up`.
 
-A job is on time if it starts `work` after it was due. Jobs that were due before the first leader reached the
-executor are neither late nor missed, just as the first election is not downtime.
+A job is on time if it starts `work` after it was due in true time. Jobs that were due before the first leader
+had connected to the executor are neither late nor missed, just as the first election is not downtime.
+
+Jobs that are steadily early or late are anomalies. Only a gap between two jobs is downtime (see
+`sim.workloads.deliveries`), or a pace of less than half of the schedule's.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 from protocols.api import MS, NodeId, parameter, record
 from sim.engine.clock import WALL_EPOCH_NS
 from sim.rng.distributions import Constant
 from sim.workloads.application import Application, Applications
+from sim.workloads.deliveries import Deliveries
 from sim.workloads.registry import BUILT_IN, RESOURCE, ExtraNode, WorkloadSpec
 from sim.workloads.resource import Action, AnomalyChecker, Resource, ResourceImage, StoreReply, StoreWrite
 
@@ -44,7 +49,8 @@ class Parameters:
     late_after: int = parameter(
         100 * MS,
         "duration",
-        "A job counts as late if it starts more than this long after it was due, not counting work.",
+        "A job counts as late or early if it starts more than this long after or before it was due, not "
+        "counting work and the usual latency.",
         0,
     )
     retry: int = parameter(
@@ -81,10 +87,15 @@ class JobScheduler(Application):
         super().stop()
 
     def _on_last_job(self, reply: StoreReply) -> None:
-        if reply.accepted:
-            last_skipped = (self._read_clock_ns() - self._parameters.catch_up) // self._parameters.interval
-            self._next_job = max(reply.result + 1, last_skipped + 1, 1)
-            self._schedule_next()
+        if not reply.accepted:
+            return
+        clock_ns, last_job = self._read_clock_ns(), reply.result
+        if last_job is None:
+            # A real schedule has no beginning for which a clock that is behind would have to wait.
+            last_job = min(0, clock_ns // self._parameters.interval)
+        last_skipped = (clock_ns - self._parameters.catch_up) // self._parameters.interval
+        self._next_job = max(last_job, last_skipped) + 1
+        self._schedule_next()
 
     def _read_clock_ns(self) -> int:
         return self.host.wall() - WALL_EPOCH_NS
@@ -118,7 +129,7 @@ class ExecutorImage(ResourceImage):
     """The disk of the executor: the jobs that ran, each with the leaders that started it."""
 
     started: set[tuple[int, NodeId, int]] = field(default_factory=set)  # by job, node and term
-    last: int = 0
+    last: int | None = None
 
     def is_changed_by(self, source: NodeId, write: StoreWrite) -> bool:
         """Return whether the request is not a retry."""
@@ -127,7 +138,8 @@ class ExecutorImage(ResourceImage):
     def apply_own(self, record: JobStarted) -> None:
         """Record the start of a job."""
         self.started.add((record.job, record.node, record.term))
-        self.last = max(self.last, record.job)
+        if self.last is None or record.job > self.last:
+            self.last = record.job
 
 
 class Executor(Resource):
@@ -142,26 +154,38 @@ class Executor(Resource):
         self.write(JobStarted(write.action[0], source, write.term))
         return True
 
-    def handle_read(self, query: Action) -> int:
-        """Return the number of the last job that ran."""
+    def handle_read(self, query: Action) -> int | None:
+        """Return the number of the last job that ran, if any did."""
         return self.image.last
 
 
 class ScheduleChecker(AnomalyChecker):
-    """Detects duplicate, late and missed jobs."""
+    """Detects duplicate, early, late and missed jobs, and the time in which none starts."""
 
     def __init__(self, world: World, parameters: Parameters) -> None:
         super().__init__(world, SPEC.anomalies)
         self._parameters = parameters
         self._ran: dict[int, tuple[NodeId, int]] = {}
+        self._first_job = 1  # the first that can be late or missed
+        half_pace_delay_ns = parameters.interval + parameters.late_after
+        self._deliveries = Deliveries(world, RESOURCE, parameters.interval, half_pace_delay_ns)
 
-    @property
-    def _first_job(self) -> int:
-        """The first job that can be late or missed. Earlier ones were due before there was a leader."""
-        return (self.first_read_ns or 0) // self._parameters.interval + 1
+    @cached_property
+    def _round_trip_ns(self) -> int:
+        """The usual round trip between the executor and the most distant contender."""
+        return max(self.world.network.slow_round_trip_ns(node, RESOURCE) for node in self.world.contenders)
+
+    def on_read(self, term: int) -> None:
+        """Begin to wait for jobs when the first leader reaches the executor."""
+        if self.first_read_ns is None:
+            # The leader awaits the reply, and then opens connections for the jobs that were due before it.
+            connected_ns = self.world.now + 3 * self._round_trip_ns
+            self._first_job = connected_ns // self._parameters.interval + 1
+            self._deliveries.expect(connected_ns + self._parameters.interval + self._parameters.work)
+        super().on_read(term)
 
     def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: bool) -> None:
-        """Check whether a job that started is a duplicate or late."""
+        """Check whether a job that started is a duplicate, early or late."""
         if not result:
             return
         (job,) = action
@@ -170,19 +194,32 @@ class ScheduleChecker(AnomalyChecker):
             detail = f"job {job} ran before, started by {first[0]} in term {first[1]}"
             self.count("jobs_run_twice", resource, node, term, detail)
             return
-        if job < self._first_job:
-            return
+        self._deliveries.expect_next()
+        # A clock that is far behind may never get to the first job, so what it starts later is judged too.
+        if job >= self._first_job or self._has_caught_up():
+            self._check_time(node, term, job)
+
+    def _has_caught_up(self) -> bool:
+        """Return whether the first leader has had the time to start the jobs that were due before it."""
+        first_ns = self._first_job * self._parameters.interval + self._parameters.work
+        return self.world.now > first_ns + self.world.scenario.client_timeout_ns
+
+    def _check_time(self, node: NodeId, term: int, job: int) -> None:
         late_ns = self.world.now - job * self._parameters.interval - self._parameters.work
         self.measure("late_start", max(0, late_ns))
-        if late_ns > self._parameters.late_after:
-            detail = f"job {job} started {late_ns / 1e6:g} ms late"
-            self.count("late_starts", resource, node, term, detail)
+        self.measure("early_start", max(0, -late_ns))
+        if late_ns > self._parameters.late_after + self._round_trip_ns // 2:
+            self.count("late_starts", RESOURCE, node, term, f"job {job} started {late_ns / 1e6:g} ms late")
+        elif -late_ns > self._parameters.late_after:
+            self.count("early_starts", RESOURCE, node, term, f"job {job} started {-late_ns / 1e6:g} ms early")
 
     def close(self) -> None:
-        """Count the jobs that never ran, except those that could still start on time."""
-        allowed_ns = self._parameters.work + self._parameters.late_after
+        """Count the jobs that never ran, except those that are still to come."""
+        allowed_ns = self._parameters.work + self._parameters.late_after + self._round_trip_ns // 2
         due_ns = min(self.world.scenario.duration_ns, self.world.now - allowed_ns)
         last = due_ns // self._parameters.interval
+        if self._ran and not self._deliveries.is_overdue():  # the scheduler is at work, even if it is behind
+            last = min(last, max(self._ran))
         for job in range(self._first_job, last + 1):
             if job not in self._ran:
                 since_ns = job * self._parameters.interval
@@ -199,7 +236,7 @@ def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:
 
 SPEC = WorkloadSpec(
     name="job-scheduler",
-    summary="the leader starts jobs on a schedule; anomalies: duplicate, missed and late jobs",
+    summary="the leader starts jobs on a schedule; anomalies: duplicate, missed, late and early jobs",
     parameters=Parameters,
     check=check,
     attach=_attach,

@@ -3,22 +3,26 @@
 Clients send their requests to the leader. The leader counts admitted requests per window of its wall clock,
 and forwards each one to the backend, which is the resource. A new leader first asks the backend how many
 requests it served in the windows that may still be open.
+
+A refusal is service, unless two windows of true time have passed without an admission. No client is then
+served from the first refusal after one window until the next admission.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from protocols.api import MS, NodeId, Request, parameter, record
-from sim.engine.clock import WALL_EPOCH_NS
 from sim.rng.distributions import Constant
 from sim.workloads.application import Application, Applications
 from sim.workloads.client import ClientParameters, check_clients, create_clients, name_clients
+from sim.workloads.deliveries import Deliveries
 from sim.workloads.registry import BUILT_IN, RESOURCE, ExtraNode, WorkloadSpec
 from sim.workloads.resource import Action, AnomalyChecker, Resource, ResourceImage, StoreReply, StoreWrite
+from sim.workloads.window_limits import Decision, find_excess, find_needless_refusals
 
 if TYPE_CHECKING:
     from sim.engine.node import Node
@@ -100,20 +104,21 @@ class Limiter(Application):
         if term is None or term != self._ready_term:
             self.answer(request, "not_leader")
         elif self._admitted[window] >= self._parameters.limit:
-            self._checker.refused[window] += 1
+            self._checker.on_refused(self.host.id, self.node.terms.of(term))
             self.answer(request, "ok", False, term)
         else:
             self._admitted[window] += 1
-            self.work(lambda: self._serve(term, window, request))
+            admission = window, self._checker.world.now  # only the checker reads the true time
+            self.work(lambda: self._serve(term, admission, request))
 
-    def _serve(self, term: int, window: int, request: Request) -> None:
+    def _serve(self, term: int, admission: Action, request: Request) -> None:
         def on_served(reply: StoreReply) -> None:
             if reply.accepted:
                 self.answer(request, "ok", True, term)
             else:
                 self.answer(request, "not_leader")
 
-        self.calls.write(term, (window,), on_served)
+        self.calls.write(term, admission, on_served)
 
 
 @record
@@ -160,34 +165,55 @@ class LimitedBackend(Resource):
 
 
 class WindowChecker(AnomalyChecker):
-    """Detects windows in which too many requests were served, or requests were refused needlessly."""
+    """Detects requests over the limit, needless refusals, and the time in which all requests are refused."""
 
     def __init__(self, world: World, parameters: Parameters) -> None:
         super().__init__(world, SPEC.anomalies)
         self._parameters = parameters
-        self._served: Counter[int] = Counter()
-        self.refused: Counter[int] = Counter()  # per window; the leaders increment it
+        self._admissions: list[Decision] = []  # those that the backend has served
+        self._refusals: list[Decision] = []
+        self._last_served_ns = 0
+        self._due_ns: int | None = None  # the first refusal that came more than a window after that
+        self._deliveries = Deliveries(world, RESOURCE, parameters.window)
 
     def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: bool) -> None:
-        """Count a served request against its window. A false `result` marks a retry."""
-        if not result:
+        """Note a served request. A false `result` marks a retry."""
+        if result:
+            _, admitted_ns = action
+            self._admissions.append(Decision(admitted_ns, is_refusal=False, node=node, term=term))
+            self._last_served_ns, self._due_ns = self.world.now, None
+            self._deliveries.end_wait()
+
+    def on_refused(self, node: NodeId, term: int) -> None:
+        """Note a refusal. Only a refusal shows that somebody is waiting for an admission."""
+        now_ns, window_ns = self.world.now, self._parameters.window
+        self._refusals.append(Decision(now_ns, is_refusal=True, node=node, term=term))
+        if now_ns <= self._last_served_ns + window_ns:
             return
-        window = action[0]
-        self._served[window] += 1
-        if self._served[window] > self._parameters.limit:
-            detail = f"{self._served[window]} in one window, of {self._parameters.limit}"
-            self.count("admitted_over_limit", resource, node, term, detail)
+        if self._due_ns is None:
+            self._due_ns = now_ns
+        if now_ns > self._last_served_ns + 2 * window_ns:
+            self._deliveries.expect(self._due_ns)
 
     def close(self) -> None:
-        """Count the needless refusals: in each window, at most as many as its unused capacity."""
+        """Judge the decisions. That must wait until now, since admissions reach the backend in any order."""
+        limit, window_ns = self._parameters.limit, self._parameters.window
+        for at_ns, _, node, term in find_excess(self._replay(self._admissions), limit, window_ns):
+            detail = f"more than {limit} in one window"
+            self.count("admitted_over_limit", RESOURCE, node, term, detail, since_ns=at_ns)
         # Requests that were admitted just before the end of the run are still on their way to the backend.
-        settled_ns = WALL_EPOCH_NS + self.world.now - self._parameters.work - self._parameters.retry
-        first_unsettled = settled_ns // self._parameters.window
-        for window, number in sorted(self.refused.items()):
-            room = min(number, self._parameters.limit - self._served[window])
-            if room > 0 and window < first_unsettled:
-                detail = f"{self._served[window]} served in the window, of {self._parameters.limit}"
-                self.count("refused_below_limit", RESOURCE, "", -1, detail, room)
+        settled_ns = self.world.now - self._parameters.work - self.world.scenario.client_timeout_ns
+        decisions = self._admissions + [refusal for refusal in self._refusals if refusal.at_ns < settled_ns]
+        for at_ns, _, node, term in find_needless_refusals(self._replay(decisions), limit, window_ns):
+            detail = f"fewer than {limit} served in the last window"
+            self.count("refused_below_limit", RESOURCE, node, term, detail, since_ns=at_ns)
+
+    def _replay(self, decisions: Iterable[Decision]) -> Iterator[Decision]:
+        """Yield decisions in time order. Judging them can be slow, so the run's limits apply."""
+        for number, decision in enumerate(sorted(decisions), 1):
+            if number % 1000 == 0:
+                self.world.kernel.check_limits()
+            yield decision
 
 
 def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:

@@ -37,6 +37,8 @@ BUILT_IN: dict[str, dict[str, str]] = {
         "jobs_missed": "jobs that never ran, or without job-scheduler, the runs that shedlock skipped",
         "late_starts": "jobs that started more than late_after behind schedule, not counting their work",
         "late_start.max": "the longest time by which a job started behind schedule, not counting its work",
+        "early_starts": "jobs that started more than late_after ahead of schedule",
+        "early_start.max": "the longest time by which a job started ahead of schedule",
     },
     "distributed-lock": {
         "two_in_critical_section": "entries into a critical section while another, unfenced node was in it",
@@ -52,8 +54,8 @@ BUILT_IN: dict[str, dict[str, str]] = {
         "staleness.max": "the longest wait of a subscriber for a newer configuration, beyond the interval",
     },
     "rate-limiter": {
-        "admitted_over_limit": "requests served beyond the limit of their window",
-        "refused_below_limit": "requests refused although their window was below the limit",
+        "admitted_over_limit": "requests served that no single limiter with a true clock could have admitted",
+        "refused_below_limit": "requests refused although no window of true time can have been full",
     },
 }
 """The built-in workloads, each with the descriptions of its metrics `detail.anomalies.<name>`.

@@ -107,7 +107,7 @@ def test_network_too_slow_for_any_request_is_an_outage() -> None:
 
     assert digits(result.metrics["downtime"]) == 20.0
     assert digits(result.metrics["availability"]) == 0.661
-    assert list(result.outages.reason) == ["requests failed"]
+    assert list(result.outages.reason) == ["no service"]
 
 
 @pytest.mark.parametrize(("limit", "status"), [("< 30s", "inconclusive"), ("< 100ms", "fail")])

@@ -78,6 +78,8 @@ def count_anomalies(seed: int, fenced: bool) -> tuple[int, Result]:
     scenario = swarm(seed, fenced)
     result = run(scenario, seed=seed)
     names = SPLIT_BRAIN_ANOMALIES[scenario["workload"]["name"]]
+    if any("clock" in fault for fault in scenario["faults"]):  # a step cuts a window short, fenced or not
+        names = tuple(name for name in names if name != "admitted_over_limit")
     return sum(int(result.metrics[anomaly_metric(name)] or 0) for name in names), result
 
 

@@ -27,7 +27,7 @@ WORK: dict[str, dict[str, Any]] = {
     "distributed-lock": {"hold": ["90ms", "90ms"], "gap": "10ms", "resign": False},
     "external-store": {"rate": "10/s", "work": "90ms"},
     "job-scheduler": {"interval": "100ms", "work": "90ms"},
-    "rate-limiter": {"limit": 250, "window": "10s", "rate": "40/s", "work": "200ms"},
+    "rate-limiter": {"limit": 60, "window": "5s", "rate": "40/s", "work": "200ms"},
 }
 """Each leader is at work most of the time, so that a pause falls between its check and its effect."""
 

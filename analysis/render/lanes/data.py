@@ -362,8 +362,7 @@ def _anomalies(records: Sequence[Record]) -> Iterator[Mark]:
         elif type(record) is AnomalyDetected and record.anomaly in CODE_OF_ANOMALY:
             finding = Finding(CODE_OF_ANOMALY[record.anomaly])
             if finding.is_serious and finding.code != "stale-write":
-                since_ns = record.since_ns if record.since_ns >= 0 else record.at_ns
-                for victim, at_ns in record.victims or [(record.resource, since_ns)]:
+                for victim, at_ns in record.victims or [(record.resource, record.began_ns)]:
                     yield Mark(at_ns, finding.code, finding.title, victim)
 
 

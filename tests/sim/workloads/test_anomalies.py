@@ -108,6 +108,8 @@ def test_job_that_two_leaders_start_runs_twice(fenced: bool) -> None:
         "jobs_missed": 0,
         "late_starts": 0,
         "late_start.max": 0,
+        "early_starts": 0,
+        "early_start.max": 0,
     }
 
 
@@ -122,6 +124,8 @@ def test_job_that_starts_late_or_never_is_counted() -> None:
         "jobs_missed": 1,
         "late_starts": 1,
         "late_start.max": 150 * MS,
+        "early_starts": 0,
+        "early_start.max": 0,
     }
 
 
@@ -215,7 +219,7 @@ def test_two_configurations_with_one_number(fenced: bool) -> None:
     """n2 learns that number 1 is the newest, and n1 publishes number 2 after it."""
     bench = Bench("config-updates", fenced)
     bench.write(10, "n1", 1, 1)
-    assert bench.read(20, "n2", 2, "newest").result == (1, "n1", 1)
+    assert bench.read(20, "n2", 2, "newest").result == 1
     bench.write(30, "n2", 2, 2)
     bench.write(40, "n1", 1, 2)
 
@@ -237,12 +241,11 @@ def test_subscriber_takes_an_older_configuration_after_a_newer_one(fenced: bool)
 
 
 def test_configuration_that_comes_again_is_the_same() -> None:
-    """A new leader pushes the current configuration, under its own term; numbers go up."""
+    """A retry of a commit does not reuse its number."""
     bench = Bench("config-updates", False, subscribers=1)
     bench.write(10, "n1", 1, 1)
     bench.write(11, "n1", 1, 1)
     bench.write(12, "n1", 1, 1, "n1", 1, to="c1")
-    bench.write(20, "n2", 2, 1, "n1", 1, to="c1")
     bench.write(30, "n2", 2, 2, "n2", 2, to="c1")
     found = bench.anomalies(2000)
 
@@ -261,13 +264,13 @@ def limiter(fenced: bool) -> Bench:
 
 @FENCED
 def test_request_over_the_limit_is_counted(fenced: bool) -> None:
-    """n2 learns of one request, admits one more, and then n1 has admitted one that is on its way."""
+    """n2 learns of one request and admits another, and n1 then admits three. Two windows hold only four."""
     bench = limiter(fenced)
-    bench.write(10, "n1", 1, WINDOW)
+    bench.write(10, "n1", 1, WINDOW, 10 * MS)
     assert bench.read(20, "n2", 2, WINDOW - 1).result == ((WINDOW, 1),)
-    bench.write(30, "n2", 2, WINDOW)
-    bench.write(40, "n1", 1, WINDOW)
-    bench.write(50, "n2", 2, WINDOW + 1)
+    bench.write(30, "n2", 2, WINDOW, 30 * MS)
+    for time, window in ((40, WINDOW), (50, WINDOW + 1), (60, WINDOW + 1)):
+        bench.write(time, "n1", 1, window, time * MS)
 
     assert bench.anomalies() == {"admitted_over_limit": 0 if fenced else 1, "refused_below_limit": 0}
 
@@ -279,8 +282,9 @@ def test_refusals_count_up_to_the_unused_capacity(served: int, refused: int, wro
     """Of three refusals in a window with room for one, one was wrong."""
     bench = limiter(fenced=False)
     for number in range(served):
-        bench.write(10 + 2 * number, "n1", 1, WINDOW)
-    bench.cluster.nodes["r1"].process.checker.refused[WINDOW] = refused  # type: ignore[union-attr]
+        bench.write(10 + 2 * number, "n1", 1, WINDOW, 10 * MS)
+    for _ in range(refused):
+        bench.cluster.nodes["r1"].process.checker.on_refused("n1", 1)  # type: ignore[union-attr]
 
     assert bench.anomalies()["refused_below_limit"] == wrongly
 
@@ -289,7 +293,7 @@ def test_repeated_request_is_served_once() -> None:
     """A request is repeated if its answer was lost, or if the network has duplicated it."""
     bench = limiter(fenced=False)
     for time in (10, 20, 30):
-        bench.write(time, "n1", 1, WINDOW, number=7)
+        bench.write(time, "n1", 1, WINDOW, 10 * MS, number=7)
 
     assert bench.read(40, "n2", 2, WINDOW).result == ((WINDOW, 1),)
     assert bench.anomalies()["admitted_over_limit"] == 0

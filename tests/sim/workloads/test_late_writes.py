@@ -127,7 +127,7 @@ def test_late_copy_of_an_executed_request_is_no_stale_write() -> None:
     bench.write(30, "n1", 1, 1)
 
     assert bench.judged == [(1, True), (2, True)]
-    assert bench.read(40, "n2", 2).result == (2, "n2", 2)
+    assert bench.read(40, "n2", 2).result == 2
 
 
 @pytest.mark.parametrize("protocol", [LEASE, {"name": "redlock", "ttl": "3s"}], ids=["ordered", "unordered"])

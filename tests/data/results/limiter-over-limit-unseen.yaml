@@ -1,0 +1,8 @@
+schema: 2
+duration: 50s
+protocol: {name: etcd-election, ttl: 10s}
+network: {latency: {uniform: [1ms, 3ms]}}
+workload: rate-limiter
+faults:
+  - {at: 10s, clock: {of: leader, rate: -10%}}
+  - {at: 20s..24s, partition: [[leader], [servers]], for: 20s}

@@ -1,0 +1,167 @@
+"""Silence is downtime for the scheduler, the limiter and the subscribers, and is judged in true time."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from leadersim import Result, run
+
+CASES = Path(__file__).parents[2] / "data" / "results"
+LEASE = {"name": "lock-server", "ttl": "10s"}
+RAFT = {"name": "raft", "nodes": 5, "election_timeout": ["1s", "2s"], "heartbeat_interval": "300ms"}
+PROTOCOLS = pytest.mark.parametrize("protocol", [LEASE, RAFT], ids=["lease", "raft"])
+WORKLOADS = pytest.mark.parametrize("workload", ["job-scheduler", "rate-limiter", "config-updates"])
+
+
+def simulate(workload: object, *faults: object, **settings: object) -> Result:
+    defaults = {"schema": 2, "duration": "30s", "protocol": LEASE, "network": {"latency": "2ms"}}
+    return run({**defaults, "workload": workload, "faults": list(faults), **settings}, seed=1)
+
+
+def change_clock(at: str = "10s", **change: str) -> dict[str, object]:
+    return {"at": at, "clock": {"of": "leader", **change}}
+
+
+# Silence -----------------------------------------------------------------------------------------
+
+
+def test_a_scheduler_is_down_until_true_time_has_caught_up_with_the_jobs_that_ran_early() -> None:
+    """The leader crashes between 60 s and 62 s, and has started the jobs up to that of 180 s."""
+    metrics = run(CASES / "scheduler-idle-two-minutes.yaml").metrics
+
+    assert metrics["downtime"] == pytest.approx(190 - 61, abs=1)
+    assert metrics["detail.anomalies.early_starts"] == len(range(40, 181, 10))
+
+
+def test_subscribers_that_receive_nothing_are_not_served() -> None:
+    assert run(CASES / "subscribers-get-nothing.yaml").metrics["downtime"] == pytest.approx(17.5, abs=2.5)
+
+
+@PROTOCOLS
+@pytest.mark.parametrize("workload", ["job-scheduler", "rate-limiter"])
+def test_the_time_that_a_clock_repeats_is_downtime(workload: str, protocol: object) -> None:
+    metrics = simulate(workload, change_clock(step="-6s"), protocol=protocol).metrics
+
+    assert metrics["leader_changes"] == 0
+    assert metrics["downtime"] == pytest.approx(6, abs=1)
+
+
+@pytest.mark.parametrize("workload", ["job-scheduler", "rate-limiter"])
+def test_silence_at_the_end_extends_the_run(workload: str) -> None:
+    metrics = simulate(workload, change_clock("25s", step="-15s")).metrics
+
+    assert metrics["downtime"] == pytest.approx(5, abs=1)
+    assert metrics["longest_outage"] == pytest.approx(15, abs=1)
+
+
+def test_silence_that_outlasts_the_extension_is_an_open_outage() -> None:
+    assert list(simulate("job-scheduler", change_clock(step="-1h")).outages.recovered) == [False]
+
+
+def test_the_extension_waits_for_a_delivery_that_is_rarer_than_the_recovery_bound() -> None:
+    """The bound is 20 s. The configuration of about 60 s is lost, and the next comes a minute later."""
+    workload = {"name": "config-updates", "interval": "60s"}
+    loss = {"at": "59s", "degrade": {"to": "clients", "latency": "10min"}, "for": "20s"}
+
+    assert all(simulate(workload, loss, protocol=RAFT, duration="65s").outages.recovered)
+
+
+def test_a_step_of_a_clock_is_the_cause_of_a_silence_that_begins_much_later() -> None:
+    workload = {"name": "job-scheduler", "interval": "60s"}
+    result = simulate(workload, change_clock("70s", step="-30s"), protocol=RAFT, duration="160s")
+
+    assert list(result.outages.cause) == ["clock"]
+
+
+@pytest.mark.parametrize("name", ["job-scheduler", "config-updates"])
+def test_a_failover_between_two_deliveries_costs_its_own_length(name: str) -> None:
+    crash = {"at": "15s", "crash": "leader"}
+    metrics = simulate({"name": name, "interval": "10s"}, crash, protocol=RAFT).metrics
+
+    assert metrics["downtime"] == pytest.approx(metrics["failover_time"])
+
+
+# What is not silence -----------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(("offset", "anomaly"), [("5s", "early"), ("-5s", "late"), ("-1h", "late")])
+def test_jobs_with_a_steady_offset_are_only_anomalies(offset: str, anomaly: str) -> None:
+    metrics = simulate("job-scheduler", clocks={"offset": offset}).metrics
+
+    assert metrics["downtime"] == 0
+    assert metrics["detail.anomalies.jobs_missed"] == 0
+    assert metrics[f"detail.anomalies.{anomaly}_start.max"] == pytest.approx(
+        3600 if offset == "-1h" else 5, abs=0.01
+    )
+    assert metrics[f"detail.anomalies.{anomaly}_starts"]
+
+
+@pytest.mark.parametrize("rate", ["-20%", "-50%"])
+def test_jobs_at_a_steady_slower_pace_are_only_late(rate: str) -> None:
+    workload = {"name": "job-scheduler", "interval": "10s"}
+    metrics = simulate(workload, change_clock("15s", rate=rate), duration="100s").metrics
+
+    assert metrics["downtime"] == 0
+    assert metrics["detail.anomalies.late_starts"]
+
+
+def test_jobs_at_less_than_half_the_pace_leave_downtime() -> None:
+    """From 10 s on, a job starts every 5 s, and the next is due 2 s later."""
+    metrics = simulate({"name": "job-scheduler", "interval": "2s"}, change_clock(rate="-60%")).metrics
+
+    assert metrics["downtime"] == pytest.approx(4 * 3, abs=0.1)
+
+
+@pytest.mark.parametrize("settings", [{"window": "10s", "limit": 1}, {"rate": "10/min"}])
+def test_neither_correct_refusals_nor_a_lack_of_requests_are_silence(settings: dict[str, object]) -> None:
+    assert simulate({"name": "rate-limiter", **settings}).metrics["downtime"] == 0
+
+
+def test_a_subscriber_that_is_down_costs_no_availability() -> None:
+    crash = {"at": "7s", "crash": "c3", "restart_after": "10s"}
+
+    assert simulate({"name": "config-updates", "interval": "5s"}, crash).metrics["downtime"] == 0
+
+
+@PROTOCOLS
+@pytest.mark.parametrize("workload", ["job-scheduler", "config-updates"])
+def test_a_latency_of_100_ms_does_no_harm(workload: str, protocol: object) -> None:
+    metrics = simulate(workload, protocol=protocol, network={"latency": "100ms"}).metrics
+
+    assert metrics["downtime"] == 0
+    assert metrics["detail.anomalies"] == 0
+
+
+@WORKLOADS
+def test_ordinary_clocks_do_no_harm(workload: str) -> None:
+    metrics = simulate(workload, change_clock(rate="100ppm"), clocks={"offset": "5ms"}).metrics
+
+    assert metrics["downtime"] == 0
+    assert metrics["detail.anomalies"] == 0
+
+
+# The limit, in true time -------------------------------------------------------------------------
+
+
+def test_two_leaders_exceed_the_limit_although_their_clocks_show_different_windows() -> None:
+    """They admit 16 requests in one second, and the windows before and after it are full."""
+    metrics = run(CASES / "limiter-over-limit-unseen.yaml").metrics
+
+    assert metrics["detail.anomalies.admitted_over_limit"] == 16 - 10
+
+
+def test_a_fast_clock_admits_too_much() -> None:
+    """It has 24 windows in 20 s. The position of the windows may excuse one of them."""
+    metrics = simulate("rate-limiter", change_clock(rate="+20%")).metrics
+
+    assert metrics["detail.anomalies.admitted_over_limit"] == pytest.approx(35, abs=5)
+
+
+def test_a_slow_clock_only_refuses_needlessly() -> None:
+    metrics = simulate("rate-limiter", change_clock(rate="-30%")).metrics
+
+    assert metrics["detail.anomalies.refused_below_limit"]
+    assert metrics["detail.anomalies.admitted_over_limit"] == 0
+    assert metrics["downtime"] == 0
