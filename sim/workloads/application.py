@@ -9,7 +9,7 @@ the work or while the request is in the network, where TCP may keep it for the l
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from protocols.api import Handler, Host, NodeId, Outcome, Reply, Request
 from sim.errors import CannotBeFenced
@@ -38,6 +38,14 @@ REQUEST_IDS_PER_INCARNATION = 1_000_000_000
 """The size of the range of request numbers that is reserved for each incarnation of a process."""
 
 
+class _Call(NamedTuple):
+    """A request that awaits its reply. It is not retried from `deadline_ns` on, if it has one."""
+
+    request: StoreWrite | StoreRead
+    then: OnReply
+    deadline_ns: int | None
+
+
 class Calls:
     """Sends requests to the resource, and retries each one until it is answered or its term has ended.
 
@@ -51,7 +59,7 @@ class Calls:
         self.pool = ConnectionPool(node, self.on_reply, max(retry_ns, patience_ns))
         self.claim = Claim(node, lambda: self.pool.send(RESOURCE, OwnerQuery())) if needs_claim else None
         self._number = node.incarnation * REQUEST_IDS_PER_INCARNATION
-        self._pending: dict[int, tuple[StoreWrite | StoreRead, OnReply]] = {}
+        self._pending: dict[int, _Call] = {}
         self._retry_ns = retry_ns
         self._retries: TimerQueue[int] = TimerQueue(node.host, "call retry", self._retry)
 
@@ -60,10 +68,13 @@ class Calls:
         self._number += 1
         self._send(StoreWrite(term, self._number, action, self._get_predecessor(term)), then)
 
-    def read(self, term: int, query: Action, then: OnReply) -> None:
-        """Send a read in `term`, and call `then(reply)` when the resource answers."""
+    def read(self, term: int, query: Action, then: OnReply, patience_ns: int | None = None) -> None:
+        """Send a read in `term`, and call `then(reply)` when the resource answers.
+
+        After `patience_ns`, the read is no longer retried. A reply that is on its way is still accepted.
+        """
         self._number += 1
-        self._send(StoreRead(term, self._number, query, self._get_predecessor(term)), then)
+        self._send(StoreRead(term, self._number, query, self._get_predecessor(term)), then, patience_ns)
 
     def write_once(self, term: int, action: Action) -> None:
         """Send a write in `term` without retrying it or waiting for the reply."""
@@ -86,9 +97,10 @@ class Calls:
     def _get_predecessor(self, term: int) -> int | None:
         return None if self.claim is None else self.claim.get_predecessor(term)
 
-    def _send(self, request: StoreWrite | StoreRead, then: OnReply) -> None:
-        self._node.trace.emit("store_requested", self._node.name, request.number)
-        self._pending[request.number] = request, then
+    def _send(self, request: StoreWrite | StoreRead, then: OnReply, patience_ns: int | None = None) -> None:
+        self._node.trace.emit("store_requested", self._node.name, request.number, 0, patience_ns)
+        deadline_ns = None if patience_ns is None else self._node.now + patience_ns
+        self._pending[request.number] = _Call(request, then, deadline_ns)
         self._retries.add(self._retry_ns, request.number)
         self.pool.send(RESOURCE, request)
 
@@ -104,8 +116,7 @@ class Calls:
             self.claim.on_reply(reply.standing.term, reply.accepted, reply.standing.admitted)
         pending = self._pending.pop(reply.number, None)
         if pending is not None:
-            _, then = pending
-            then(reply)
+            pending.then(reply)
 
     def cancel_all(self) -> None:
         """Stop waiting for replies. Requests that were already sent may still be executed."""
@@ -114,12 +125,12 @@ class Calls:
     def _retry(self, number: int) -> None:
         if number not in self._pending:
             return
-        request, _ = self._pending[number]
-        if self._node.leads() == request.term:
+        request, _, deadline_ns = self._pending[number]
+        if self._node.leads() != request.term:
+            del self._pending[number]
+        elif deadline_ns is None or self._node.now < deadline_ns:
             self._retries.add(self._retry_ns, number)
             self.pool.send(RESOURCE, request)
-        else:
-            del self._pending[number]
 
 
 class Application:

@@ -164,11 +164,14 @@ class RetryingClient:
     def _attempt(self, command: Command) -> None:
         command.attempts += 1
         command.waiting = False
-        command.target = self._target
+        command.target = self._choose_server(command)
         self._timeouts.add(self._parameters.attempt_timeout, (command, command.attempts))
         host = self._host
         oldest_open = next(iter(self._open))
-        host.send(self._target, Request(host.id, command.serial, oldest_open, command.command))
+        host.send(command.target, Request(host.id, command.serial, oldest_open, command.command))
+
+    def _choose_server(self, command: Command) -> NodeId:
+        return self._target
 
     def on_reply(self, source: NodeId, reply: Reply) -> None:
         """Complete the command if it succeeded, and otherwise retry it."""
@@ -314,6 +317,56 @@ class OpenLoopClient(RetryingClient):
         # The clients interleave their values, so that no two commands write the same one.
         value = self._serial * self._parameters.clients + self._position + 1
         self.submit(self._draw(self._choices, value))
+
+
+class StickyClient(OpenLoopClient):
+    """A client of servers that do not redirect, so that finding the leader costs a round trip for each.
+
+    An attempt that times out is retried elsewhere, but the leader may only be slow. New commands therefore go
+    to the server that last served the client, until it refuses one or lets one miss its deadline.
+
+    The client is told who the first leader is, because searching for it is part of the cluster's startup.
+    """
+
+    _leader: NodeId | None = None
+    _confirmed_ns = 0  # when `_leader` was last known to lead
+
+    def start(self) -> None:
+        """Schedule the first command, and wait for the first leader."""
+        super().start()
+        self._world.trace.listen("served", self._on_served)
+
+    def _on_served(self, node: NodeId, term: int) -> None:
+        if self._world.now <= self._world.tally.from_ns:
+            self._stick_to(node)
+
+    def _choose_server(self, command: Command) -> NodeId:
+        if command.attempts == 1 and self._leader is not None:
+            return self._leader
+        return self._target
+
+    def _wait(self, command: Command, failed: NodeId) -> None:
+        if failed == self._leader:
+            self._doubt_leader(command)
+        super()._wait(command, failed)
+
+    def _complete(
+        self, command: Command, outcome: OperationOutcome, value: object, node: str, term: int
+    ) -> None:
+        if outcome == "ok":
+            self._stick_to(node)
+        else:
+            self._doubt_leader(command)
+        super()._complete(command, outcome, value, node, term)
+
+    def _stick_to(self, server: NodeId) -> None:
+        if not self._parameters.loyal:
+            self._leader, self._confirmed_ns = server, self._world.now
+
+    def _doubt_leader(self, failed: Command) -> None:
+        """Forget the leader, unless it has been confirmed since the failed command began."""
+        if failed.invoked_at >= self._confirmed_ns:
+            self._leader = None
 
 
 # Custom workloads --------------------------------------------------------------------------------

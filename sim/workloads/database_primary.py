@@ -6,20 +6,24 @@ replicas, as with Patroni, they store the writes too; see `sim.workloads.replica
 Otherwise, or with `external: true`, the store is a resource outside the cluster, and the leader updates it by
 read-modify-write: it reads the row, works, and writes the new value. If another leader wrote the row in
 between, that update is overwritten. It counts as lost if it was acknowledged to its client.
+
+A leader knows its own updates, so it pipelines them: no command waits for another, even on the same row.
+Locking a row for two round trips would make the results measure that lock, and not the election.
 """
 
 from __future__ import annotations
 
-from collections import defaultdict, deque
+from collections import defaultdict
 from collections.abc import Iterable
 from dataclasses import dataclass, field
+from functools import partial
 from typing import TYPE_CHECKING
 
 from protocols.api import NodeId, Outcome, ProtocolSpec, Request, parameter, record
 from sim.rng.distributions import Constant
 from sim.workloads import replicated_database
 from sim.workloads.application import Application, Applications
-from sim.workloads.client import ClientParameters, check_clients, create_clients, name_clients
+from sim.workloads.client import ClientParameters, StickyClient, check_clients, create_clients, name_clients
 from sim.workloads.registry import BUILT_IN, RESOURCE, ExtraNode, WorkloadSpec, keeps_log
 from sim.workloads.resource import Action, AnomalyChecker, Resource, ResourceImage, StoreReply, StoreWrite
 from sim.workloads.stale_reads import ReadChecker
@@ -28,9 +32,6 @@ if TYPE_CHECKING:
     from sim.engine.node import Node
     from sim.engine.world import World
     from sim.rng.streams import Stream
-
-_BUSY = 0.5
-"""From this utilisation of a key on, random arrivals make a write wait for several others now and then."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,12 +74,14 @@ def check(parameters: Parameters) -> Iterable[str]:
     yield from check_clients(parameters)
     if parameters.reads > 1:
         yield "reads must be at most 100%"
+    if parameters.work >= parameters.deadline:
+        yield "work must be shorter than deadline, or no write can succeed"
     if parameters.loyal and parameters.health_check:
         yield "a loyal client never changes its server, so it cannot follow a health_check"
 
 
 def list_notices(parameters: Parameters, protocol: ProtocolSpec, settings: object) -> Iterable[str]:
-    """Yield a line for each setting that has no effect with the store that is used, or overloads it."""
+    """Yield a line for each setting that has no effect with the store that is used."""
     has_replicas = _has_replicas(parameters, protocol)
     store = "primary" if has_replicas else "log"
     for name in ("fenced", "work"):
@@ -91,13 +94,6 @@ def list_notices(parameters: Parameters, protocol: ProtocolSpec, settings: objec
         yield f"workload.reads has no effect: with {protocol.name}, every command is simulated as a write"
     if parameters.health_check and not has_replicas:
         yield "workload.health_check has no effect, because there is no primary with replicas"
-    # The utilisation of one key. A rate is stored as the interval between two commands.
-    load = parameters.work * (1 - parameters.reads) / (parameters.rate * parameters.keys)
-    if load >= _BUSY and _name_resources(parameters, protocol):
-        yield (
-            f"workload.work: the writes to a key run one at a time and need {load:.0%} of the time, so they "
-            "queue and may fail even without a fault; lower the rate or add keys"
-        )
 
 
 def name_variant(parameters: Parameters, protocol: ProtocolSpec) -> str:
@@ -107,47 +103,42 @@ def name_variant(parameters: Parameters, protocol: ProtocolSpec) -> str:
     return "stored by the primary" if protocol.replication else "stored in the log"
 
 
+Update = tuple[NodeId, int]
+"""Identifies a client's command: (client, serial)."""
+
+
 class Primary(Application):
-    """Executes the clients' commands on an external store, one at a time for each key."""
+    """Executes each of the clients' commands on an external store as soon as it arrives."""
 
     def __init__(self, node: Node, world: World, parameters: Parameters) -> None:
         work = Constant(parameters.work)
         super().__init__(node, world, parameters.fenced, parameters.attempt_timeout, work)
-        self._waiting: defaultdict[int, deque[Request]] = defaultdict(deque)
+        self._deadline_ns = parameters.deadline
+        self._in_progress: set[Update] = set()
         self.handlers[Request] = self.on_request
 
     def start(self, term: int) -> None:
-        """Drop the commands of an earlier term, which are not retried and would block their keys for good.
+        """Drop the commands of an earlier term, so that their clients' retries are executed.
 
         A leader may begin a new term without stepping down, as in Bully.
         """
         self.stop()
 
     def stop(self) -> None:
-        """Drop the queued commands. Their clients will retry at another node."""
+        """Drop the commands in progress. Their clients will retry at another node."""
         super().stop()
-        self._waiting.clear()
+        self._in_progress.clear()
 
     def on_request(self, client: NodeId, request: Request) -> None:
-        """Queue a command, or reject it if this node does not lead."""
-        if self.node.leads() is None:
-            self.answer(request, "not_leader")
-            return
-        queue = self._waiting[request.command[1]]
-        is_retry = any((queued.client, queued.serial) == (client, request.serial) for queued in queue)
-        if not is_retry:
-            queue.append(request)
-            if len(queue) == 1:
-                self._read(request)
-
-    def _read(self, request: Request) -> None:
         """Check leadership, then read the row that the command uses."""
-        term = self.node.leads()
+        term, update = self.node.leads(), (client, request.serial)
         if term is None:
-            self._finish(request, "not_leader")
-        else:
-            query = request.command[1], (request.client, request.serial)
-            self.calls.read(term, query, lambda reply: self._on_read(request, term, reply))
+            self.answer(request, "not_leader")
+        elif update not in self._in_progress:
+            self._in_progress.add(update)
+            query = request.command[1], update
+            # Commands that their clients have given up must not be a backlog when the store returns.
+            self.calls.read(term, query, partial(self._on_read, request, term), self._deadline_ns)
 
     def _on_read(self, request: Request, term: int, reply: StoreReply) -> None:
         if not reply.accepted:
@@ -172,16 +163,8 @@ class Primary(Application):
         self.calls.write(term, (key, value, version, (request.client, request.serial)), on_written)
 
     def _finish(self, request: Request, outcome: Outcome, value: object = None, term: int = -1) -> None:
-        """Reply to the client, and start the next command for the same key."""
+        self._in_progress.remove((request.client, request.serial))
         self.answer(request, outcome, value, term)
-        queue = self._waiting[request.command[1]]
-        queue.popleft()
-        if queue:
-            self._read(queue[0])
-
-
-Update = tuple[NodeId, int]
-"""Identifies a client's command: (client, serial)."""
 
 
 @record
@@ -242,19 +225,20 @@ class UpdateChecker(AnomalyChecker):
 
     def __init__(self, world: World) -> None:
         super().__init__(world, SPEC.anomalies)
-        self._history: defaultdict[int, list[Update]] = defaultdict(list)
+        # For each key: its updates in order, with the node and the term of the leader that wrote them.
+        self._history: defaultdict[int, list[tuple[Update, NodeId, int]]] = defaultdict(list)
         self._overwritten: dict[Update, tuple[NodeId, int]] = {}  # the (node, term) that overwrote each
         self._acknowledged: set[Update] = set()
 
     def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: int | None) -> None:
-        """Check a write that replaced version `result`. It overwrites all updates since the version read."""
+        """Check a write that replaced version `result`. It overwrites other leaders' unread updates."""
         if result is None:
             return
         super().on_write(resource, node, term, action, result)
         key, _, read_version, update = action
-        self._history[key].append(update)
-        for lost in self._history[key][read_version:result]:
-            if lost not in self._overwritten:
+        self._history[key].append((update, node, term))
+        for lost, writer, writer_term in self._history[key][read_version:result]:
+            if (writer, writer_term) != (node, term) and lost not in self._overwritten:
                 self._overwritten[lost] = (node, term)
                 detail = f"update {lost[1]} of {lost[0]} to {key}, by update {update[1]} of {update[0]}"
                 self.count("updates_overwritten", resource, node, term, detail)
@@ -286,7 +270,10 @@ def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:
     updates = UpdateChecker(world)
     Applications(world, lambda node: Primary(node, world, parameters))
     store = KeyValueStore.on_node(StoreImage(), parameters.fenced, updates)
-    return {RESOURCE: store, **create_clients(world, parameters, draw, updates.on_acknowledged)}
+    client = ExtraNode(
+        lambda host, image: StickyClient(host, world, parameters, draw, updates.on_acknowledged)
+    )
+    return {RESOURCE: store, **dict.fromkeys(name_clients(parameters), client)}
 
 
 def _draw_write(choices: Stream, value: int) -> Action:

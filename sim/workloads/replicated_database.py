@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from protocols.api import MS, SECOND, Host, NodeId
 from protocols.common.replication import FindPrimary, Position, PrimaryIs
 from sim.trace.records import OperationOutcome
-from sim.workloads.client import ClientParameters, Command, Draw, OpenLoopClient, name_clients
+from sim.workloads.client import ClientParameters, Command, Draw, StickyClient, name_clients
 from sim.workloads.registry import LOST_WRITE_PERIOD, UPDATES_LOST, ExtraNode
 from sim.workloads.resource import AnomalyChecker
 
@@ -80,7 +80,7 @@ class LostWrites(AnomalyChecker):
         return Position() if newest is None else newest.positions[-1]
 
 
-class DatabaseClient(OpenLoopClient):
+class DatabaseClient(StickyClient):
     """Stays with a server as long as that confirms its writes, and then tries the next one.
 
     This is how libpq treats a list of hosts with `target_session_attrs=read-write`.
@@ -180,6 +180,9 @@ class HealthCheckedClient(DatabaseClient):
         else:
             command.waiting = True
             self._retries.add(max(self._parameters.retry_interval, MS), command)
+
+    def _choose_server(self, command: Command) -> NodeId:
+        return self._target
 
     def _switch_to(self, server: NodeId) -> bool:
         return False
