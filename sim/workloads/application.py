@@ -8,7 +8,9 @@ the work or while the request is in the network, where TCP may keep it for the l
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable
+from math import inf
 from typing import TYPE_CHECKING, NamedTuple
 
 from protocols.api import Handler, Host, NodeId, Outcome, Reply, Request
@@ -61,6 +63,8 @@ class Calls:
         self._number = node.incarnation * REQUEST_IDS_PER_INCARNATION
         self._pending: dict[int, _Call] = {}
         self._retry_ns = retry_ns
+        self.retry_budget = inf  # the most retries in any period of `retry_ns`; the others wait their turn
+        self._retried_ns: deque[int] = deque()
         self._retries: TimerQueue[int] = TimerQueue(node.host, "call retry", self._retry)
 
     def write(self, term: int, action: Action, then: OnReply = lambda reply: None) -> None:
@@ -130,6 +134,14 @@ class Calls:
             del self._pending[number]
         elif deadline_ns is None or self._node.now < deadline_ns:
             self._retries.add(self._retry_ns, number)
+            self._resend_within_budget(request)
+
+    def _resend_within_budget(self, request: StoreWrite | StoreRead) -> None:
+        now_ns, retried_ns = self._node.now, self._retried_ns
+        while retried_ns and retried_ns[0] <= now_ns - self._retry_ns:
+            retried_ns.popleft()
+        if len(retried_ns) < self.retry_budget:
+            retried_ns.append(now_ns)
             self.pool.send(RESOURCE, request)
 
 

@@ -33,6 +33,9 @@ if TYPE_CHECKING:
     from sim.engine.world import World
     from sim.rng.streams import Stream
 
+RETRY_BUDGET = 10
+"""The leader's retries in each `attempt_timeout`. Without a limit, they would keep a busy store overloaded."""
+
 
 @dataclass(frozen=True, slots=True)
 class Parameters(ClientParameters):
@@ -113,6 +116,7 @@ class Primary(Application):
     def __init__(self, node: Node, world: World, parameters: Parameters) -> None:
         work = Constant(parameters.work)
         super().__init__(node, world, parameters.fenced, parameters.attempt_timeout, work)
+        self.calls.retry_budget = RETRY_BUDGET
         self._deadline_ns = parameters.deadline
         self._in_progress: set[Update] = set()
         self.handlers[Request] = self.on_request

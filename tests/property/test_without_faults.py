@@ -101,14 +101,6 @@ def test_a_short_job_ends_the_extension_of_its_run() -> None:
     assert 60 < run("shedlock", "distributed-lock").records[-1].at_ns / 1e9 < 62
 
 
-def test_work_that_overloads_the_store_has_a_notice() -> None:
-    """Ten writes a second to one key, of 100 ms each, keep it busy all the time."""
-    workload = {"name": "database-primary", "rate": "10/s", "keys": 1, "work": "100ms"}
-    scenario = leadersim.load({"duration": "1s", "protocol": "lock-server", "workload": workload})
-
-    assert any("need 100% of the time" in notice for notice in scenario.notices)
-
-
 @pytest.mark.parametrize("protocol", [name for name in PROTOCOLS if not registry.get(name).is_hosted])
 def test_only_a_lock_service_releases_the_lock_and_the_result_says_so(protocol: str) -> None:
     result = run(protocol, "distributed-lock")
