@@ -14,6 +14,7 @@ from analysis.formatting import format_seconds, format_value
 from analysis.grouping import group_by
 from analysis.measures import linearizability
 from analysis.measures.assumptions import bounds
+from analysis.measures.availability import measure_downtime_ns
 from analysis.measures.columns import Row
 from analysis.measures.election_time import TIMES
 from analysis.measures.expectations import ConditionOutcome
@@ -28,6 +29,7 @@ from sim.trace.records import (
     BoundMeasured,
     FaultStarted,
     Logged,
+    Overloaded,
     Paused,
     ProcessRaised,
     ProcessWaiting,
@@ -37,6 +39,8 @@ from sim.trace.records import (
 
 ANOMALY_CODES = {anomaly_metric(anomaly): code for anomaly, code in CODE_OF_ANOMALY.items()}
 """The metrics that count anomalies, the most severe first, each with the code of its finding."""
+_WITHOUT_BACKLOG = ("crash", "restart", "clock", "admin")
+"""The categories of faults that neither slow a node down nor hold its messages back."""
 _STUCK = ("convergence", "progress", "lasting_split")
 """The liveness properties that a hosted program violates by waiting forever."""
 _BOUNDS = {"clock_rate": "clock drift", "clock_error": "clock error", "delay": "message delay"}
@@ -52,7 +56,10 @@ def findings_of(
     yield from _anomalies(metrics)
     yield from _split_brain(metrics)
     yield from _find_exceeded_assumptions(facts)
-    yield from _recovery(metrics)
+    if overload := _find_overload(facts):  # it also explains why a cluster does not recover
+        yield Finding("workload-overloaded", {"node": overload.node, "since": overload.since_ns / SECOND})
+    else:
+        yield from _recovery(metrics)
     yield from _find_untested(metrics)
     for outcome in preconditions:
         if not outcome.ok:
@@ -192,6 +199,20 @@ def bound_fields(protocol: str, row: Row) -> dict[str, str]:
 
 
 # Recovery -------------------------------------------------------------------------------------------
+
+
+def _find_overload(facts: Facts) -> Overloaded | None:
+    """Return the first overload that came with downtime. A backlog that a fault has built up is a result."""
+    delaying = [span for span in facts.faults if span.start.category not in _WITHOUT_BACKLOG]
+    for overload in facts.of(Overloaded):
+        since_ns, until_ns = overload.since_ns, overload.at_ns
+        # What a fault has held back may still be on its way when the fault ends.
+        recent_ns = since_ns - facts.start.client_timeout_ns
+        if any(span.from_ns <= until_ns and span.to_ns >= recent_ns for span in delaying):
+            continue
+        if measure_downtime_ns(facts.timeline, max(since_ns, facts.availability.from_ns), until_ns):
+            return overload
+    return None
 
 
 def _recovery(metrics: Metrics) -> Iterator[Finding]:

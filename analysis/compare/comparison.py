@@ -14,6 +14,7 @@ from analysis.compare.tuning import LEADERS_LOST, Tuning, disqualification_for_t
 from analysis.confidence import FEWEST_FOR_A_MEAN
 from analysis.formatting import format_count
 from analysis.grouping import group_by
+from analysis.measures.clipping import WORST_SERVICE
 from analysis.measures.metrics import list_headlines
 from analysis.render import (
     LABELS,
@@ -82,6 +83,7 @@ class Comparison(Displayed):
         self.summaries, self.purpose, self.goal = list(summaries), purpose, goal
         self._notices = notices
         self._goal = Goal.from_name(goal)
+        self._lack_of_workload = Finding("goal-needs-workload", {"goal": goal})
         self._by = _choose_dimensions(summaries, purpose)
         self._names = {
             s: join_dimensions([(by, by.label(by.text_of[s])) for by in self._by]) for s in summaries
@@ -127,7 +129,10 @@ class Comparison(Displayed):
         Args:
             summary: One of `summaries`.
         """
-        return disqualification_for_tuning(summary) if self.purpose == "tune" else summary.disqualification
+        own = disqualification_for_tuning(summary) if self.purpose == "tune" else summary.disqualification
+        if own is None and self._goal.metric in WORST_SERVICE and summary.runs_with("may_miss_outages"):
+            return self._lack_of_workload
+        return own
 
     def _reasons(self, excluded: Sequence[Summary]) -> str:
         """Return the titles of the findings for which configurations are not ranked."""
@@ -253,6 +258,8 @@ class Comparison(Displayed):
         return by_severity(found)
 
     def _qualify_ranking(self) -> Iterator[Finding]:
+        if unobserved := [s for s in self.summaries if self.disqualification(s) is self._lack_of_workload]:
+            yield replace(self._lack_of_workload, place=self._describe(unobserved))
         unmeasured = [s for s in self.summaries if self.disqualification(s) is None and not self.is_ranked(s)]
         if unmeasured and not (self.purpose == "tune" and self._is_too_few):
             place = ", ".join(map(self.name, unmeasured))

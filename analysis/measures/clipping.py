@@ -20,7 +20,8 @@ from protocols.api import SECOND
 
 Doubt = Literal["startup-not-counted", "downtime-unfinished", "needs-workload", "leader-still-paused"]
 """Why a figure may be too good. Each is the code of a finding."""
-_WORST = {"outages": inf, "longest_outage": inf, "downtime": inf, "availability": 0}
+WORST_SERVICE = {"outages": inf, "longest_outage": inf, "downtime": inf, "availability": 0}
+"""The metrics of the service that clients received, each with its worst possible value."""
 _HARMS_OF_A_PAUSE = ("split_brain_incidents", "split_brain_time", "split_brain_share", "stale_writes")
 
 
@@ -35,14 +36,14 @@ class Clipping(NamedTuple):
 
     def find_worst(self, metric: str, measured: float) -> Iterator[tuple[Doubt, float]]:
         """Yield each reason why a metric could be worse, with the worst value for the reasons so far."""
-        if self.delay_s and metric in _WORST:
+        if self.delay_s and metric in WORST_SERVICE:
             yield "startup-not-counted", self._count_delay(metric, measured)
         # The availability is that within the duration, and so is complete even if an outage goes on.
         if metric == "downtime" and self.overrun_s != 0:
             overrun_s = inf if self.overrun_s is None else self.overrun_s
             yield "downtime-unfinished", measured + self.delay_s + overrun_s
-        if self.may_miss_outages and metric in _WORST:
-            yield "needs-workload", _WORST[metric]
+        if self.may_miss_outages and metric in WORST_SERVICE:
+            yield "needs-workload", WORST_SERVICE[metric]
         if self.ends_paused and metric in _HARMS_OF_A_PAUSE:
             yield "leader-still-paused", inf
 

@@ -248,8 +248,28 @@ needs-workload:
   about: >-
     Without them, downtime counts only the time without a leader, and misses what packet loss, latency, slow
     machines and custom faults do to requests. Add a
-    `workload:` such as `database-primary`, raise its rate, or put the limit on `no_leader_share`. The writes of a hosted
-    service to its own servers do not count here, because their replies are not timed.
+    `workload:` such as `database-primary`, raise its rate, or put the limit on `no_leader_share`.
+goal-needs-workload:
+  severity: inconclusive
+  title: downtime that needs a workload
+  one: >-
+    There is no ranking by {goal}, because only frequent requests or writes show all that this scenario does
+    to clients. Use a workload such as database-primary.
+  about: >-
+    Without them, a leader that keeps its role under latency or packet loss has no downtime, even if it could
+    serve nobody, so the longest timeout would always win. `tune` can also minimise `no_leader_share`.
+workload-overloaded:
+  severity: inconclusive
+  title: an overloaded workload
+  one: >-
+    The workload overloaded {node} from {since:seconds} on, so the figures do not describe the protocol. Lower
+    workload.rate or nodes.service_time.
+  many: >-
+    The workload overloaded a node in {runs:,} of {total:,} runs, so the figures do not describe the protocol.
+    Lower workload.rate or nodes.service_time.
+  about: >-
+    Requests and their retries kept a node's processor busy for a second or more without a break, and clients
+    were not served. No fault had slowed the node down or held its messages back.
 too-few-runs:
   severity: inconclusive
   title: too few runs

@@ -2,18 +2,28 @@
 
 from __future__ import annotations
 
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Callable
 
+from protocols.api import SECOND
 from sim.engine.kernel import Kernel
 from sim.rng.sampling import Sampler
 
 
 class Cpu:
-    """Serves a node's messages and timers one at a time, in order of arrival."""
+    """Serves a node's messages and timers one at a time, in order of arrival.
+
+    After each second in which it was never idle, it calls `on_saturated` with the time since when it has been
+    busy, and with how many messages of each class have arrived since then. Timers count as a class too.
+    """
 
     def __init__(
-        self, kernel: Kernel, is_paused: Callable[[], bool], service: Sampler, factor: float
+        self,
+        kernel: Kernel,
+        is_paused: Callable[[], bool],
+        service: Sampler,
+        factor: float,
+        on_saturated: Callable[[int, Counter[type]], None],
     ) -> None:
         self._kernel = kernel
         self._is_paused = is_paused
@@ -22,6 +32,9 @@ class Cpu:
         self._held = False  # a piece of work ended during a pause
         self._generation = 0  # a crash raises it, which voids the call that is still in the kernel's queue
         self._waiting: deque[Callable[[], None]] = deque()
+        self._on_saturated = on_saturated
+        self._busy_since_ns = self._next_report_ns = 0
+        self._arrivals: Counter[type] = Counter()
 
     def set_speed(self, service: Sampler | None, factor: float) -> None:
         """Set the service time of work that starts from now on. None means no delay."""
@@ -34,11 +47,18 @@ class Cpu:
         self._held = False
         self._generation += 1
 
-    def add(self, work: Callable[[], None]) -> None:
-        """Append `work` to the queue."""
+    def add(self, work: Callable[[], None], kind: type) -> None:
+        """Append `work` to the queue. `kind` is the class of the message or timer that it handles."""
+        now_ns = self._kernel._now
         self._waiting.append(work)
         if len(self._waiting) == 1:
+            self._busy_since_ns, self._next_report_ns = now_ns, now_ns + SECOND
+            self._arrivals.clear()
             self._begin()
+        elif now_ns >= self._next_report_ns:
+            self._next_report_ns = now_ns + SECOND
+            self._on_saturated(self._busy_since_ns, self._arrivals)
+        self._arrivals[kind] += 1
 
     def resume(self) -> None:
         """Continue after a pause."""

@@ -381,7 +381,7 @@ class Node:
 
     def _queue_up(self, source: str, message: object) -> None:
         assert self._cpu is not None
-        self._cpu.add(lambda: self._handle(source, message))
+        self._cpu.add(lambda: self._handle(source, message), type(message))
 
     def _handle(self, source: str, message: object) -> None:
         self._table.get(message.__class__, ignore)(source, message)
@@ -431,7 +431,7 @@ class Node:
     def _queue_timer(self, timer: NodeTimer) -> None:
         assert self._cpu is not None
         timer.postpone()
-        self._cpu.add(lambda: self._fire(timer) if timer.take_overdue() else None)
+        self._cpu.add(lambda: self._fire(timer) if timer.take_overdue() else None, NodeTimer)
 
     def _fire(self, timer: NodeTimer) -> None:
         if self.trace.level == "full":
@@ -443,7 +443,8 @@ class Node:
         if self._cpu is not None:
             self._cpu.set_speed(service, factor)  # queued work keeps its order
         elif service is not None:
-            self._cpu = Cpu(self.kernel, lambda: self.paused, service, factor)
+            on_saturated = partial(self.trace.emit, "saturated", self.name)
+            self._cpu = Cpu(self.kernel, lambda: self.paused, service, factor, on_saturated)
             if self.process is not None and not self.paused:
                 self.handlers = self._running_table()
                 self._divert_timers()

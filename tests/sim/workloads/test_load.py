@@ -5,6 +5,8 @@ from __future__ import annotations
 import pytest
 
 import leadersim
+from analysis.compare.comparison import Comparison
+from leadersim.errors import ScenarioError
 
 pytestmark = pytest.mark.slow
 LEASE = {"name": "lock-server", "ttl": "3s"}
@@ -22,7 +24,8 @@ def run(protocol: object = LEASE, workload: object = DATABASE, **keys: object) -
 @pytest.mark.parametrize("protocol", ["lock-server", "redis-sentinel", "etcd-cluster"])
 def test_latency_alone_causes_no_downtime(protocol: str, workload: str, latency: str) -> None:
     """The longest command takes four round trips: the client's, a handshake, the read and the write."""
-    result = run({"name": protocol, "nodes": 5}, workload, network={"latency": latency})
+    size = {"replicas": 4} if protocol == "redis-sentinel" else {"nodes": 5}
+    result = run({"name": protocol, **size}, workload, network={"latency": latency})
 
     assert result.metrics["availability"] == 1
     assert result.verdict.status == "pass"
@@ -55,3 +58,43 @@ def test_latency_that_exceeds_the_deadline_is_a_result() -> None:
 
     assert result.metrics["availability"] == pytest.approx(0, abs=0.15)
     assert "workload-overloaded" not in result.verdict.reasons
+
+
+@pytest.mark.parametrize("protocol", ["bully", "raft"])
+def test_a_workload_that_overloads_a_node_makes_the_run_inconclusive(protocol: object) -> None:
+    """Each of 100 commands a second costs the leader at least three messages of 5 ms."""
+    result = run(protocol, nodes={"service_time": "5ms"})
+
+    assert result.verdict.status == "inconclusive"
+    assert result.verdict.reasons == ("workload-overloaded",)
+    assert result.summary.disqualification is not None
+
+
+@pytest.mark.parametrize("fault", [{"slow": "leader", "factor": "20x"}, {"pause": "leader"}], ids=str)
+def test_a_backlog_that_a_fault_builds_up_is_a_result(fault: dict[str, str]) -> None:
+    faults = [{"at": "1s", "for": "3s", **fault}]
+    result = run(LEASE | {"ttl": "15s"}, nodes={"service_time": "1ms"}, faults=faults)
+
+    assert result.metrics["downtime"]
+    assert result.verdict.status == "pass"
+
+
+def test_under_latency_downtime_is_ranked_only_with_a_workload() -> None:
+    slower = {"at": "1s", "degrade": {"from": "leader", "to": "all", "latency": "2s"}, "for": "2s"}
+    scenario = {"schema": 2, "duration": "8s", "protocol": "raft", "faults": [slower]}
+    writes = {"workload": {"name": "external-store", "fenced": True}}
+    without, with_writes = (
+        leadersim.compare(scenario | keys, ["raft", "lock-server"], seeds=2, jobs=1).summary
+        for keys in ({}, writes)
+    )
+
+    assert isinstance(without, Comparison)
+    assert without.status == "inconclusive"
+    assert not without.best
+    assert "goal-needs-workload" in [finding.code for finding in without.findings]
+    assert with_writes.status == "pass"
+
+
+def test_work_that_no_write_can_survive_is_refused() -> None:
+    with pytest.raises(ScenarioError, match="deadline"):
+        run(workload=DATABASE | {"work": "1s"})
