@@ -105,9 +105,7 @@ class Facts:
         lengths_ns = [span.to_ns - span.from_ns for span in self.unseen_faults]
         if self.start.background_faults:
             lengths_ns.append(self.availability.to_ns)
-        # A service's write to its own server is timed only until that has read it, so a slow reply is unseen.
-        sees_replies = not set(self.start.resources) <= set(self.start.servers)
-        count = self.run.tally.ended or (self.run.writes_accepted if sees_replies else 0)
+        count = self.run.tally.ended or self.run.writes_accepted
         if not (lengths_ns and count):
             return bool(lengths_ns)
         return self.availability.to_ns / count > max(min(lengths_ns), self.start.client_timeout_ns)

@@ -126,19 +126,21 @@ def quorum_steps(facts: Facts, from_ns: int, to_ns: int) -> Iterator[ChainStep]:
 def _blocked_step(facts: Facts, from_ns: int, to_ns: int) -> ChainStep:
     """Return why nobody could be elected. Servers are named only if they were down all that time."""
     start, state = facts.start, State(facts.start)
-    down, lacks_quorum, is_cut, needs_quorum = set(start.servers), True, True, False
+    down, lacks_quorum, is_cut, needs_quorum = set(start.election_servers), True, True, False
     down_without_cuts = []  # the servers that were down whenever all the others were connected
     for at_ns, simultaneous in instants(between(facts.run.records, 0, to_ns - 1)):
         for record in simultaneous:
             state.apply(record)
         if at_ns >= from_ns:
-            running = state.running.intersection(start.servers)
+            running = state.running.intersection(start.election_servers)
             down -= running
             needs_quorum = needs_quorum or state.election.blocked == "no quorum"
-            lacks_quorum = lacks_quorum and not any(state.nodes[node].has_quorum for node in start.servers)
-            is_cut = is_cut and any(state.nodes[node].is_partitioned for node in start.servers)
+            lacks_quorum = lacks_quorum and not any(
+                state.nodes[node].has_quorum for node in start.election_servers
+            )
+            is_cut = is_cut and any(state.nodes[node].is_partitioned for node in start.election_servers)
             if not any(map(running.issuperset, state.cut)):
-                down_without_cuts.append(set(start.servers) - running)
+                down_without_cuts.append(set(start.election_servers) - running)
     if not (needs_quorum and lacks_quorum):
         key, sentence = "chain-unelectable", "no node could be elected for {duration:seconds}"
     elif down and down in down_without_cuts:  # their absence alone has cost the quorum

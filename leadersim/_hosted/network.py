@@ -10,7 +10,7 @@ from collections.abc import Callable
 from itertools import count
 from typing import TYPE_CHECKING, Any
 
-from leadersim._hosted.describe import describe
+from leadersim._hosted.describe import describe, may_answer
 from leadersim._hosted.origins import Origins
 from leadersim._hosted.requests import PendingRequests
 from leadersim._hosted.scheduler import Program
@@ -18,7 +18,7 @@ from leadersim._hosted.stdlib import patches
 from protocols.api import MS, SECOND, Handler, NodeId, message
 from protocols.common.tcp import SEND_BUFFER, Connection, Connections, Timeouts
 from sim.faults.triggers import REQUEST_SENT
-from sim.workloads.hosted_writes import Origin
+from sim.workloads.hosted_writes import Origin, WriteChecker
 
 if TYPE_CHECKING:
     from sim.engine.node import NodeHost
@@ -114,6 +114,8 @@ class SocketEndpoint:
         self.connection: Connection | None = None
         self.inbox = bytearray()
         self.origins = Origins()
+        self._unanswered: list[tuple[Origin, bytes]] = []  # what was sent to a server in `writes`
+        self.joined_ns = 0  # when it began to connect, or was accepted
         self.requests: PendingRequests | None = None  # only if something listens to them
         self.datagrams: deque[tuple[bytes, Any]] = deque()
         self.backlog: deque[SocketEndpoint] = deque()
@@ -132,6 +134,7 @@ class SocketEndpoint:
         self.connection, connection.owner = connection, self
         self.port, self.peer, self.peer_port = port, connection.peer, peer_port
         node = self.stack.host._node
+        self.joined_ns = node.now
         if connection.opener and node.trace.listeners.get(REQUEST_SENT):
             self.requests = PendingRequests(node, connection)
         self.apply_options()
@@ -174,10 +177,22 @@ class SocketEndpoint:
             if self.requests is not None:
                 self.requests.sending(data)
             origin = stack.on_send(connection.peer)
+            if origin is not None:
+                self._unanswered.append((origin, data))
+            self.origins.on_replied(stack.host._node.now)
             if stack.traced:
                 connection.send_now(Data(data, patches.caller(), describe(data, self._statements), origin))
             else:
                 connection.send_now(Data(data, origin=origin))
+
+    def end_waits(self, reply: bytes) -> None:
+        """Stop timing the requests to a server in `writes` that these bytes answer."""
+        waiting, self._unanswered = self._unanswered, []
+        for origin, request in waiting:
+            if may_answer(reply, request):
+                WriteChecker.current.end_wait(origin)
+            else:
+                self._unanswered.append((origin, request))
 
     def shut_down(self) -> None:
         """End the outgoing stream."""
@@ -215,6 +230,8 @@ class SocketEndpoint:
             self.other.broken = True
             self.shut_down()
         elif self.connection is not None:
+            if not self.connection.opened:
+                self.stack.on_connect_ended(self.peer, self.joined_ns, False)
             if self.resets_on_close:
                 self.connection.reset()
             self.stack.connections.close(self.connection)
@@ -228,6 +245,7 @@ class NetworkStack:
         self.files: dict[int, SocketEndpoint] = {}
         self.ports: dict[tuple[int, int], SocketEndpoint] = {}  # bound sockets, by type and port
         self.on_send: Callable[[str], Origin | None] = lambda node: None  # called for each TCP write
+        self.on_connect_ended: Callable[[str, int, bool], None] = lambda node, since_ns, is_open: None
         self.digest, self.traced = host._node.trace.digest, host._node.trace.level == "full"
         self.connections = _SocketConnections(self)
         self.handlers: dict[type, Handler] = {Datagram: self._on_datagram}
@@ -261,7 +279,7 @@ class _SocketConnections(Connections):
     """Connections whose events change the state of sockets, which the program's threads then look at."""
 
     def __init__(self, sockets: NetworkStack) -> None:
-        super().__init__(sockets.host, self._buffer, self._set_error, opened=self._add_to_backlog)
+        super().__init__(sockets.host, self._buffer, self._set_error, opened=self._on_established)
         self._sockets = sockets
 
     def accepts(self, peer: NodeId, service: str) -> bool:
@@ -288,8 +306,9 @@ class _SocketConnections(Connections):
     def on_end_of_stream(self, connection: Connection) -> None:
         connection.owner.eof = True
 
-    def _add_to_backlog(self, connection: Connection) -> None:
+    def _on_established(self, connection: Connection) -> None:
         if connection.opener:
+            self._sockets.on_connect_ended(connection.peer, connection.owner.joined_ns, True)
             return
         listener = self._sockets.ports[socket.SOCK_STREAM, int(connection.service)]
         accepted = SocketEndpoint(self._sockets)
@@ -302,6 +321,7 @@ class _SocketConnections(Connections):
         if requests is not None and not requests.receives(packet.data):
             return
         connection.owner.inbox += packet.data
+        connection.owner.end_waits(packet.data)
         if packet.origin is not None:
             connection.owner.origins.arrived(packet.origin, packet.data)
         patches.last_sender = packet.line

@@ -1,4 +1,7 @@
-"""Tells a server that is listed in `writes` where the request that it is executing comes from."""
+"""Tells a server that is listed in `writes` where the request that it is executing comes from.
+
+The sender waits for such a request until its reply arrives, which decides the availability of the service.
+"""
 
 from __future__ import annotations
 
@@ -21,6 +24,8 @@ class Origins:
         self._speaks_http = False
         self._offset = 0  # in the first of `_unread`
         self.reports_changes = False  # if not, all that the server reads is taken for a write
+        self._owes_reply = False  # to a write over HTTP
+        self._replied_ns = -1
 
     def arrived(self, origin: Origin, data: bytes) -> None:
         """Note the bytes of one send."""
@@ -35,14 +40,30 @@ class Origins:
             self.current, data = self._unread[0]
             taken = min(left, len(data) - self._offset)
             if not self._offset:
-                WriteChecker.current.on_received(self.current)
-                if not self.reports_changes and self._begins_write(data):
-                    WriteChecker.current.on_executed(program().id, self.current, is_certain=False)
+                self._begin_request(self.current, data)
             left, self._offset = left - taken, self._offset + taken
             if self._offset == len(data):
                 self._unread.popleft()
                 self._offset = 0
         return size
+
+    def _begin_request(self, origin: Origin, data: bytes) -> None:
+        checker = WriteChecker.current
+        if not self.reports_changes and self._begins_write(data):
+            checker.on_executed(program().id, origin, is_certain=False)
+            self._owes_reply = self._speaks_http
+        read_ns = checker.world.now
+
+        def excuse_silence(_: object) -> None:
+            # Executing takes no time, so this request has no reply, or blocks on purpose as BLPOP does.
+            if self._replied_ns < read_ns and not self._owes_reply:
+                checker.end_wait(origin)
+
+        checker.world.kernel.call_at(read_ns + 1, excuse_silence)
+
+    def on_replied(self, now_ns: int) -> None:
+        """Note that the server has written to the connection."""
+        self._replied_ns, self._owes_reply = now_ns, False
 
     def _begins_write(self, data: bytes) -> bool:
         """Return whether a send counts as a write. The body of an HTTP request may be a send of its own."""

@@ -14,6 +14,7 @@ import traceback
 import weakref
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager, suppress
+from functools import partial
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
@@ -103,6 +104,7 @@ class HostedProcess:
         self._stores = {peer: name for name in hosts for peer in names.find(name, host.id)}
         if hosts:
             stack.on_send = self._on_send
+            stack.on_connect_ended = partial(WriteChecker.current.on_connect_ended, host.id)
 
     @property
     def handlers(self) -> dict[type, Handler]:
@@ -311,7 +313,7 @@ class HostedProcess:
             self._has_other_peers = True
             return None
         origin = self._origin(self._stores[peer])
-        WriteChecker.current.on_sent(origin)
+        WriteChecker.current.begin_wait(origin.node, origin.sent_at_ns)
         return origin
 
     def _refuse_election_at_store(self) -> None:

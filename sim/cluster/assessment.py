@@ -32,8 +32,8 @@ class Assessor:
         # The view shares the collections that `apply` updates.
         self.view = ClusterView(
             start.contenders,
-            start.servers,
-            [set(start.servers)],
+            start.election_servers,
+            [set(start.election_servers)],
             state.running,
             self._blocked,
             cut=state.cut,
@@ -46,7 +46,7 @@ class Assessor:
             return False
         self._state.apply(record)
         match record:
-            case MembersChanged():
+            case MembersChanged() if record.node not in self._state.start.resources:
                 self.view.voters = [set(voters) for voters in (record.voters, record.outgoing) if voters]
             case DiskBlocked(blocked=True):
                 self._blocked.add(record.node)

@@ -12,7 +12,7 @@ from sim.faults.network import around
 from sim.scenario.model import Liveness
 from sim.syntax.quantities import write_duration
 from sim.syntax.selectors import Nodes, Selector, SelectorContext, resolve, spread_to_machines
-from sim.trace.records import GAVE_UP, Led, Served
+from sim.trace.records import GAVE_UP, Led, Served, get_start
 from sim.trace.wording import join_words
 
 
@@ -134,13 +134,12 @@ class LivenessPhase:
         may still be using must have its majority.
         """
         world = self._world
-        voters = [set(members) for known in self._voters.values() for members in known] or [
-            set(world.servers)
+        servers = get_start(world.trace.events).election_servers
+        voters = [set(members) for node in servers for members in self._voters.get(node, ())] or [
+            set(servers)
         ]
         available = set(world.nodes) - set(self._unavailable)
-        return world.quorum_rules.must_recover(
-            ClusterView(world.contenders, world.servers, voters, available)
-        )
+        return world.quorum_rules.must_recover(ClusterView(world.contenders, servers, voters, available))
 
     def _resolve(self, selector: Selector | None, named: Nodes = ()) -> Nodes:
         """Return the nodes that are not healed. "another follower" excludes those in `named`."""

@@ -60,15 +60,24 @@ class WriteChecker(AnomalyChecker):
     def _on_led(self, node: NodeId, term: int) -> None:
         self._led_at_ns.setdefault(term, self.world.now)
 
-    def on_sent(self, origin: Origin) -> None:
-        """Begin to time a request to a server, unless the calls of functions decide the availability."""
-        if not self._has_functions:
-            self.world.trace.emit("store_requested_once", origin.node, origin.sent_at_ns)
+    def begin_wait(self, node: NodeId, since_ns: int) -> None:
+        """Note that a node waits for a server, unless the calls of functions decide the availability.
 
-    def on_received(self, origin: Origin) -> None:
-        """Note that a server has read a request."""
+        If the program gives up, the wait continues until a later request is answered.
+        """
+        if not self._has_functions:
+            self.world.trace.emit("store_requested", node, since_ns, since_ns - self.world.now)
+
+    def end_wait(self, origin: Origin) -> None:
+        """Note that the reply to a request has arrived, or that none is due."""
         if not self._has_functions:
             self.world.trace.emit("store_confirmed", origin.node, origin.sent_at_ns)
+
+    def on_connect_ended(self, node: NodeId, server: NodeId, since_ns: int, is_open: bool) -> None:
+        """Count a failed or late attempt to connect to a listed server as a part of the next request."""
+        is_timely = is_open and self.world.now - since_ns <= self.world.scenario.client_timeout_ns
+        if server in self.world.group.resources and not is_timely:
+            self.begin_wait(node, since_ns)
 
     def on_executed(self, server: NodeId, origin: Origin, is_certain: bool = True) -> None:
         """Judge a request that has changed a server's data.

@@ -30,7 +30,7 @@ from protocols.etcd.service import EtcdService
 from protocols.etcd.store import EtcdMachine
 from protocols.raft import server_role
 from protocols.raft.service import Proposal
-from sim.workloads.hosted_writes import Origin, WriteChecker
+from sim.workloads.hosted_writes import Origin
 
 PORT = "2379"
 VERSION = "3.5.10"
@@ -358,7 +358,6 @@ class Gateway(EtcdService):
         connection.owner = connection.owner or GatewayClient(connection, self)
         if payload.origin is not None:
             connection.owner.origin = payload.origin
-            WriteChecker.current.on_received(payload.origin)
         connection.owner.http.receive(payload.data)
 
     def _on_closed(self, connection: Connection) -> None:

@@ -33,7 +33,6 @@ from protocols.zookeeper.parameters import ZooKeeperParameters
 from protocols.zookeeper.server import QuorumPeer
 from protocols.zookeeper.service import ClientService
 from protocols.zookeeper.tree import Outcome
-from sim.workloads.hosted_writes import WriteChecker
 
 PORT = "2181"
 PING, AUTHENTICATION, SET_WATCHES = 11, 100, 101
@@ -225,8 +224,6 @@ class WirePeer(QuorumPeer):
             self.connections.close(connection)
             self.service.on_closed(client)
         else:
-            if packet.origin is not None:
-                WriteChecker.current.on_received(packet.origin)
             for request in client.packets(packet.data):
                 if type(request) is Call and request.operation[0] in WRITES:
                     PROPOSALS.add(request.operation, packet.origin)

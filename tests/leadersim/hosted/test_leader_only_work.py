@@ -8,6 +8,7 @@ import pytest
 
 import leadersim
 from leadersim.errors import UserError
+from protocols.api import SECOND
 from sim.trace.records import AnomalyDetected, Led
 from tests.leadersim.hosted.cases import jobs
 
@@ -222,3 +223,34 @@ def test_a_run_without_any_listed_write_says_so() -> None:
     result = run("stores:SLOW_BATCH", {"writes": False})
 
     assert "nothing-written" in {finding.code for finding in result.summary.findings}
+
+
+@pytest.mark.parametrize("kind", ["redis", "postgres", "etcd", "kubernetes", "zookeeper", "own", "impatient"])
+def test_slow_replies_of_a_listed_server_are_downtime(kind: str) -> None:
+    """They are slow for 4 s. The last slow one arrives up to 2 s later."""
+    slow = {"at": "7s", "degrade": {"from": "servers", "to": "n1", "latency": "2s"}, "for": "4s"}
+    spec = "REDIS" if kind == "impatient" else kind.upper()
+    result = run(f"steady_writes:{spec}", {"kind": kind}, faults=[slow], expect={"downtime": "< 1s"})
+
+    assert 3.8 <= (result.metrics["downtime"] or 0) <= 6
+    assert result.verdict.status == "fail"
+
+
+def test_a_server_that_takes_two_seconds_for_a_write_serves_nobody() -> None:
+    result = run("steady_writes:SLOW", {"kind": "own"})
+
+    assert result.metrics["availability"] == pytest.approx(0, abs=0.2)
+
+
+@pytest.mark.parametrize(("spec", "kind"), [("REDIS", "blocking"), ("OWN", "one_way")])
+def test_a_request_that_blocks_on_purpose_or_has_no_reply_is_not_downtime(spec: str, kind: str) -> None:
+    assert run(f"steady_writes:{spec}", {"kind": kind}).metrics["downtime"] == 0
+
+
+@pytest.mark.parametrize("kind", ["redis", "etcd"])
+def test_a_listed_server_is_no_part_of_the_quorum(kind: str) -> None:
+    """The lock is on s1, and the store begins at s2."""
+    faults = [{"at": "6s", "isolate": "s2", "for": "1s"}, {"at": "10s", "isolate": "s1", "for": "2s"}]
+    result = run(f"steady_writes:{kind.upper()}", {"kind": kind}, faults=faults)
+
+    assert result.metrics.facts.timeline.blocked == [(10 * SECOND, 12 * SECOND)]
