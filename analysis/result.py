@@ -51,12 +51,6 @@ if TYPE_CHECKING:
 _DEPTH_MAX = 64
 CLOSE_UP = "close-up.json"
 EVENTS_MAX = 10
-_FENCE = "Let the store check fencing tokens: --set workload.fenced=true"
-_FENCE_THE_SERVICE = (
-    "Stop working at a deadline on the monotonic clock. For writes that are already on their way by then, "
-    "let the store check a fencing token, name it with `leading(token=...)`, "
-    "and add --set workload.fenced=true"
-)
 _ALWAYS_RECORDED = frozenset(get_args(TraceEvent))
 
 
@@ -283,10 +277,7 @@ class Result(Run, Displayed):
         blocks += events_table(self.metrics.facts, None if verbose else EVENTS_MAX)
         if verbose:
             blocks += of_one_run(self.metrics, self.verdict)
-        steps = list(answer.steps)
-        if remedy := usual_remedy(self):
-            steps.insert(0, Step("fix", remedy))
-        steps += year_steps(self.summary, self.scenario)
+        steps = [*answer.steps, *year_steps(self.summary, self.scenario)]
         return replace(answer, blocks=blocks, steps=steps)
 
     def _repr_html_(self) -> str:
@@ -374,18 +365,6 @@ class Result(Run, Displayed):
         write_text(directory / "result.json", json.dumps(saved, indent=2, allow_nan=False) + "\n")
         write_text(directory / CLOSE_UP, json.dumps(self.close_up, default=str) + "\n")
         write_jsonl(directory / TRACE_FILE, records)
-
-
-def usual_remedy(result: Result) -> str:
-    """Return the advice that is known to prevent the harm of a run without any search, or ""."""
-    if not result.metrics["stale_writes"] or get_start(result.records).fenced:
-        return ""
-    is_service = result.scenario is not None and result.scenario.protocol.spec.is_service
-    remedy = _FENCE_THE_SERVICE if is_service else _FENCE
-    if result.verdict.status == "unsafe_as_expected":
-        # The file expects the harm, so it would fail once that is gone.
-        return f'{remedy} --set "expect={{}}"'
-    return remedy
 
 
 def year_steps(summary: Summary, scenario: Scenario | None) -> list[Step]:

@@ -1077,7 +1077,7 @@ unsafe-timers:
 no-stable-leader:
   severity: error
   title: no stable leader
-  one: Even before any fault, over a tenth of the runs kept no leader. Raise the timeouts.
+  one: Even before any fault, over a tenth of the runs kept no leader.
   about: >-
     The timeouts are too short for the network or the disks, so there are no figures, and no requirement is
     met.

@@ -96,7 +96,6 @@ def incident_page(
     analysis: Analysis | None = None,
     *,
     replay: str = "",
-    remedy: str = "",
 ) -> Answer:
     """Return the page of a run.
 
@@ -106,11 +105,10 @@ def incident_page(
         details: Further folded sections.
         analysis: What `explain` has found out, if it has been asked.
         replay: The command that repeats the run, if there is one.
-        remedy: What is known to prevent its harm without a search, if anything.
     """
     metrics, facts, findings = picture.metrics, picture.metrics.facts, answer.findings
     if analysis is None:
-        prevention = list(_without_search(facts, findings, replay, remedy))
+        prevention = list(_without_search(facts, findings, replay))
     else:
         prevention = list(analysis.prevention)
         details = [*analysis.details, *details]
@@ -272,13 +270,11 @@ def _in_own_names(finding: Finding, metrics: Metrics) -> str:
 # What would have prevented it -----------------------------------------------------------------------
 
 
-def _without_search(facts: Facts, findings: Sequence[Finding], replay: str, remedy: str) -> Iterator[Block]:
-    """Yield the usual remedy, if the run knows one, and the command that searches for others."""
+def _without_search(facts: Facts, findings: Sequence[Finding], replay: str) -> Iterator[Block]:
+    """Yield the command that searches for a remedy. One that was not tried may not help, so none is named."""
     if not facts.outages and not any(map(_is_harm, findings)):
         yield Paragraph("This run had no outage, and no harm whose cause could be searched for.")
         return
-    if remedy:
-        yield Paragraph(f"The usual remedy is this. {remedy}")
     text = "No change was tested for this page."
     if replay:
         yield Paragraph(

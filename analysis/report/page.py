@@ -27,7 +27,7 @@ from analysis.render import (
 )
 from analysis.render.lanes.element import close_up_of
 from analysis.report.incident import Analysis, incident_page
-from analysis.result import Result, usual_remedy
+from analysis.result import Result
 from analysis.summary.details import of_one_run
 from analysis.summary.events import events_table
 from analysis.summary.figures import has_slow_failover
@@ -83,7 +83,7 @@ def of_only_run(sweep: Sweep, analysis: Analysis | None = None) -> Answer | None
         close_up = close_up_of(analysis.traced, None) | {"excerpts": []}
     picture = Lanes(run.metrics, close_up)
     details = [*_details(run), *_settings(sweep, summary)]
-    return incident_page(picture, answer, details, analysis, replay=run.replay, remedy=usual_remedy(run))
+    return incident_page(picture, answer, details, analysis, replay=run.replay)
 
 
 def _comparison(sweep: Sweep, comparison: Comparison) -> Iterator[Answer]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import shlex
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from copy import copy
@@ -388,13 +387,6 @@ class Summary(Runs, Displayed):
 
     def _steps(self) -> Iterator[Step]:
         deciding, replay = self.deciding, self.replay(self.worst_seed)
-        # Beside harm, this would seem to be its remedy. The warning of the rule has the values too.
-        if self.status == "pass":
-            settings = (
-                setting for rule in self._notices if rule.is_broken_rule for setting in rule.fields["set"]
-            )
-            if flags := " ".join(f"--set {shlex.quote(setting)}" for setting in dict.fromkeys(settings)):
-                yield Step("fix", f"Keep to the rules of {self.protocol}: {flags}")
         if deciding is not None and deciding.seed is None:  # no single run shows it, as with a percentile
             return
         if replay and (not self.ok or (deciding is not None and self.runs > 1)):

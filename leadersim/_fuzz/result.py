@@ -270,7 +270,7 @@ class FuzzResult(Displayed):
             conclusion, steps = Conclusion("fail", LABELS["fail"], text), self._next_steps()
             has_raised = any("exception" in each.fields for each in self.failures[0].findings)
             if not (self.stats.elections or has_raised):
-                steps.insert(0, Step("fix", "No copy ever led. Does `main` reach its call of `leading`?"))
+                steps.insert(0, Step("next", "No copy ever led. Does `main` reach its call of `leading`?"))
         else:
             blocks = [*self._shown_counterexample(), *self._skipped()]
             conclusion = Conclusion(

@@ -224,13 +224,3 @@ def test_a_wait_for_a_reply_must_outlast_the_round_trip(protocol: dict[str, str]
     assert rule.fields["parameters"] == [name]
     assert broken(mended) == []
     assert [bool(leadersim.run(each).leaderships.size) for each in (scenario, mended)] == [False, True]
-
-
-def test_the_fix_of_a_rule_is_not_offered_as_the_fix_of_a_failure() -> None:
-    protocol = {"name": "etcd-cluster"}
-    passed, failed = (
-        leadersim.run(far_apart(protocol, duration="5s", **more))
-        for more in ({}, {"expect": {"leader_changes": 7}})
-    )
-
-    assert ["election_timeout=3s" in str(each._answer().steps) for each in (passed, failed)] == [True, False]
