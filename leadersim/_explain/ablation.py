@@ -1,8 +1,9 @@
 """Explains a failure by ablation: which faults are necessary for it, and which settings prevent it.
 
 Every answer comes from simulation. The scenario is rerun, under the same seeds, without each fault, without
-groups of faults, without each fault class, and with each candidate mitigation. No number of runs
-proves that a failure is gone, so each such result comes with the number of runs that did not have it.
+groups of faults, without each fault class, and with each candidate mitigation. Settings of the environment,
+such as `clocks.drift`, count as faults. No number of runs proves that a failure is gone, so each such result
+comes with the number of runs that did not have it.
 """
 
 from __future__ import annotations
@@ -18,8 +19,15 @@ from analysis.summary.findings import disqualification
 from leadersim._cases.editing import Case, put
 from leadersim._explain.failure import FailureSignature
 from leadersim._explain.fault_classes import FAULT_CLASSES, FaultClass
-from leadersim._explain.injected import delayed, injected_faults, room_to_shift, without_injected
-from leadersim._explain.mitigations import Mitigation, fence, mitigations, priced
+from leadersim._explain.injected import (
+    InjectedFault,
+    delayed,
+    injected_faults,
+    room_to_shift,
+    without_injected,
+)
+from leadersim._explain.mitigations import Mitigation, choose_stretch, fence, mitigations, priced
+from leadersim._explain.stretching import stretch_faults
 from leadersim._run.loading import from_dict
 from leadersim._run.single import run
 from leadersim._sweep.pools import Pool
@@ -39,6 +47,8 @@ _GOLDEN = (5**0.5 - 1) / 2
 """The golden ratio. The fractional parts of its first multiples are spread evenly between 0 and 1."""
 CHANCE = 0.02
 """The highest probability with which a variant that has no effect may pass all its runs by chance."""
+STRETCHED_FAILURES = 4
+"""Stretched faults are tried until the unchanged scenario would have failed this often."""
 CONFIRMING_FAILURES = 60
 """If there is time, a variant is run until the unchanged scenario would have failed this often.
 
@@ -75,11 +85,15 @@ class Diagnosis:
         runs: How many seeds were used.
         failures: How many of them fail with the unchanged scenario.
         significant: Whether they are so many that a variant without failures is unlikely to be chance.
+        faults: The faults that were left out, which are the first of `injected_faults`. They include the
+            settings of the environment only if the failure depends on these.
         ablations: The result for each single fault, followed by those for groups of faults.
         fault_classes: Up to two fault classes without which no run failed, with the number of those runs.
         other_classes: The names of the fault classes whose removal did not prevent the failure.
         untested_classes: Those left untested, for lack of time or of failures, or after two were found.
         mitigations: Up to two settings with which no run failed, the best first, with the number of runs.
+        stopgaps: The settings that only outlast these faults, each with the factor by which the faults were
+            stretched when the failure returned.
         tried: The candidate mitigations that were tried.
         untried: Those that were not, for lack of time or after two were found.
         shift_ns: By how much, at most, the faults were delayed with other seeds.
@@ -89,11 +103,13 @@ class Diagnosis:
     runs: int
     failures: int
     significant: bool
+    faults: tuple[InjectedFault, ...]
     ablations: tuple[Ablation, ...]
     fault_classes: Mapping[FaultClass, int]
     other_classes: tuple[str, ...]
     untested_classes: tuple[str, ...]
     mitigations: Mapping[Mitigation, int]
+    stopgaps: Mapping[Mitigation, int]
     tried: tuple[Mitigation, ...]
     untried: tuple[Mitigation, ...]
     shift_ns: int = 0
@@ -104,9 +120,22 @@ class Diagnosis:
         return tuple(ablation for ablation in self.ablations if ablation.necessary)
 
     @property
+    def causes(self) -> list[InjectedFault]:
+        """The faults that are necessary, or belong to a necessary group."""
+        return [self.faults[index] for index in sorted(_find_needed(self.ablations))]
+
+    @property
     def irrelevant(self) -> frozenset[int]:
         """The indexes of the faults without all of which the failure persists."""
-        return frozenset(fault for each in self.ablations if each.irrelevant for fault in each.faults)
+        return _find_irrelevant(self.ablations)
+
+
+def _find_needed(ablations: Iterable[Ablation]) -> frozenset[int]:
+    return frozenset(fault for ablation in ablations if ablation.necessary for fault in ablation.faults)
+
+
+def _find_irrelevant(ablations: Iterable[Ablation]) -> frozenset[int]:
+    return frozenset(fault for ablation in ablations if ablation.irrelevant for fault in ablation.faults)
 
 
 def diagnose(
@@ -128,26 +157,34 @@ def diagnose(
     """
     end_s = work_s() + budget_s
     reruns = _Reruns(case, signature, budget_s * 2 / 3, budget_s / 12, pool or Pool())
-    faults = _faults(reruns, case, end_s)
+    faults = [fault for fault in injected_faults(case) if not fault.setting]
+    ablations = _ablate(reruns, len(faults), end_s)
+    left_s = end_s - work_s()
+    if _depends_on_environment(reruns, case, _find_irrelevant(ablations)):
+        faults = injected_faults(case)
+        ablations = _ablate(reruns, len(faults), work_s() + budget_s)
+    end_s = work_s() + left_s  # the settings must not displace the other experiments
+    needed = _find_needed(ablations)
     # If a necessary fault broke an assumption of the protocol, that fault is explanation enough.
-    unexplained = signature.is_bug or not any(ablation.necessary for ablation in faults)
+    unexplained = signature.is_bug or not needed
     fault_classes, others, untested = _fault_classes(reruns, case, end_s) if unexplained else ({}, (), ())
     # Ruling out a rare failure takes many runs, so mitigations also get the budget that is left.
-    needed = {fault for ablation in faults if ablation.necessary for fault in ablation.faults}
     candidates = [replace(each, is_likely=True) for each in likely] + mitigations(from_dict(case), needed)
-    effective, tried, untried = _mitigations(
-        reruns, case, tolerated, candidates, max(budget_s / 3, end_s - work_s())
+    effective, stopgaps, tried, untried = _mitigations(
+        reruns, case, ablations, tolerated, candidates, max(budget_s / 3, end_s - work_s())
     )
     return Diagnosis(
         signature,
         len(reruns.seeds),
         len(reruns.failing),
         reruns.significant,
-        faults,
+        tuple(faults),
+        ablations,
         fault_classes,
         others,
         untested,
         effective,
+        stopgaps,
         tried,
         untried,
         reruns.shift_ns,
@@ -165,7 +202,9 @@ class _Reruns:
         self, case: Case, signature: FailureSignature, budget_s: float, confirming_s: float, pool: Pool
     ) -> None:
         self.signature, self._case, self._confirming_s, self._pool = signature, case, confirming_s, pool
-        start_s, variants = work_s(), 3 + len(injected_faults(case))  # baseline and two fault classes
+        self._failures_without: dict[frozenset[int], int] = {}
+        faults = [fault for fault in injected_faults(case) if not fault.setting]
+        start_s, variants = work_s(), 3 + len(faults)  # baseline and two fault classes
         # A bug, or one particular outage, may depend on the exact timing, so its faults are not shifted.
         self.shift_ns = 0 if signature.is_bug or signature.period_ns else room_to_shift(case)
         self.failing: list[int] = []
@@ -198,9 +237,25 @@ class _Reruns:
         times = self._pool.map(self.signature.occurs_at, (self._with_seed(case, seed) for seed in seeds))
         return (at_ns is not None for at_ns in times)
 
-    def count_failures(self, case: Case, limit: int | None = None) -> int:
-        """Return how many seeds fail with a variant. Counting stops at `limit`."""
-        return sum(islice(filter(None, self._fails(case, self.seeds)), limit))
+    def count_failures_without(self, faults: frozenset[int], limit: int | None = None) -> int:
+        """Return how many seeds fail without some of the `injected_faults`. Counting may stop at `limit`."""
+        if faults in self._failures_without:
+            return self._failures_without[faults]
+        outcomes = self._fails(without_injected(self._case, faults), self.seeds)
+        failures = sum(islice(filter(None, outcomes), limit))
+        if failures != limit:
+            self._failures_without[faults] = failures
+        return failures
+
+    def fails_if_stretched(self, case: Case, factor: int) -> bool:
+        """Return whether a variant fails with any seed once its faults are stretched by a factor."""
+        signature = self.signature
+        if signature.period_ns is not None:
+            from_ns, to_ns = signature.period_ns
+            signature = replace(signature, period_ns=(factor * from_ns, factor * to_ns))
+        runs = STRETCHED_FAILURES * len(self.seeds) // max(1, len(self.failing))
+        cases = (stretch_faults(self._with_seed(case, seed), factor) for seed in self.seeds[:runs])
+        return any(at_ns is not None for at_ns in self._pool.map(signature.occurs_at, cases))
 
     def are_fewer(self, left: int) -> bool:
         """Return whether `left` failures are significantly fewer than those of the unchanged scenario."""
@@ -257,15 +312,28 @@ def _is_advisable(signature: FailureSignature, tolerated: Collection[str], case:
     return disqualification(run(case, seed=case["seed"]).summary.findings, tolerated) is None
 
 
-def _faults(reruns: _Reruns, case: Case, end_s: float) -> tuple[Ablation, ...]:
-    """Ablate each fault, and then groups of those that are not necessary by themselves.
+def _depends_on_environment(reruns: _Reruns, case: Case, irrelevant: frozenset[int]) -> bool:
+    """Return whether the failure is gone without all settings of the environment.
+
+    Most are harmless, which a few runs show. The `irrelevant` faults are left out too, because one of them
+    may take the place of a setting.
+    """
+    settings = {index for index, fault in enumerate(injected_faults(case)) if fault.setting}
+    # Any change of the random draws can make a few rare failures disappear.
+    is_too_rare = not reruns.significant and 2 * len(reruns.failing) < len(reruns.seeds)
+    if not settings or is_too_rare:
+        return False
+    return reruns.are_gone(reruns.count_failures_without(irrelevant | settings, reruns.too_many))
+
+
+def _ablate(reruns: _Reruns, fault_count: int, end_s: float) -> tuple[Ablation, ...]:
+    """Ablate each of the first faults, and then groups of those that are not necessary by themselves.
 
     Faults can substitute for each other, so removing one at a time cannot show that they are irrelevant.
     """
 
-    @cache
     def ablate(faults: frozenset[int]) -> Ablation:
-        left = reruns.count_failures(without_injected(case, faults))
+        left = reruns.count_failures_without(faults)
         unchanged = 2 * left > len(reruns.failing) and not reruns.are_fewer(left)
         return Ablation(tuple(sorted(faults)), left, reruns.are_gone(left), unchanged)
 
@@ -276,9 +344,9 @@ def _faults(reruns: _Reruns, case: Case, end_s: float) -> tuple[Ablation, ...]:
             return ablate(faults).necessary
         if work_s() > end_s:
             return None
-        return reruns.are_gone(reruns.count_failures(without_injected(case, faults), reruns.too_many))
+        return reruns.are_gone(reruns.count_failures_without(faults, reruns.too_many))
 
-    singles = [ablate(frozenset({index})) for index in range(len(injected_faults(case)))]
+    singles = [ablate(frozenset({index})) for index in range(fault_count)]
     rest = frozenset(single.faults[0] for single in singles if not single.necessary)
     groups: list[frozenset[int]] = []
 
@@ -336,19 +404,24 @@ def _fault_classes(
 
 
 def _mitigations(
-    reruns: _Reruns, case: Case, tolerated: Collection[str], candidates: Sequence[Mitigation], budget_s: float
-) -> tuple[dict[Mitigation, int], tuple[Mitigation, ...], tuple[Mitigation, ...]]:
-    """Return the first two candidates with which no run fails, those tried, and those left."""
+    reruns: _Reruns,
+    case: Case,
+    ablations: Sequence[Ablation],
+    tolerated: Collection[str],
+    candidates: Sequence[Mitigation],
+    budget_s: float,
+) -> tuple[dict[Mitigation, int], dict[Mitigation, int], tuple[Mitigation, ...], tuple[Mitigation, ...]]:
+    """Return the first two candidates with which no run fails, the stopgaps, those tried, and those left."""
     end_s, scenario = work_s() + budget_s, from_dict(case)
     fences = [each.settings for each in fence(scenario)]
     if reruns.signature.period_ns:  # fencing shortens no outage
         candidates = [each for each in candidates if each.settings not in fences]
     effective: dict[Mitigation, int] = {}
+    stopgaps: dict[Mitigation, int] = {}
     tried: dict[tuple[str, ...], Mitigation] = {}
     untried = []
     for mitigation in candidates:
-        # A change that goes further than one that is enough only costs more.
-        if mitigation.settings in tried or any({*each.paths} <= {*mitigation.paths} for each in effective):
+        if mitigation.settings in tried or _goes_further(mitigation, effective, stopgaps):
             continue
         if len(effective) == 2:
             untried.append(mitigation)
@@ -356,9 +429,8 @@ def _mitigations(
         # Fencing cannot make a fault miss its target, so a missed fault does not count against it.
         allowed = {*tolerated, "fault-missed"} if mitigation.settings in fences else tolerated
         is_advisable = partial(_is_advisable, reruns.signature, allowed)
-        own_end_s = end_s
-        if mitigation.is_likely:
-            own_end_s = inf if reruns.needed <= UNBUDGETED_RUNS_MAX else work_s() + budget_s
+        likely_end_s = inf if reruns.needed <= UNBUDGETED_RUNS_MAX else work_s() + budget_s
+        own_end_s = likely_end_s if mitigation.is_likely else end_s
         try:
             runs = reruns.runs_without_failure(changed(case, *mitigation.settings), is_advisable, own_end_s)
         except Exception:  # the setting is refused, or the protocol raises with it
@@ -367,9 +439,31 @@ def _mitigations(
             untried.append(mitigation)
             continue
         tried[mitigation.settings] = mitigation
-        if runs:
+        if not runs:
+            continue
+        factor = choose_stretch(mitigation, scenario, _find_needed(ablations))
+        # An irrelevant fault might do a harm of its own if it were longer.
+        variant = without_injected(changed(case, *mitigation.settings), _find_irrelevant(ablations))
+        start_s = work_s()
+        try:
+            is_stopgap = factor > 1 and reruns.fails_if_stretched(variant, factor)
+        except Exception:  # the longer run exceeds a limit or raises, so the trial is incomplete
+            untried.append(tried.pop(mitigation.settings))
+            continue
+        end_s += work_s() - start_s  # these long runs must not displace other candidates
+        if is_stopgap:
+            stopgaps[priced(mitigation, scenario)] = factor
+        else:
             effective[priced(mitigation, scenario)] = runs
-    return effective, tuple(tried.values()), tuple(untried)
+    return effective, stopgaps, tuple(tried.values()), tuple(untried)
+
+
+def _goes_further(
+    mitigation: Mitigation, effective: Iterable[Mitigation], stopgaps: Iterable[Mitigation]
+) -> bool:
+    """Return whether a candidate only adds cost to a change that is enough, or lengthens a stopgap."""
+    earlier = [*effective, *stopgaps] if mitigation.delays_failover else effective
+    return any({*change.paths} <= {*mitigation.paths} for change in earlier)
 
 
 def changed(case: Case, *settings: str) -> Case:

@@ -41,6 +41,7 @@ def blame_for(case: Case, diagnosis: Diagnosis) -> Blame | None:
             return Blame.DEADLINE
     if broken_rules(protocol.spec, protocol.parameters):
         return Blame.UNSAFE_SETTINGS
-    if signature.name in LIVENESS and signature.name not in COUNT_WITHOUT_FAULTS and not diagnosis.necessary:
+    needs_a_fault = any(not cause.setting for cause in diagnosis.causes)
+    if signature.name in LIVENESS and signature.name not in COUNT_WITHOUT_FAULTS and not needs_a_fault:
         return Blame.SETTINGS_OR_BUG
     return Blame.BUG

@@ -16,7 +16,8 @@ from analysis.measures.election_time import LeaderChange
 from analysis.measures.facts import Facts
 from analysis.measures.outages import Outage
 from analysis.measures.split_brain import SplitBrain
-from leadersim._explain.circumstances import fault_steps, quorum_steps, unlisted_steps
+from leadersim._explain.circumstances import fault_steps, quorum_steps, tell_environment, unlisted_steps
+from leadersim._explain.injected import InjectedFault
 from leadersim._explain.narration import is_minor, leaders_at, narration
 from leadersim._explain.raw_steps import late_messages, leading_to
 from leadersim._explain.step import ChainStep, chain_step
@@ -59,11 +60,14 @@ class _Incident:
     culprit: str = ""
 
 
-def causal_chain(run: Run, subject: Subject, irrelevant: Collection[int] = ()) -> list[ChainStep]:
+def causal_chain(
+    run: Run, subject: Subject, irrelevant: Collection[int] = (), causes: Sequence[InjectedFault] = ()
+) -> list[ChainStep]:
     """Return the steps that led to `subject` in time order, including the raw ones.
 
     `run` must have a full trace. `subject` may come from a run of the same scenario and seed at any level.
     The entries of `faults:` with the indexes in `irrelevant` are told only if they last into the incident.
+    Settings of the environment are told only if they are among the `causes`.
     """
     if run.level != "full":
         raise ValueError(f"a causal chain needs a full trace, and this run has the level {run.level}")
@@ -88,7 +92,9 @@ def causal_chain(run: Run, subject: Subject, irrelevant: Collection[int] = ()) -
     first = {each.at_ns: each.position for each in reversed(events)}
     raw = _distinct(_raw_steps(facts, traffic, incident))
     raw = [replace(each, position=first.get(each.at_ns, each.position)) for each in raw]
-    return sorted([*leaders, *_distinct(faults), *raw, *events, *incident.harm], key=_ORDER)
+    actors = {step.fields["node"] for step in (*leaders, *events) if "node" in step.fields}
+    environment = _distinct(tell_environment(facts, causes, actors, incident.to_ns))
+    return sorted([*environment, *leaders, *_distinct(faults), *raw, *events, *incident.harm], key=_ORDER)
 
 
 def _incident(facts: Facts, traffic: Traffic, subject: Subject) -> _Incident:

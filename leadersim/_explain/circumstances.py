@@ -1,11 +1,12 @@
-"""The steps of a chain that the protocol did not take: faults, and the times without a quorum."""
+"""The steps of a chain that the protocol did not take: faults, the environment, and lost quorums."""
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from dataclasses import replace
 
+from analysis.formatting import format_duration
 from analysis.measures.facts import Facts
 from analysis.measures.fault_history import FaultSpan
 from analysis.measures.interruptions import Interruption
@@ -17,11 +18,12 @@ from analysis.render.faults import (
     find_untold_cuts,
     is_told_by,
 )
+from leadersim._explain.injected import InjectedFault
 from leadersim._explain.step import ChainStep, chain_step
 from leadersim._explain.traffic import between
 from protocols.api import SECOND
 from sim.trace.cluster_state import State
-from sim.trace.records import Crashed, FaultStarted, Paused, Resumed, Started
+from sim.trace.records import ClockRead, Crashed, FaultStarted, Paused, Resumed, Started
 from sim.trace.wording import join_words
 
 MAX_OCCURRENCES = 2
@@ -102,6 +104,41 @@ def _tell_end(span: FaultSpan) -> ChainStep:
     duration = (at_ns - fault.at_ns) / SECOND
     sentence = "the {noun} ended after {duration:seconds}"
     return chain_step(at_ns, "chain-fault-ended", sentence, noun=fault.noun, duration=duration)
+
+
+def tell_environment(
+    facts: Facts, causes: Iterable[InjectedFault], nodes: Collection[str], to_ns: int
+) -> Iterator[ChainStep]:
+    """Yield the settings among the `causes`. For clocks, yield the latest errors of `nodes` up to a time."""
+    details = between(facts.run.details, 0, to_ns)
+    latest = {record.node: record for record in details if isinstance(record, ClockRead)}
+    readings = [reading for node, reading in latest.items() if node in nodes]
+    for cause in causes:
+        if cause.setting in ("clocks.drift", "clocks.drift_model"):
+            steps = [_tell_drift(reading) for reading in readings if reading.rate_ppm]
+        elif cause.setting in ("clocks.offset", "clocks.ntp"):
+            steps = [_tell_offset(reading) for reading in readings if reading.error_ns]
+        elif cause.setting:
+            sentence = "the whole run was subject to {name}"
+            steps = [chain_step(0, "chain-environment", sentence, name=cause.name, setting=cause.setting)]
+        else:
+            continue
+        yield from (replace(step, position=-1) for step in steps)  # they precede the events of their instant
+
+
+def _tell_drift(reading: ClockRead) -> ChainStep:
+    speed = "slow" if reading.rate_ppm < 0 else "fast"
+    sentence = f"{{node}}'s clock was running {abs(reading.rate_ppm) / 10_000:.3g}% {speed}"
+    return chain_step(
+        reading.at_ns, "chain-clock-drift", sentence, node=reading.node, rate_ppm=reading.rate_ppm
+    )
+
+
+def _tell_offset(reading: ClockRead) -> ChainStep:
+    direction = "behind" if reading.error_ns < 0 else "ahead"
+    sentence = f"{{node}}'s clock was {format_duration(abs(reading.error_ns))} {direction}"
+    error = reading.error_ns / SECOND
+    return chain_step(reading.at_ns, "chain-clock-offset", sentence, node=reading.node, error=error)
 
 
 def unlisted_steps(facts: Facts, from_ns: int, to_ns: int) -> Iterator[ChainStep]:

@@ -23,7 +23,6 @@ from leadersim._explain.failure import (
     signature_of,
     signature_of_exception,
 )
-from leadersim._explain.injected import injected_faults
 from leadersim._explain.mitigations import likely_mitigations, tolerated_findings
 from leadersim._explain.screen import Explained
 from leadersim._explain.story import story_of
@@ -104,8 +103,7 @@ def explain(
             flags = (*flags, "--set", "expect={}")
         explained = Explained(
             finding,
-            story_of(case, signature, diagnosis.irrelevant),
-            tuple(injected_faults(case)),
+            story_of(case, signature, diagnosis.irrelevant, diagnosis.causes),
             diagnosis,
             blame_for(case, diagnosis),
             replay,
@@ -176,7 +174,8 @@ class Explanation(Displayed):
     def mitigations(self) -> list[str]:
         """The settings with which no run had the finding, the best first, as `--set` takes them.
 
-        Settings that help only together are listed in one string, as in "a=1 and b=2".
+        Settings that help only together are listed in one string, as in "a=1 and b=2". Those that only
+        outlast the scenario's faults are left out; `as_dict` has them as `stopgaps`.
         """
         return [*map(str, self._explained.diagnosis.mitigations)] if self._explained else []
 
@@ -185,7 +184,8 @@ class Explanation(Displayed):
         """A DataFrame with one row for each fault, or group of faults, that was left out. The columns are:
 
         - `faults` (list of integers): their indices in the scenario's `faults:`. `crash` and `isolate` of
-          `liveness:` count as further entries.
+          `liveness:` count as further entries. So do the settings of `clocks:`, `network:` and `disk:`, if
+          the failure depends on any.
         - `names` (list of strings): their descriptions, or else what they do.
         - `failures_without` (integer): the runs that still failed without them.
         - `necessary`, `irrelevant` (boolean): whether the failures were gone, or did not decrease. Of a
@@ -202,7 +202,7 @@ class Explanation(Displayed):
         Returns:
             A dict with the `summary` of the run, the `finding` that is explained or None, the `faults`, the
             `mitigations`, and under `text` what the screen shows. If there is a finding, it also has the
-            `chain`, the `blame`, the `minimal` scenario and the counts of runs.
+            `chain`, the `blame`, the `stopgaps`, the `minimal` scenario and the counts of runs.
         """
         values: dict[str, Any] = {"finding": None, "faults": [], "mitigations": []}
         if self._explained is not None:

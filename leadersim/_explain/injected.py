@@ -1,4 +1,8 @@
-"""The faults that a test case injects: the entries of `faults:`, followed by those of its liveness check."""
+"""The faults that a test case injects, in the order in which they are numbered.
+
+First come the entries of `faults:`, and then those of the liveness check. Last are the settings of the
+environment, such as `clocks.drift`, which are faults that last for the whole run.
+"""
 
 from __future__ import annotations
 
@@ -6,7 +10,7 @@ from collections.abc import Collection
 from dataclasses import dataclass
 from typing import Any
 
-from leadersim._cases.editing import Case, without, without_faults
+from leadersim._cases.editing import Case, put, without, without_faults
 from protocols.api import SECOND
 from sim.faults import fault_name
 from sim.faults.wording import in_words
@@ -21,14 +25,44 @@ _EARLIEST_SHIFTED_NS = 2 * SECOND
 """Earlier faults are probably timed against the first election."""
 _TIMING = ("at", "every", "rate", "seen", "when", "for", "restart_after")
 """The keys of a fault that tell it apart from others of the same name."""
+_ENVIRONMENT = {
+    "clocks": {
+        "drift": "clock drift",
+        "drift_model": "changing clock drift",
+        "offset": "clock offset",
+        "ntp": "correction of the clocks",
+    },
+    "network": {
+        "latency": "network latency",
+        "regions": "latency between regions",
+        "links": "the quality of single links",
+        "loss": "message loss",
+        "duplicate": "message duplication",
+        "reorder": "message reordering",
+        "bandwidth": "limited bandwidth",
+    },
+    "disk": {
+        "write": "disk write time",
+        "fsync": "fsync time",
+        "stalls": "disk stalls",
+        "torn_writes": "torn writes",
+    },
+    "nodes": {"service_time": "processing time"},
+}
+"""The names of the settings that can do harm, by block and key."""
+_DEFAULT_ROUND_TRIP = "2ms"
 
 
 @dataclass(frozen=True, slots=True)
 class InjectedFault:
-    """What the user calls a fault, and its timing as the scenario has it, such as "at 60s, for 40s"."""
+    """What the user calls a fault, and its timing as the scenario has it, such as "at 60s, for 40s".
+
+    For a setting of the environment, `setting` is its path, such as "clocks.drift", and there is no timing.
+    """
 
     name: str
-    timing: str
+    timing: str = ""
+    setting: str = ""
 
 
 def liveness_faults(case: Case) -> dict[str, dict[str, Any]]:
@@ -51,14 +85,33 @@ def injected_faults(case: Case) -> list[InjectedFault]:
         # A description is in the user's own words, which stay as they are.
         name = fault_name(entry) if entry.get("description") else names.in_text(fault_name(entry))
         faults.append(InjectedFault(name, names.in_text(timing)))
+    for block, key in _list_environment(case):
+        name, value = _ENVIRONMENT[block][key], case[block][key]
+        if isinstance(value, str) or (isinstance(value, dict) and "uniform" in value):  # others are too long
+            name += f" of {in_words(value)}"
+        faults.append(InjectedFault(name, setting=f"{block}.{key}"))
     return faults
+
+
+def _list_environment(case: Case) -> list[tuple[str, str]]:
+    """Return the block and the key of each setting of the environment that a test case has."""
+    return [
+        (block, key) for block, keys in _ENVIRONMENT.items() for key in keys if case.get(block, {}).get(key)
+    ]
 
 
 def without_injected(case: Case, indexes: Collection[int]) -> Case:
     """Return the test case without the faults that have these indexes in `injected_faults`."""
-    for index, key in enumerate(liveness_faults(case), len(case.get("faults", ()))):
-        if index in indexes:
-            case = without(case, ("liveness", key))
+    paths = [*(("liveness", key) for key in liveness_faults(case)), *_list_environment(case)]
+    for index, path in enumerate(paths, len(case.get("faults", ()))):
+        if index not in indexes:
+            continue
+        if path == ("network", "regions"):  # faults may name the regions, so only their distances go
+            place = case["network"]["regions"]["place"]
+            matrix = {region: dict.fromkeys(place.values(), _DEFAULT_ROUND_TRIP) for region in place.values()}
+            case = put(case, path, {"place": place, "matrix": matrix})
+        else:
+            case = without(case, path)
     return without_faults(case, *indexes) if case.get("faults") else case
 
 

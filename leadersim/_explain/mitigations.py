@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import Field, dataclass, fields, replace
+from math import ceil
 from typing import Any
 
 from analysis.formatting import format_duration, format_seconds
@@ -81,7 +82,6 @@ _LONGER = (2, 3, 4, 6, 8)
 _SHORTER = (0.25, HALF, 0.7)
 _UNKNOWN = "not known"
 _GIVES_UP_SOONER = "a shorter loss of contact makes a healthy leader give up"
-_LONGER_FAULTS = "longer faults can still cause this"
 STEPS: tuple[tuple[ParameterKind, float, str], ...] = (
     # The kind, the factor and the cost, the cheapest first. A flag or text declares its own change and cost.
     ("validity", 1, _UNKNOWN),
@@ -117,6 +117,30 @@ def mitigations(scenario: Scenario, needed: Collection[int] = ()) -> list[Mitiga
     return list(by_settings.values())
 
 
+def choose_stretch(mitigation: Mitigation, scenario: Scenario, needed: Collection[int]) -> int:
+    """Return how many times as long the faults must be, so that a mitigation cannot merely outlast them.
+
+    That is twice the factor by which it lengthens a timeout, or 1 if it cannot outlast anything. `needed` is
+    as for `mitigations`.
+    """
+    faults = [fault for index, fault in enumerate(scenario.faults) if index in needed]
+    if not faults or mitigation.hastens_failover:
+        return 1
+    old, new = scenario.protocol.parameters, load(scenario, mitigation.settings).protocol.parameters
+    growth = 1
+    for field in timeout_fields(old):
+        before, after = getattr(old, field.name), getattr(new, field.name)
+        if isinstance(before, tuple):
+            before, after = max(before), max(after)
+        if before and after != before:
+            growth = max(growth, ceil(after / before))
+    # More frequent renewals, or a higher bound on pauses, also let a leader survive a slightly longer fault.
+    timers = {f"protocol.{field.name}" for field in fields(old) if field.metadata["unit"] == "duration"}
+    if growth > 1 or (timers.intersection(mitigation.paths) and any(fault.duration_ns for fault in faults)):
+        return 2 * growth
+    return 1
+
+
 def priced(mitigation: Mitigation, scenario: Scenario) -> Mitigation:
     """Return a mitigation with the harm that it leaves in the scenario's run, and with its measured costs."""
     changed = load(scenario, mitigation.settings)
@@ -140,7 +164,7 @@ def _with_cost_of_timeouts(mitigation: Mitigation, scenario: Scenario, changed: 
         before_s, after_s = median_failover_s(scenario), median_failover_s(changed)
         if before_s is not None and after_s is not None:
             times = f"{format_seconds(after_s)} instead of {format_seconds(before_s)}"
-            cost = f"the median failover after a machine failure takes {times}, and {_LONGER_FAULTS}"
+            cost = f"the median failover after a machine failure takes {times}"
             return replace(mitigation, cost=cost, failover_s=(before_s, after_s))
     elif mitigation.hastens_failover and not scenario.protocol.spec.is_hosted:  # its trials take too long
         before_ns, after_ns = (deposing_ns(each, {"pause": "leader"}) for each in (scenario, changed))
@@ -175,7 +199,7 @@ def _fixes(scenario: Scenario) -> Iterator[Mitigation]:
 
 
 def _delaying(settings: tuple[str, ...], is_likely: bool) -> Mitigation:
-    cost = f"a dead or paused leader is replaced later, and {_LONGER_FAULTS}"
+    cost = "a dead or paused leader is replaced later"
     return Mitigation(settings, cost, delays_failover=True, is_likely=is_likely)
 
 
@@ -215,13 +239,15 @@ def _longer_timeouts(scenario: Scenario, needed: Collection[int]) -> Iterator[Mi
         groups.append(timeouts)
     faults = [fault for index, fault in enumerate(scenario.faults) if index in needed]
     length_ns = max((_longest_ns(fault.duration_ns) for fault in faults), default=0)
+    # A cause without a length, such as the network's latency, gives no hint at the right value.
+    guesses = 3 if len(faults) < len(needed) else 1
     for group in groups:
         durations = [getattr(parameters, each.name) for each in group if each.metadata["unit"] == "duration"]
         present_ns = max(durations, default=0) or timeout_ns(scenario)
         scaled = {by: {field.name: _scaled(parameters, field, by) for field in group} for by in _LONGER}
         allowed = [factor for factor, values in scaled.items() if _is_allowed(scenario, values)]
         outlasting = [factor for factor in allowed if factor * present_ns > length_ns > 0]
-        for factor in outlasting[:2] or allowed[:1]:
+        for factor in outlasting[:2] or allowed[:guesses]:
             yield _delaying(as_settings(parameters, scaled[factor]), is_likely=bool(outlasting))
 
 

@@ -71,7 +71,6 @@ class Explained:
 
     finding: Finding
     story: Story
-    faults: Sequence[InjectedFault]
     diagnosis: Diagnosis
     blame: Blame | None
     replay: str
@@ -89,7 +88,7 @@ class Explained:
             "faults": [
                 {
                     "faults": list(ablation.faults),
-                    "names": [self.faults[index].name for index in ablation.faults],
+                    "names": [diagnosis.faults[index].name for index in ablation.faults],
                     "failures_without": ablation.failures_without,
                     "necessary": ablation.necessary,
                     "irrelevant": ablation.irrelevant,
@@ -108,6 +107,14 @@ class Explained:
                     "cost": {"text": mitigation.cost, "failover_s": mitigation.failover_s},
                 }
                 for mitigation, runs in diagnosis.mitigations.items()
+            ],
+            "stopgaps": [
+                {
+                    "set": list(stopgap.settings),
+                    "stretch": factor,
+                    "cost": {"text": stopgap.cost, "failover_s": stopgap.failover_s},
+                }
+                for stopgap, factor in diagnosis.stopgaps.items()
             ],
             "untried_mitigations": [list(mitigation.settings) for mitigation in diagnosis.untried],
             "minimal": self.story.minimal,
@@ -147,8 +154,8 @@ def for_page(incident: Result, explained: Explained) -> Analysis:
     """Return what `explain` adds to the page of a run."""
     diagnosis, story, finding = explained.diagnosis, explained.story, explained.finding
     # The page does not number the faults, so only their times tell those of the same name apart.
-    names = [fault.name for fault in explained.faults]
-    names = [f.name if names.count(f.name) == 1 else f"{f.name} ({f.timing})" for f in explained.faults]
+    names = [fault.name for fault in diagnosis.faults]
+    names = [f.name if names.count(f.name) == 1 else f"{f.name} ({f.timing})" for f in diagnosis.faults]
     causes = list(_causes(explained, names))
     if diagnosis.necessary and not diagnosis.significant:
         causes.append(_too_few(diagnosis))
@@ -236,12 +243,12 @@ def _chain(incident: Result, steps: Sequence[ChainStep]) -> Table:
 
 def _faults(explained: Explained) -> Iterator[Block]:
     diagnosis = explained.diagnosis
-    if not explained.faults:
+    if not diagnosis.faults:
         yield _reruns(explained)
         return
     rows = [
         [
-            *_label(explained.faults, ablation),
+            *_label(diagnosis.faults, ablation),
             _of_runs(ablation.failures_without, diagnosis.runs),
             _role(diagnosis, ablation),
         ]
@@ -281,7 +288,7 @@ def _label(faults: Sequence[InjectedFault], ablation: Ablation) -> tuple[str, st
     if len(numbers) > 1:
         return "", f"faults {join_words(numbers)} together"
     fault = faults[ablation.faults[0]]
-    return numbers[0], f"{fault.name} ({fault.timing})"
+    return numbers[0], f"{fault.name} ({fault.setting or fault.timing})"
 
 
 def _role(diagnosis: Diagnosis, ablation: Ablation) -> str:
@@ -327,6 +334,7 @@ def _prevention(explained: Explained) -> Iterator[Section]:
     diagnosis, is_bug = explained.diagnosis, explained.blame is Blame.BUG
     blocks: list[Block] = []
     is_outage = explained.finding.metric == "longest_outage"
+    outlasting = {stopgap.settings for stopgap in diagnosis.stopgaps}
     if diagnosis.mitigations and is_outage:
         rows = [[_short(each), format_seconds(each.outage_s), each.cost] for each in diagnosis.mitigations]
         blocks.append(Table([Column("setting"), Column("longest\noutage", "number"), Column("cost")], rows))
@@ -342,11 +350,17 @@ def _prevention(explained: Explained) -> Iterator[Section]:
         blocks.append(Table([Column("setting"), Column("happens in", "number"), Column("cost")], rows))
     elif is_bug:
         return
-    elif diagnosis.tried:
-        tried = "; ".join(map(_short, diagnosis.tried))
+    elif useless := [change for change in diagnosis.tried if change.settings not in outlasting]:
+        tried = "; ".join(map(_short, useless))
         blocks.append(Paragraph(f"None of these changes helped in every run without other harm: {tried}."))
-    else:
+    elif not diagnosis.tried:
         blocks.append(Paragraph("No change of a setting was tested."))
+    for stopgap, factor in diagnosis.stopgaps.items():
+        text = (
+            f"Setting {_short(stopgap)} only outlasts these faults: if they are {factor} times as long or "
+            f"as large, it happens again. The cost: {stopgap.cost}."
+        )
+        blocks.append(Paragraph(text))
     if diagnosis.untried:
         settings = (setting for each in diagnosis.untried for setting in each.settings)
         names = join_words([*dict.fromkeys(setting.removeprefix("protocol.") for setting in settings)])
@@ -361,7 +375,10 @@ def _prevention(explained: Explained) -> Iterator[Section]:
 def _conclusion(incident: Result, explained: Explained) -> Conclusion:
     """Return a paragraph that can stand alone, at the top of a page or in a post-mortem."""
     diagnosis, summary = explained.diagnosis, incident.summary
-    names = [f"{fault.name} (fault {number})" for number, fault in enumerate(explained.faults, 1)]
+    names = [
+        f"{fault.name} ({fault.setting or f'fault {number}'})"
+        for number, fault in enumerate(diagnosis.faults, 1)
+    ]
     sentences = [explained.finding.text, *_causes(explained, names)]
     label = "CONCLUSION"
     if diagnosis.necessary and not diagnosis.significant:
@@ -377,6 +394,8 @@ def _conclusion(incident: Result, explained: Explained) -> Conclusion:
             sentences.append(f"This setting prevents it: {setting}.")
         if setting.remaining:
             sentences.append(f"The run then still fails, because of {join_words(setting.remaining)}.")
+    elif diagnosis.stopgaps and explained.blame is not Blame.BUG:
+        sentences.append("No setting was found that also helps against longer faults.")
     return Conclusion(summary.status, label, " ".join(sentences))
 
 
@@ -397,7 +416,7 @@ def _causes(explained: Explained, named: Sequence[str]) -> Iterator[str]:
     singles = [named[each.faults[0]] for each in necessary if len(each.faults) == 1]
     groups = [each for each in necessary if len(each.faults) > 1]
     # Otherwise a fault that is not needed by itself may have a share in it.
-    is_complete = len(singles) + len(explained.diagnosis.irrelevant) == len(explained.faults)
+    is_complete = len(singles) + len(explained.diagnosis.irrelevant) == len(explained.diagnosis.faults)
     if len(singles) == 1 and is_complete:
         yield f"The cause was: {singles[0]}."
     elif len(singles) == 1:
@@ -417,10 +436,10 @@ def _causes(explained: Explained, named: Sequence[str]) -> Iterator[str]:
 
 
 def _without_cause(explained: Explained) -> str:
-    if not explained.faults:
+    if not explained.diagnosis.faults:
         return "This happens although the scenario has no faults."
     for ablation in explained.diagnosis.ablations:
-        if len(ablation.faults) == len(explained.faults):
+        if len(ablation.faults) == len(explained.diagnosis.faults):
             runs = _of_runs(ablation.failures_without, explained.diagnosis.runs)
             return f"This also happens without any of the faults, in {runs}."
     return "No fault could be singled out as the cause."

@@ -14,7 +14,7 @@ from analysis.measures.metrics import Metrics
 from leadersim._cases.editing import Case
 from leadersim._explain.chain import causal_chain
 from leadersim._explain.failure import FailureSignature, full_trace
-from leadersim._explain.injected import without_injected
+from leadersim._explain.injected import InjectedFault, without_injected
 from leadersim._explain.step import ChainStep
 from leadersim._explain.subjects import subject_of
 from leadersim._run.loading import from_dict
@@ -38,8 +38,10 @@ class Story:
     problem: str = ""
 
 
-def story_of(case: Case, signature: FailureSignature, irrelevant: Collection[int]) -> Story:
-    """Return the story of a failing test case. `irrelevant` has indexes in `injected_faults`."""
+def story_of(
+    case: Case, signature: FailureSignature, irrelevant: Collection[int], causes: Sequence[InjectedFault] = ()
+) -> Story:
+    """Return the story of a failing test case. `irrelevant` and `causes` are as in `Diagnosis`."""
     minimal = case
     if irrelevant and signature.occurs_at(reduced := without_injected(case, irrelevant)) is not None:
         with suppress(ScenarioError):  # the user must be able to run it
@@ -48,7 +50,7 @@ def story_of(case: Case, signature: FailureSignature, irrelevant: Collection[int
     try:
         traced = Metrics(full_trace(case, signature))
         subject = subject_of(traced.facts, signature.name)
-        steps = causal_chain(traced.facts.run, subject, irrelevant) if subject else []
+        steps = causal_chain(traced.facts.run, subject, irrelevant, causes) if subject else []
     except UserError as error:
         return Story((), minimal, problem=str(error))
     return Story(tuple(steps), minimal, traced)

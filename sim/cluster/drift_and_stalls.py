@@ -10,6 +10,7 @@ from sim.rng.sampling import Sampler
 from sim.rng.streams import Stream
 from sim.scenario.hardware import Ntp, RandomWalk
 from sim.scenario.model import Scenario
+from sim.trace.records import ClockRead
 
 
 def start_background(world: World, scenario: Scenario) -> None:
@@ -26,11 +27,21 @@ def start_background(world: World, scenario: Scenario) -> None:
             errors = Sampler(ntp.error, seed.key(f"{name} ntp error"))
             correct = ntp_step if ntp.mode == "step" else ntp_slew
             env.task(correct(env, node.clock, errors, ntp))
+    if world.trace.level == "full":
+        world.trace.listen("started", lambda name, *_: _read_clocks(world, [name]))
+        world.trace.listen("led", lambda *_: _read_clocks(world, list(world.nodes)))
     if stalling is not None:
         for name in dict.fromkeys((*world.contenders, *world.servers)):
             gaps = Sampler(stalling.every, seed.key(f"{name} disk stall gaps"))
             durations = Sampler(stalling.length, seed.key(f"{name} disk stalls"))
             env.task(stalls(env, world.nodes[name].disk, gaps, durations))
+
+
+def _read_clocks(world: World, names: list[str]) -> None:
+    for name in names:
+        clock = world.nodes[name].clock
+        if clock.worst_ppb or clock.worst_error_ns():
+            world.trace.detail(ClockRead(world.now, name, clock.rate_ppb / 1000, clock.error_ns()))
 
 
 def walk(env: Kernel, clock: Clock, stream: Stream, drift: RandomWalk) -> Steps:

@@ -175,4 +175,4 @@ def test_explain_blames_a_new_fault_and_tunes_a_new_lease_protocol(
     assert [(each["names"], each["necessary"]) for each in output["faults"]] == [
         (["migration of the leader"], True)
     ]
-    assert [each["set"] for each in output["mitigations"]] == [["protocol.session=40s"]]
+    assert [each["set"] for each in output["stopgaps"]] == [["protocol.session=40s"]]

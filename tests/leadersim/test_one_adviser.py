@@ -188,7 +188,7 @@ def test_a_search_without_time_finds_the_longer_lease_and_names_the_rest() -> No
     incident = leadersim.run(case)
     signature = signature_of(incident, incident.summary.findings[0])
     diagnosis = diagnose(case, signature, budget_s=0.01)
-    (longer,) = diagnosis.mitigations
+    (longer,) = diagnosis.stopgaps
 
     assert longer.settings == ("protocol.lease_duration=30s",)
     assert longer.failover_s == pytest.approx((17, 32), abs=2)

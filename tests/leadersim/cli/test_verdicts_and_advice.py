@@ -172,7 +172,8 @@ def test_explain_is_not_misled_by_the_phase_of_a_fixed_time() -> None:
 
     assert explanation.faults["necessary"].tolist() == [False, True]
     # A session survives two thirds of its TTL, so 40 s are too short for the pause of 30 s.
-    assert explanation.mitigations == ["workload.fenced=true", "protocol.ttl=1min"]
+    assert explanation.as_dict()["stopgaps"][0]["set"] == ["protocol.ttl=1min"]
+    assert explanation.mitigations == ["workload.fenced=true"]
 
 
 @pytest.mark.slow

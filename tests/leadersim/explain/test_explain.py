@@ -110,6 +110,7 @@ def test_a_fault_that_only_moves_a_rare_failure_to_other_seeds_is_irrelevant(
     assert [(part["necessary"], part["irrelevant"]) for part in output["faults"]] == [
         (False, True),
         (True, False),
+        (True, False),  # votes are rarely split at the default latency
     ]
 
 

@@ -61,7 +61,8 @@ def test_the_longest_outage_is_explained_if_nothing_failed(tmp_path: Path) -> No
     assert explained["chain"][-1]["fields"]["duration"] == explanation.incident.metrics["longest_outage"]
     assert "chain-no-quorum-down-and-cut" in keys(explained)
     assert len(keys(explained)) <= 16
-    assert explanation.mitigations == ["protocol.servers=5", "protocol.ttl=2min"]
+    assert explanation.as_dict()["stopgaps"][0]["set"] == ["protocol.ttl=2min"]
+    assert explanation.mitigations == ["protocol.servers=5"]
     for text in (
         " ".join(str(explanation).lower().split()),
         visible((tmp_path / "page.html").read_text("utf-8")),
@@ -130,8 +131,12 @@ def test_a_setting_that_fails_another_expectation_is_not_advised() -> None:
     case = RAFT | {"faults": faults, "expect": {"leader_changes": 1}}
     strict = case | {"expect": {"leader_changes": 1, "failover_time": "< 290ms"}}
 
-    assert "protocol.election_timeout=[300ms, 600ms]" in leadersim.explain(case).mitigations
-    assert "protocol.election_timeout=[300ms, 600ms]" not in leadersim.explain(strict).mitigations
+    longer = "protocol.election_timeout=[300ms, 600ms]"
+    refused = leadersim.explain(strict)
+
+    assert [longer] in [stopgap["set"] for stopgap in leadersim.explain(case).as_dict()["stopgaps"]]
+    assert [longer] not in [stopgap["set"] for stopgap in refused.as_dict()["stopgaps"]]
+    assert longer not in refused.mitigations
 
 
 @pytest.mark.usefixtures("hasty")

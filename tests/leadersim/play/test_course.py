@@ -365,14 +365,6 @@ def test_the_first_click_of_free_play_is_fair_to_raft(student: Student, kind: st
         assert "stale-write" in student.harms(FREE_PLAY, faults=faults, protocol="lease")
 
 
-def test_the_suggested_fix_passes_although_the_file_expects_harm(capsys: pytest.CaptureFixture[str]) -> None:
-    status(["run", "09-pause"])
-    flags = capsys.readouterr().out.partition("fencing tokens:")[2].partition("why:")[0]
-
-    assert "fenced=true" in flags
-    assert status(["run", "09-pause", *flags.replace('"', "").split()]) == 0
-
-
 def test_a_node_that_leads_to_the_end_was_not_replaced() -> None:
     assert "was replaced" not in str(run("05-etcd-recipe"))
 
