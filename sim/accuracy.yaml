@@ -146,7 +146,8 @@ protocols:
 
   etcd-election:
     compared_with: [real processes]
-    agreement: With the mutex recipe, the median failover time after a kill is within 3 % of etcd 3.4.23. Neither
+    agreement: With the mutex recipe, the median failover time after a kill is within 3 % of etcd 3.4.23, and the
+      mean overlap of a holder that is cut off with its successor is within 0.05 s, except in a new session. Neither
       the default recipe (`election`) nor other faults were measured.
     deviations:
       - &etcd-members
@@ -165,6 +166,10 @@ protocols:
         when: {fault: [power_off], of: server, run: [no leader], settings: {keep_alive_time: [0]}}
         warning: The outage may be too long. A simulated client can wait for ever on a server that lost power, whereas
           a real kernel closes the connection in the end. Set keep_alive_time.
+      - text: The client checks its deadline at a random phase, as a real one does after a quarter of an hour. In a
+          session of 5 to 30 s, a real holder that was cut off overlapped with its successor for 0.37 s on average,
+          and the simulated one for 0.24 s.
+        no_warning: The longest overlap is the same, and a short run stands for a leader that has long been in office.
       - text: Requests time out after `request_timeout`, as in etcdctl. clientv3 has no timeout unless its caller sets
           one.
         no_warning: It is a setting of the scenario.
@@ -399,8 +404,9 @@ protocols:
 
   zookeeper-election:
     compared_with: [real processes]
-    agreement: With the kazoo recipe, the median failover time after a kill is within 2 % of kazoo 2.11.0. The other
-      recipes, including the default, and other faults were not measured.
+    agreement: With the kazoo recipe, the median failover time after a kill is within 2 % of kazoo 2.11.0. With the
+      default recipe, the mean overlap of a leader that is cut off with its successor is within 0.1 s of ZooKeeper
+      3.8.0 and its Java client, with a clock that is true or up to 50 % slow. Other recipes and faults were not measured.
     deviations:
       - &zookeeper-servers
         text: The servers have the deviations of `zookeeper-ensemble`.

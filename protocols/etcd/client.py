@@ -327,7 +327,9 @@ class Session:
             self._deadline_loop.set(max(0, self._deadline - now))
         else:
             self._deadline = now + FIRST_DEADLINE
-            self._deadline_loop.set(DEADLINE_INTERVAL)
+            # The real loops for sending and for the deadline start together, but each oversleeps a little, so
+            # they drift apart. Exact timers would stay in step, and always notice 0.5 or 1 s late.
+            self._deadline_loop.set(self._host.random.randrange(0, DEADLINE_INTERVAL))
         self._on_reconnect()
 
     @property
