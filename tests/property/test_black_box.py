@@ -1,4 +1,4 @@
-"""The three results agree with an oracle that sees only claims, processes, faults and requests.
+"""The three results agree with an oracle that sees only claims, processes, faults, requests and arrivals.
 
 The figures are equal where the oracle can know them. Elsewhere it gives a bound, and the check says why.
 """
@@ -31,6 +31,8 @@ pytestmark = pytest.mark.slow
 ROUNDING_S = 1e-6
 """The tables have floats. No other difference is tolerated."""
 REQUESTS = 300
+INTERVALS = {"job-scheduler": "interval", "config-updates": "interval", "rate-limiter": "window"}
+"""The workloads whose arrivals are due at intervals, each with the parameter that sets them."""
 FIGURES = ("election_time", "failover_time", "split_brain_time", "downtime", "outages", "one_leader_share")
 
 # Scenarios ---------------------------------------------------------------------------------------
@@ -96,10 +98,16 @@ def hindered(number: int) -> Written:
 
 def observed(written: Written) -> tuple[Result, BlackBox]:
     """Run the scenario, and return what it measured and what the oracle saw."""
-    result = leadersim.run(written, trace="summary")
+    workload = written.get("workload", {}).get("name", "")
+    result = leadersim.run(written, trace="full" if workload in INTERVALS else "summary")
+    interval_ns = 0
+    if workload in INTERVALS:
+        assert result.scenario is not None
+        assert result.scenario.workload is not None
+        interval_ns = getattr(result.scenario.workload.parameters, INTERVALS[workload])
     startup_s = result.metrics["startup_time"]  # the oracle cannot see when the first leader is ready
     startup_ns = result.records[-1].at_ns if startup_s is None else round(startup_s * 1e9)
-    return result, BlackBox([*result.records, *result.details], startup_ns)
+    return result, BlackBox([*result.records, *result.details], startup_ns, workload, interval_ns)
 
 
 # What the oracle is told about a scenario --------------------------------------------------------

@@ -1,30 +1,41 @@
 """An oracle for the three results, which sees a run as an operator's logs would show it.
 
-It knows who claimed to lead, which processes ran, when faults struck, and when each request was sent and how
-it ended. It knows nothing of links, quorums or readiness, and shares no code with the measurements. It is
-written from the definitions in docs/concepts/measure.md, and must stay independent of their implementation.
+It knows who claimed to lead, which processes ran, when faults struck, when each request was sent and how it
+ended, and what arrived at the stores and subscribers. All times are true. It knows nothing of quorums or
+readiness, and shares no code with the measurements or with the checkers of the workloads. It is written from
+the definitions in docs/concepts/measure.md, and must stay independent of their implementation.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_right
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from itertools import pairwise
 
+from protocols.api import RELEASED
 from sim.trace.records import (
     Crashed,
     FaultStarted,
     Followed,
     Led,
+    LinksCut,
+    LinksHealed,
+    Message,
     Operation,
     Paused,
     Record,
     Resumed,
     RunEnded,
     RunStarted,
+    Saved,
     Started,
 )
+
+STORE = "r1"
+Span = tuple[int, int]
+"""The beginning and the end of a time."""
 
 
 @dataclass(frozen=True)
@@ -46,13 +57,16 @@ class Period:
 
 
 class BlackBox:
-    """What can be seen of one run from outside. The run needs the trace level "summary".
+    """What can be seen of one run from outside. Requests need the trace level "summary", and arrivals "full".
 
     Requests sent before `startup_ns` are left out, since waiting for the first leader is not downtime.
+    `interval_ns` is the time between two jobs or configurations, or the window of the rate limiter.
     """
 
-    def __init__(self, records: Iterable[Record], startup_ns: int) -> None:
-        records = list(records)
+    def __init__(self, records: Iterable[Record], startup_ns: int, workload: str, interval_ns: int) -> None:
+        self.records = records = list(records)
+        self.workload = workload
+        self.interval_ns = interval_ns
         self.start = next(each for each in records if isinstance(each, RunStarted))
         self.startup_ns = startup_ns
         self.end_ns = next(each.at_ns for each in records if isinstance(each, RunEnded))
@@ -61,10 +75,17 @@ class BlackBox:
         self.events = [each for each in records if isinstance(each, seen)]
         self.elections = [each for each in self.events if isinstance(each, Led)]
         self.halts = [each for each in self.events if isinstance(each, Crashed | Paused)]
-        sent = sorted((each for each in records if isinstance(each, Operation)), key=lambda each: each.at_ns)
-        sent = [each for each in sent if each.at_ns >= startup_ns]
+        self.messages = [record for record in records if isinstance(record, Message)]
+        self.saves = [record for record in records if isinstance(record, Saved)]
+        self.operations = [record for record in records if isinstance(record, Operation)]
+        self.operations.sort(key=lambda request: request.at_ns)
+        sent = [request for request in self.operations if request.at_ns >= startup_ns]
         self.requests = [each for each in sent if self.is_timely(each) or not self._is_interrupted(each)]
-        self.failures = {client: list(self._failures(client)) for client in self.start.clients}
+        # The scheduler and the lock have no clients but the store for which they work.
+        self.clients = self.start.clients or self.start.resources
+        self.failures = {
+            client: merge([*self._failures(client), *self._find_silences(client)]) for client in self.clients
+        }
         self.periods = list(self._periods())
 
     def is_timely(self, request: Operation) -> bool:
@@ -84,7 +105,7 @@ class BlackBox:
             decided_ns = min(decided_ns, request.completed_at_ns)
         return self._runs_until(request.client, request.at_ns) <= decided_ns
 
-    def _failures(self, client: str) -> Iterator[tuple[int, int]]:
+    def _failures(self, client: str) -> Iterator[Span]:
         """Yield the times from each request that failed until the client's next timely success."""
         own = [each for each in self.requests if each.client == client]
         successes = sorted(each.completed_at_ns for each in own if self.is_timely(each))
@@ -95,6 +116,46 @@ class BlackBox:
                 success_ns = successes[bisect_right(successes, request.at_ns)]
                 until_ns = min(success_ns, self._runs_until(client, request.at_ns))
                 yield request.at_ns, until_ns
+
+    def list_arrivals(self, client: str) -> list[int]:
+        """Return when the client received what it is there for. A repetition is worth nothing."""
+        saves = [save for save in self.saves if save.node == client]
+        first_ns: dict[int, int] = {}  # by the number of the job or configuration
+        if self.workload == "rate-limiter":  # the clients share the limit, so any admission counts
+            return [save.at_ns for save in self.saves if save.type == "Spent"]
+        if self.workload == "distributed-lock":
+            return [write.at_ns for write in self.list_delivered("StoreWrite")]
+        if self.workload == "database-primary":  # a leader that can only answer reads is not effective
+            own = (
+                request for request in self.requests if request.client == client and self.is_timely(request)
+            )
+            return sorted(request.completed_at_ns for request in own if request.command[0] == "put")
+        for save in saves:
+            if save.type == "JobStarted":
+                first_ns.setdefault(save.fields["job"], save.at_ns)
+            elif save.type == "Configured" and save.fields["number"] > max(first_ns, default=0):
+                first_ns[save.fields["number"]] = save.at_ns
+        return list(first_ns.values())
+
+    def list_delivered(self, *types: str) -> list[Message]:
+        """Return the messages of these types that arrived, in that order."""
+        return [
+            message for message in self.messages if message.type in types and message.outcome == "delivered"
+        ]
+
+    def _find_silences(self, client: str) -> Iterator[Span]:
+        """Yield the times from when a job, configuration or admission was due until it came, if too late."""
+        refusals_ns = [
+            request.at_ns for request in self.requests if request.client == client and request.value is False
+        ]
+        for last_ns, next_ns in pairwise([*self.list_arrivals(client), self.end_ns]):
+            due_ns = last_ns + self.interval_ns
+            if self.workload in ("job-scheduler", "config-updates"):
+                until_ns = min(next_ns, self._runs_until(client, last_ns))
+                if until_ns - due_ns > self.start.client_timeout_ns:
+                    yield due_ns, until_ns
+            elif any(due_ns + self.interval_ns < at_ns < next_ns for at_ns in refusals_ns):
+                yield due_ns, next_ns
 
     def _periods(self) -> Iterator[Period]:
         changes = [(self.start.at_ns, "running", "", False), (self.end_ns, "running", "", False)]
@@ -110,8 +171,8 @@ class BlackBox:
             nodes[state] = nodes[state] | {node} if enters else nodes[state] - {node}
             if from_ns < to_ns:
                 leaders = nodes["running"] & nodes["claiming"]
-                clients = nodes["running"].intersection(self.start.clients)
-                yield Period(from_ns, to_ns, leaders, clients, nodes["failing"])
+                clients = nodes["running"].intersection(self.clients)
+                yield Period(from_ns, to_ns, leaders, clients, clients & nodes["failing"])
 
     def seconds(self, weight: Callable[[Period], float], from_ns: int = 0, to_ns: int | None = None) -> float:
         """Return the time between the two instants, with each period counted by its weight."""
@@ -124,3 +185,170 @@ class BlackBox:
         return next(
             (each.leaders for each in self.periods if each.from_ns < at_ns <= each.to_ns), frozenset()
         )
+
+
+def merge(spans: Iterable[Span]) -> list[Span]:
+    """Return the same times in order, and without overlaps."""
+    merged: list[Span] = []
+    for from_ns, to_ns in sorted(spans):
+        if merged and from_ns < merged[-1][1]:
+            merged[-1] = merged[-1][0], max(merged[-1][1], to_ns)
+        else:
+            merged.append((from_ns, to_ns))
+    return merged
+
+
+# Downtime ----------------------------------------------------------------------------------------
+
+
+def bound_downtime(box: BlackBox) -> tuple[float, float]:
+    """Return the least and the most seconds of downtime, for a run whose clients never halt."""
+    least_s = most_s = 0.0
+    slow_writes = list(_find_slow_writes(box))
+    for client in box.clients:
+        certain = [*box.failures[client], *_find_times_without_leader(box, client)]
+        least_s += _count_seconds(box, certain)
+        most_s += _count_seconds(box, [*certain, *slow_writes, *_find_doubtful_gaps(box, client)])
+    return least_s / len(box.clients), most_s / len(box.clients)
+
+
+def _count_seconds(box: BlackBox, spans: Iterable[Span]) -> float:
+    """Return the time that the spans cover between the first leader and the duration."""
+    lengths_ns = (
+        min(to_ns, box.start.duration_ns) - max(from_ns, box.startup_ns) for from_ns, to_ns in merge(spans)
+    )
+    return sum(length_ns for length_ns in lengths_ns if length_ns > 0) / 1e9
+
+
+def _find_times_without_leader(box: BlackBox, client: str) -> Iterator[Span]:
+    """Yield the times in which nobody who claims to lead has a link to both the client and the store."""
+    rewirings = [record for record in box.records if isinstance(record, LinksCut | LinksHealed)]
+    claims = [event for event in box.events if isinstance(event, Led | Followed)]
+    instants_ns = sorted({box.end_ns, *(record.at_ns for record in (*rewirings, *box.events))})
+    for from_ns, to_ns in pairwise(instants_ns):
+        earlier = [claim for claim in claims if claim.at_ns <= from_ns]
+        if earlier and _is_release(box, earlier[-1]):
+            continue
+        cut: set[tuple[str, str]] = set()
+        for rewiring in rewirings:
+            if rewiring.at_ns <= from_ns:
+                cut = (
+                    cut.union(rewiring.links) if isinstance(rewiring, LinksCut) else cut - set(rewiring.links)
+                )
+        if all(cut & {(leader, client), (leader, STORE)} for leader in box.leaders_before(to_ns)):
+            yield from_ns, to_ns
+
+
+def _is_release(box: BlackBox, record: Record) -> bool:
+    """Return whether a holder gave its lock back, which it cannot do over a link that is cut."""
+    if not isinstance(record, Followed) or record.reason not in RELEASED:
+        return False
+    sent = (message for message in box.messages if message.sent_at_ns == record.at_ns)
+    return not any(message.source == record.node and message.outcome == "cut" for message in sent)
+
+
+def _find_doubtful_gaps(box: BlackBox, client: str) -> Iterator[Span]:
+    """Yield the times between two arrivals that were long, or in which a link or a leader was lost.
+
+    In any other gap the client was served, since it was before and afterwards, and nothing has changed.
+    """
+    losses = [record for record in box.records if isinstance(record, LinksCut | Followed | Paused)]
+    losses_ns = [loss.at_ns for loss in losses if not _is_release(box, loss)]
+    for last_ns, next_ns in pairwise([box.startup_ns, *box.list_arrivals(client), box.end_ns]):
+        is_long = next_ns - last_ns > box.interval_ns + box.start.client_timeout_ns
+        if is_long or any(last_ns <= at_ns <= next_ns for at_ns in losses_ns):
+            yield last_ns, next_ns
+
+
+def _find_slow_writes(box: BlackBox) -> Iterator[Span]:
+    """Yield the times in which the latest leader waited for a write that exceeded the client timeout."""
+    for write in box.list_delivered("StoreWrite"):
+        if write.at_ns - write.sent_at_ns > box.start.client_timeout_ns:
+            successions_ns = [led.at_ns for led in box.elections if led.term > write.fields["term"]]
+            yield write.sent_at_ns, min([write.at_ns, *successions_ns])
+
+
+# Harm --------------------------------------------------------------------------------------------
+
+
+def bound_stale_reads(box: BlackBox) -> tuple[int, int]:
+    """Return the least and the most reads of a value that had been overwritten.
+
+    A read is certainly stale if a whole write lay between it and the write of its value. The order of
+    concurrent writes cannot be seen, so any other answer of a replaced leader from its own log may be stale.
+    """
+    confirmed = [request for request in box.operations if request.outcome == "ok"]
+    writes = [request for request in confirmed if request.command[0] == "put"]
+    reads = [request for request in confirmed if request.command[0] == "get"]
+    written_ns = {None: -1} | {write.command[2]: write.completed_at_ns for write in writes}
+    certain = doubtful = 0
+    for read in reads:
+        since_ns = written_ns.get(read.value, box.end_ns)
+        between = (write for write in writes if since_ns < write.at_ns and write.completed_at_ns < read.at_ns)
+        is_replaced = any(led.term > read.term and led.at_ns < read.at_ns for led in box.elections)
+        if any(write.command[1] == read.command[1] for write in between):
+            certain += 1
+        elif is_replaced and not box.start.resources:
+            doubtful += 1
+    return certain, certain + doubtful
+
+
+def has_stale_write(box: BlackBox) -> bool:
+    """Return whether a store or subscriber saved a leader's write after it had heard from a later leader."""
+    saved = {(save.node, save.at_ns) for save in box.saves if save.type != "Admitted"}
+    highest_term: Counter[str] = Counter()
+    for request in box.list_delivered("StoreRead", "StoreWrite"):
+        term = request.fields["term"]
+        if term < highest_term[request.target] and (request.target, request.at_ns) in saved:
+            return True
+        highest_term[request.target] = max(highest_term[request.target], term)
+    return False
+
+
+def bound_admissions_over_limit(box: BlackBox, limit: int) -> tuple[int, int]:
+    """Return the least and the most admissions that no single limiter with fixed windows could have made.
+
+    A node has admitted a request if it did not refuse it at once. The request has certainly reached the
+    backend only if the node has confirmed it.
+    """
+    refusals: Counter[tuple[str, str, int, int]] = Counter()
+    confirmations: Counter[tuple[str, str, int]] = Counter()
+    for reply in box.messages:
+        if reply.type == "Reply" and reply.target in box.clients:
+            call = reply.source, reply.target, reply.fields["serial"]
+            if reply.fields["value"] is True:
+                confirmations[call] += 1
+            else:
+                refusals[*call, reply.sent_at_ns] += 1
+    admitted_ns, confirmed_ns = [], []
+    for request in box.list_delivered("Request"):
+        call = request.target, request.source, request.fields["serial"]
+        at_ns = _find_time_of_handling(box, request)
+        if refusals[*call, at_ns]:
+            refusals[*call, at_ns] -= 1
+            continue
+        admitted_ns.append(at_ns)
+        if confirmations[call]:
+            confirmations[call] -= 1
+            confirmed_ns.append(at_ns)
+    return count_excess(confirmed_ns, box.interval_ns, limit), count_excess(
+        admitted_ns, box.interval_ns, limit
+    )
+
+
+def _find_time_of_handling(box: BlackBox, message: Message) -> int:
+    """Return when the message arrived or, if its target was paused then, when that resumed."""
+    own = [
+        event for event in box.events if event.node == message.target and isinstance(event, Paused | Resumed)
+    ]
+    following = next((event for event in own if event.at_ns > message.at_ns), None)
+    return following.at_ns if isinstance(following, Resumed) else message.at_ns
+
+
+def count_excess(admissions_ns: list[int], window_ns: int, limit: int) -> int:
+    """Return the admissions beyond the limit of their window, for the phase that has the fewest."""
+    excesses = []
+    for edge_ns in admissions_ns:  # the counts change only when an edge passes an admission
+        windows = Counter((at_ns - edge_ns) // window_ns for at_ns in admissions_ns)
+        excesses.append(sum(count - limit for count in windows.values() if count > limit))
+    return min(excesses, default=0)
