@@ -189,12 +189,15 @@ def bound_fields(protocol: str, row: Row) -> dict[str, str]:
     def text(value: float) -> str:
         return format_seconds(value) if row["unit"] == "s" else format_value(float(f"{value:.3g}"), "ppm")
 
+    where = row["worst_of"].replace(">", " to ")  # a link is named n1>s1
+    if row["others"]:
+        where += f"; {row['others']} also exceeded the limit"
     return {
         "protocol": protocol,
         "bound": _BOUNDS.get(row["bound"], row["bound"]),
         "assumed": text(row["assumed"]),
         "measured": text(row["measured"]),
-        "where": row["worst_of"].replace(">", " to "),  # a link is named n1>s1
+        "where": where,
     }
 
 

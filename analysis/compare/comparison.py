@@ -414,7 +414,7 @@ class Comparison(Displayed):
             opening = ""
         if equals := [summary for group in self._groups for summary in self._find_ties_with_warnings(group)]:
             titles = dict.fromkeys(title for summary in equals for title in warnings_of(summary).values())
-            yield f"{self._describe(equals)}: as good, but with a warning of {join_words(list(titles))}."
+            yield f"{self._describe(equals)}: as good, but with a warning of {join_words([*titles], 'or')}."
         if unranked and winners:
             yield f"No protocol can be ranked {self._where(unranked, self.summaries)}."
         if warned := [summary for summary in self.best if warnings_of(summary)]:
@@ -461,7 +461,8 @@ class Comparison(Displayed):
         else:
             sentences = [f"{name} has the lowest {goal.label}: {value}."]
         if len(best) > 1 and avoided:
-            sentences.append(f"{self._join_names(equals)}: as good, but with a warning of {avoided[0]}.")
+            titles = join_words([*dict.fromkeys(avoided)], "or")
+            sentences.append(f"{self._join_names(equals)}: as good, but with a warning of {titles}.")
         if len(best) == 1 and (warnings := warnings_of(best[0])):
             sentences.append(f"Mind the warnings for {name}: {join_words([*warnings.values()])}.")
         if excluded:

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from sim.trace.records import BoundMeasured, Record
+from sim.trace.wording import join_words
 
 _SECONDS = ("s", 1_000_000_000)
 _UNITS = {"clock_rate": ("ppm", 1000), "clock_error": _SECONDS, "pause": _SECONDS, "delay": _SECONDS}
@@ -24,6 +25,7 @@ class BoundHeld:
     worst_of: str
     exceeded_by: float | None
     property: str
+    others: str
 
 
 def bounds(records: Sequence[Record]) -> list[BoundHeld]:
@@ -47,4 +49,5 @@ def _judge_bound(record: BoundMeasured) -> BoundHeld:
         record.worst_of,
         beyond / scale or None,
         record.property,
+        join_words(record.others),
     )

@@ -130,11 +130,15 @@ class FaultHistory:
         """Return the only entry of `faults:` that was in effect between two times, in its latest occurrence.
 
         If none was, it is the only one that had ended within the recovery bound before. Background faults can
-        strike at any time, so beside them a fault must be in effect, and have begun within that bound.
+        strike at any time, so beside them a fault must be in effect, and have begun within that bound. Most
+        wrong clocks are harmless, so one does not clear the faults that have ended since it went wrong.
         """
         recent_ns = from_ns - self._start.recovery_bound_ns
         suspects = [span.start for span in self._select_in_effect(from_ns, to_ns)]
-        if not suspects and not self._start.background_faults:
+        if suspects and all(suspect.category == "clock" for suspect in suspects):
+            since_ns = max(recent_ns, min(from_ns, suspects[-1].at_ns))
+            suspects = [span.start for span in self._select_in_effect(since_ns, to_ns)]
+        elif not suspects and not self._start.background_faults:
             suspects = [span.start for span in self._select_in_effect(recent_ns, to_ns)]
         return suspects[-1] if len({suspect.fault for suspect in suspects}) == 1 else None
 

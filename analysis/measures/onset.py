@@ -8,7 +8,7 @@ The first of these rules that applies decides:
 4. Nothing marks the failure, as under packet loss. The onset is the leader's last contact with the servers
    that it needs, or the start of the fault if that is later.
 
-The first two rules also give the cause. Otherwise a fault is named only if it is the single suspect.
+The first two rules also give the cause. Under the last, a fault is named only if it is the single suspect.
 """
 
 from __future__ import annotations
@@ -55,6 +55,8 @@ class Onsets:
         if onset.fault:
             # Stopping the servers on which a leader depends is not a handover.
             return onset._replace(planned=onset.fault.planned and replacement.old.node in onset.fault.targets)
+        if not onset.from_last_contact:
+            return onset
         # If a leader was lost before the first fault, later losses need not be due to faults either.
         if not self._history.has_hit(self._timeline.replacements[0].lost_ns):
             return onset

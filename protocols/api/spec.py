@@ -89,6 +89,8 @@ class Assumptions:
         delay_ns: The longest message delay, in nanoseconds.
         down_at_once: The largest number of nodes that are down at the same time. Without stable storage, a
             restarted node counts as down until it leads or knows a leader.
+        compares_clocks: Whether the wall clocks of different nodes are compared. If not, an offset cancels
+            out, and `clock_error_ns` applies only to a clock that has stepped.
         roles: The roles whose clocks and pauses are limited: "contender", "server", or by default both.
         properties: The properties that rest on these assumptions, beginning with the one that users rely on.
             The default is all. A property that is named here is checked, and a process may end its guarantee
@@ -107,6 +109,7 @@ class Assumptions:
     clock_error_ns: int | None = None
     delay_ns: int | None = None
     down_at_once: int | None = None
+    compares_clocks: bool = True
     roles: tuple[Literal["contender", "server"], ...] = ("contender", "server")
     properties: tuple[str, ...] = ()
     waived_because: str = ""

@@ -199,7 +199,9 @@ def assume(parameters: DatabaseRowParameters) -> Iterator[Assumptions]:
         yield Assumptions(clock_rate_ppm=0, pause_ns=0, clock_error_ns=0, roles=("contender",))
     else:
         yield from assume_bounds(parameters)
-        yield Assumptions(clock_error_ns=parameters.clock_error, roles=("server",))
+        yield Assumptions(
+            clock_error_ns=parameters.clock_error, compares_clocks=parameters.replicas > 0, roles=("server",)
+        )
     if parameters.replicas and not (parameters.synchronous or parameters.unsafe):
         yield Assumptions(properties=NEED_EVERY_COMMIT)  # until the standby is promoted
 

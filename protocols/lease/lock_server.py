@@ -174,9 +174,9 @@ def assume(parameters: LockServerParameters) -> Iterator[Assumptions]:
     yield Assumptions(stable_storage=parameters.durable != "nothing")
     # A lease on a wall clock has no margin for a step of that clock.
     if parameters.client_clock == "wall":
-        yield Assumptions(clock_error_ns=0, roles=("contender",))
+        yield Assumptions(clock_error_ns=0, compares_clocks=False, roles=("contender",))
     if parameters.server_clock == "wall":
-        yield Assumptions(clock_error_ns=0, roles=("server",))
+        yield Assumptions(clock_error_ns=0, compares_clocks=False, roles=("server",))
 
 
 # Messages -----------------------------------------------------------------------------------------

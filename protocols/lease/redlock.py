@@ -230,7 +230,7 @@ def _divide_margin(parameters: RedlockParameters) -> Iterator[Assumptions]:
     rate = factor / 2 / (1 - factor / 2)
     error = int(parameters.ttl * factor / 4) + (PRECISION // 2 if parameters.count_elapsed else 0)
     yield Assumptions(clock_rate_ppm=int(rate * PPM))
-    yield Assumptions(clock_error_ns=error, roles=("server",))
+    yield Assumptions(clock_error_ns=error, compares_clocks=False, roles=("server",))
 
 
 # Messages: `value` is the random value of a lock, `ttl` is in ns --------------------------------------

@@ -27,7 +27,7 @@ def describe_adverse_settings(
     latencies_ns = (_find_extreme(link.latency) + _find_extreme(link.extra_latency) for link in links)
     durations_ns = {
         "network latency": max(latencies_ns, default=0),
-        "clock offsets": _find_extreme(scenario.clocks.offset),
+        "clock offsets": max(map(_find_extreme, scenario.clocks.offset.values()), default=0),
         "disk latency": _find_extreme(scenario.disk.write) + _find_extreme(scenario.disk.fsync),
     }
     for name, duration_ns in durations_ns.items():

@@ -257,7 +257,7 @@ def _background(topology: Topology) -> tuple[_Disturbance, ...]:
     machines = frozenset[Target]({"contender", "server"})
     if scenario.disk.stalls is not None:
         found.append(_Disturbance(frozenset({"slow disk"}), machines))
-    if scenario.clocks.offset != Constant(0):
+    if any(offset != Constant(0) for offset in scenario.clocks.offset.values()):
         found.append(_Disturbance(frozenset({"clock"}), machines))
     return tuple(found)
 

@@ -21,6 +21,7 @@ from protocols.api import SECOND, Assumptions, ProtocolSpec
 from sim.invariants.registry import OF_LIVENESS
 from sim.syntax.quantities import write_duration
 from sim.trace.records import BoundMeasured
+from sim.trace.wording import join_words
 
 if TYPE_CHECKING:
     from sim.engine.world import World
@@ -51,6 +52,7 @@ class Bound:
     must_tolerate: int | None
     nodes: tuple[str, ...] = ()
     properties: tuple[str, ...] = ()
+    compares_clocks: bool = True
 
     def is_broken(self, measured: int) -> bool:
         """Return whether `measured` exceeds the protocol's assumption."""
@@ -114,7 +116,14 @@ def _list_bounds(world: World, assumptions: Sequence[Assumptions], required: Mus
         limiting = [assumed for assumed in assumptions if _limits(assumed)[name] is not None]
         for assumed in limiting:
             nodes = tuple(node for role in assumed.roles for node in members[role])
-            yield Bound(name, _limits(assumed)[name], must_tolerate, nodes, assumed.properties)
+            yield Bound(
+                name,
+                _limits(assumed)[name],
+                must_tolerate,
+                nodes,
+                assumed.properties,
+                assumed.compares_clocks,
+            )
         if must_tolerate is not None and not limiting:
             yield Bound(name, None, must_tolerate, tuple(world.roles))
 
@@ -221,25 +230,39 @@ class FaultModel:
             self._on_condition_broken(node, property, f"waited {_duration(round_trip_ns)} for a reply")
 
     def _measure(self, bound: Bound) -> Measured:
-        nodes = self._world.nodes
+        if bound.name == "delay":
+            return self._delay
+        return max((self._measure_node(bound, node), node) for node in bound.nodes)
+
+    def _measure_node(self, bound: Bound, node: str) -> int:
+        clock = self._world.nodes[node].clock
         match bound.name:
             case "clock_rate":
-                return max((nodes[name].clock.worst_ppb, name) for name in bound.nodes)
-            case "clock_error":
-                return max((nodes[name].clock.worst_error_ns(), name) for name in bound.nodes)
+                return clock.worst_ppb
+            case "clock_error" if bound.compares_clocks or clock.has_stepped:
+                return clock.worst_error_ns()
             case "pause":
-                return max((self._measure_longest_pause(name), name) for name in bound.nodes)
-        return self._delay
+                return self._measure_longest_pause(node)
+        return 0
+
+    def _list_others(self, bound: Bound, worst_node: str) -> tuple[str, ...]:
+        """Return the further nodes that exceeded a limit. The worst need not be the one that did harm."""
+        others = sorted(set(bound.nodes) - {worst_node})
+        return tuple(node for node in others if bound.is_broken(self._measure_node(bound, node)))
 
     def _describe(self, bound: Bound, measured: int, where: str) -> str:
         assert bound.assumed is not None
         show = ratio if bound.name == "clock_rate" else _duration
         protocol, excess = self._world.protocol.name, show(measured - bound.assumed)
         meaning = _MEANINGS[bound.name].format(where)
-        text = f"{meaning} {show(measured)}; {protocol} tolerates {show(bound.assumed)}"
+        text = (
+            f"{meaning} {show(measured)}; {protocol} tolerates {show(bound.assumed)} (exceeded by {excess})"
+        )
+        if others := self._list_others(bound, where):
+            text += f", which {join_words(others)} also exceeded"
         if bound.must_tolerate is not None:
             text += f", must_tolerate is {show(bound.must_tolerate)}"
-        return f"{bound.name}: {text} (exceeded by {excess})"
+        return f"{bound.name}: {text}"
 
     def _track_down_nodes(self, until_led: bool) -> None:
         """Track how many nodes are down. With `until_led`, a node counts until it knows a leader."""
@@ -283,6 +306,7 @@ class FaultModel:
                 worst,
                 where if worst else "",
                 next(iter(bound.properties), ""),
+                self._list_others(bound, where),
             )
             self._world.trace.add_event(record)
 

@@ -28,7 +28,7 @@ class Clock:
 
     __slots__ = (
         "_frozen", "_kernel", "_local_base", "_slew_ppb", "_true_base", "_worst_error_ns",
-        "own_ppb", "rate_ppb", "timers", "wall_offset_ns", "worst_ppb",
+        "has_stepped", "own_ppb", "rate_ppb", "timers", "wall_offset_ns", "worst_ppb",
     )  # fmt: skip
 
     def __init__(self, kernel: Kernel, rate_ppb: int = 0, wall_offset_ns: int = 0) -> None:
@@ -43,6 +43,7 @@ class Clock:
         self.timers: list[NodeTimer] = []
         self.worst_ppb = abs(rate_ppb)  # the largest rate error so far, fast or slow
         self._worst_error_ns = 0
+        self.has_stepped = False
 
     def now(self) -> int:
         """Return the monotonic clock, in local nanoseconds since the start of the run."""
@@ -63,6 +64,7 @@ class Clock:
         """Step the wall clock."""
         self._worst_error_ns = self.worst_error_ns()
         self.wall_offset_ns += by_ns
+        self.has_stepped = True
 
     def worst_error_ns(self) -> int:
         """Return the largest absolute wall-clock error, sampled now and before each step."""

@@ -24,26 +24,37 @@ from sim.syntax.base import (
     validation_error,
 )
 from sim.syntax.distributions import DurationDistribution, FsyncDistribution, OffsetDistribution
-from sim.syntax.quantities import Syntax
+from sim.syntax.quantities import Quantity, Syntax
 from sim.syntax.selectors import read_per_node
 
 
-def _read_drift(written: object, context: Context) -> dict[str, Distribution]:
-    """Return the distribution of each node's clock drift. A single distribution applies to all nodes."""
+def _make_per_node_syntax(quantity: Quantity[int], schema_name: str) -> Syntax:
+    """Return the syntax of a distribution for each node. A single distribution applies to all nodes."""
 
-    def read(value: object) -> Distribution:
-        return distributions.read(value, quantities.rate_error, context)
+    def read(written: object, context: Context) -> dict[str, Distribution]:
+        def read_one(value: object) -> Distribution:
+            return distributions.read(value, quantity, context)
 
-    if isinstance(written, Mapping) and written and not any(key in distributions.NAMES for key in written):
-        return read_per_node(written, context, read)
-    return dict.fromkeys(context.names.nodes if context.names else (), read(written))
+        if isinstance(written, Mapping) and written and written.keys().isdisjoint(distributions.NAMES):
+            return read_per_node(written, context, read_one)
+        return dict.fromkeys(context.names.nodes if context.names else (), read_one(written))
+
+    def build_schema() -> dict[str, object]:
+        single = {SHARED: [schema_name, distributions.build_schema(quantity)]}
+        names = {"not": {"enum": list(distributions.NAMES)}}
+        by_node = {
+            "type": "object",
+            "propertyNames": names,
+            "additionalProperties": single,
+            "minProperties": 1,
+        }
+        return {"anyOf": [single, by_node]}
+
+    return Syntax(read, build_schema)
 
 
-def _build_drift_schema() -> dict[str, object]:
-    single = {SHARED: ["rateErrors", distributions.build_schema(quantities.rate_error)]}
-    names = {"not": {"enum": list(distributions.NAMES)}}
-    by_node = {"type": "object", "propertyNames": names, "additionalProperties": single, "minProperties": 1}
-    return {"anyOf": [single, by_node]}
+_Drifts = Annotated[Mapping[str, Distribution], _make_per_node_syntax(quantities.rate_error, "rateErrors")]
+_Offsets = Annotated[Mapping[str, Distribution], _make_per_node_syntax(quantities.signed_duration, "offsets")]
 
 
 class RandomWalk(Model):
@@ -102,11 +113,11 @@ class Ntp(Model):
 class Clocks(Model):
     """The nodes' clocks. A rate error affects timers and the wall clock; an offset only the wall clock."""
 
-    drift: Annotated[Mapping[str, Distribution], Syntax(_read_drift, _build_drift_schema)] = Field(
+    drift: _Drifts = Field(
         "0ppm", validate_default=True, description="rate error of all nodes, or {n1: 100ppm, clients: ...}"
     )
-    offset: OffsetDistribution = Field(
-        "0s", validate_default=True, description="initial offset of each wall clock from true time"
+    offset: _Offsets = Field(
+        "0s", validate_default=True, description="initial offset of all wall clocks, or {n1: -2s, ...}"
     )
     drift_model: Annotated[DriftModel, Read(either(Literal["constant"], DriftModel), _read_drift_model)] = (
         Field(

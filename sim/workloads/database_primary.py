@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from sim.rng.streams import Stream
 
 RETRY_BUDGET = 10
-"""The leader's retries in each `attempt_timeout`. Without a limit, they would keep a busy store overloaded."""
+"""The leader's retries in each `attempt_timeout`. Unlimited, they would keep a busy store overloaded."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -186,3 +186,54 @@ def test_setting_is_not_named_if_a_fault_explains_everything() -> None:
     assert "adverse-settings" not in list_codes(
         run("clocks: {drift: 1%}", "faults: [{at: 5s, crash: leader}]")
     )
+
+
+# Clocks as causes --------------------------------------------------------------------------------
+
+
+def test_drift_is_not_blamed_for_what_a_partition_does_when_it_heals() -> None:
+    """The old leader has campaigned meanwhile, and its higher term deposes its successor."""
+    result = run(
+        "protocol: {name: raft, nodes: 3, check_quorum: true}",
+        "faults: [{at: 3s, clock: {of: leader, rate: -10ppm}}, {at: 6s, isolate: leader, for: 3s}]",
+        "seed: 8",
+    )
+
+    assert len(result.leader_changes) > 1
+    assert "clock" not in set(result.leader_changes.cause)
+
+
+def test_healed_fault_is_not_blamed_for_the_crash_of_the_liveness_check() -> None:
+    result = run(
+        "protocol: {name: raft, nodes: 3, pre_vote: true}",
+        "faults: [{at: 1s, isolate: a follower}]",
+        "liveness: {heal_at: 3s, within: 5s, crash: leader}",
+    )
+
+    assert list(result.leader_changes.cause) == ["unknown"]
+
+
+@pytest.mark.parametrize(
+    ("protocol", "clocks", "is_risky"),
+    [
+        ("database-row", "{offset: 1h}", False),
+        ("redlock", "{offset: {uniform: [-5s, 5s]}}", False),
+        ("redlock", "{drift: 0.4%}", False),  # which adds up to more than the limit of 26 ms
+        ("redlock", "{offset: 5s, ntp: {every: 4s, mode: step}}", True),
+        ("{name: database-row, replicas: 1}", "{offset: {s2: 5s}}", True),
+    ],
+)
+def test_wall_clock_is_a_risk_only_if_it_steps_or_is_compared_with_another(
+    protocol: str, clocks: str, is_risky: bool
+) -> None:
+    result = run(f"protocol: {protocol}", f"clocks: {clocks}")
+
+    assert ("safety-not-guaranteed" in list_codes(result)) == is_risky
+
+
+def test_worst_clock_does_not_hide_the_others_that_exceed_the_limit() -> None:
+    result = run(
+        "protocol: lock-server", "names: {n2: east}", "clocks: {drift: {n1: 8%, east: -5%, n3: 1ppm}}"
+    )
+
+    assert "8% (n1; east also exceeded the limit)" in result.summary.findings[0].text

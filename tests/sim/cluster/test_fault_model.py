@@ -116,8 +116,8 @@ def test_what_the_scenario_must_tolerate_is_within_the_assumptions() -> None:
     beyond, _ = judged(lock(pause, must_tolerate={"pause": "900ms"}), 9000)
 
     assert outside == ""
-    assert tolerated.endswith("lock-server tolerates 200ms, must_tolerate is 1s (exceeded by 800ms)")
-    assert beyond.endswith("lock-server tolerates 200ms, must_tolerate is 900ms (exceeded by 800ms)")
+    assert tolerated.endswith("lock-server tolerates 200ms (exceeded by 800ms), must_tolerate is 1s")
+    assert beyond.endswith("lock-server tolerates 200ms (exceeded by 800ms), must_tolerate is 900ms")
 
 
 def test_protocol_that_assumes_nothing_has_no_assumption_to_break() -> None:
