@@ -14,7 +14,7 @@ from analysis.findings import ANOMALY_CODES
 from analysis.measures.availability import measure_downtime_ns
 from analysis.measures.columns import AT_LEAST, Row, Rows
 from analysis.measures.metrics import HEADLINE_ANOMALIES, METRICS, Metrics, anomaly_metric
-from analysis.render import Severity
+from analysis.render import Finding, Severity
 from analysis.summary.findings import UNTESTED
 from analysis.summary.rows import rows_of
 from analysis.summary.runs import TABLES
@@ -56,6 +56,8 @@ AFTER_ANOMALIES = (
 """The figures that every incident has and that are less severe than anomalies, the most severe first."""
 _ABOUT_ONE_RUN = (*UNTESTED, "safety-not-guaranteed", "reads-not-guaranteed")
 """Warnings about what one run shows. The estimates over all incidents take their place."""
+_SPOILING = ("fault-not-simulated", "workload-overloaded")
+"""The inconclusive findings that no other incident can settle, because they make the figures wrong."""
 VIOLATIONS = (
     "invariant-violated",
     "assumption-broken",
@@ -222,7 +224,7 @@ def measure(incidents: Incidents, number: int, who: str = "") -> Rows:
         metrics = Metrics(run)
         timeline = metrics.facts.timeline
         is_split = bool(metrics["detail.at_end.split_brain"])
-        # `not_recovered` says that no client is served. An outage may also go on for only some of them.
+        # `not_recovered` leaves out the clients that a partition cuts off, whose outage goes on too.
         is_down = timeline.moments[-1].served < 1
         if not (is_split or is_down or metrics["detail.at_end.pending_writes"]):
             break
@@ -264,9 +266,9 @@ def _judged(metrics: Metrics, figures: Row) -> Row:
     start, verdict = metrics.facts.start, judge(metrics, (), ())
     summary = Summary("incident", start.protocol).add(rows_of(metrics, verdict, SUMMARY_METRICS, TABLES))
     absent = {metric_of(name) for name, value in figures.items() if not value}
-    kept = (finding for finding in summary.findings if finding.is_serious or finding.code == "fault-effect")
-    certain = (f for f in kept if f.severity is not Severity.INCONCLUSIVE and f.code not in _ABOUT_ONE_RUN)
-    findings = [finding for finding in certain if finding.metric not in absent]
+    findings = [
+        finding for finding in filter(_counts_in_a_year, summary.findings) if finding.metric not in absent
+    ]
     codes = {finding.code for finding in findings}
     reason = next((reason for reason in verdict.reasons if reason in codes), "")
     return {
@@ -275,6 +277,12 @@ def _judged(metrics: Metrics, figures: Row) -> Row:
         "reason": reason,
         "violations": int(not codes.isdisjoint(VIOLATIONS)),
     }
+
+
+def _counts_in_a_year(finding: Finding) -> bool:
+    if finding.severity is Severity.INCONCLUSIVE:
+        return finding.code in _SPOILING
+    return (finding.is_serious or finding.code == "fault-effect") and finding.code not in _ABOUT_ONE_RUN
 
 
 def metric_of(figure: str) -> str:

@@ -226,3 +226,26 @@ def test_a_warning_about_the_settings_has_no_incident_to_show(tmp_path: Path) ->
 
     assert estimate.as_dict()["deciding"] == "stale-leader-after-partition"
     assert "--show" not in str(estimate)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("protocol", "parts", "fault", "code"),
+    [
+        ("patroni", {}, {"disk": {"of": "leader", "stall": True}}, "fault-not-simulated"),
+        (
+            "raft",
+            {"workload": "database-primary", "nodes": {"service_time": "5ms"}},
+            {"clock": {"of": "leader", "rate": "1%"}},
+            "workload-overloaded",
+        ),
+    ],
+)
+def test_an_incident_is_inconclusive_if_its_figures_do_not_describe_the_system(
+    protocol: str, parts: dict[str, object], fault: dict[str, object], code: str
+) -> None:
+    faults = [{"rate": "2/year", "for": "1s", **fault}]
+    scenario = leadersim.load({"duration": "1h", "protocol": protocol, "faults": faults, **parts})
+    (row,) = measure(Incidents.of(scenario), 1)["runs"]
+
+    assert (row["verdict"], row["reason"]) == ("inconclusive", code)
