@@ -167,7 +167,8 @@ def diagnose(
     needed = _find_needed(ablations)
     # If a necessary fault broke an assumption of the protocol, that fault is explanation enough.
     unexplained = signature.is_bug or not needed
-    fault_classes, others, untested = _fault_classes(reruns, case, end_s) if unexplained else ({}, (), ())
+    open_classes = _list_open_classes(case, ablations) if unexplained else []
+    fault_classes, others, untested = _fault_classes(reruns, case, open_classes, end_s)
     # Ruling out a rare failure takes many runs, so mitigations also get the budget that is left.
     candidates = [replace(each, is_likely=True) for each in likely] + mitigations(from_dict(case), needed)
     effective, stopgaps, tried, untried = _mitigations(
@@ -380,20 +381,34 @@ def _ablate(reruns: _Reruns, fault_count: int, end_s: float) -> tuple[Ablation, 
     )
 
 
+def _list_open_classes(case: Case, ablations: Sequence[Ablation]) -> list[FaultClass]:
+    """Return the fault classes of a test case about which the ablations have not decided.
+
+    A class is needed if one of its settings is, and is not needed if only irrelevant faults have it.
+    """
+    faults = injected_faults(case)
+    singles = (ablation for ablation in ablations if len(ablation.faults) == 1)
+    needed_settings = {faults[index].setting for index in _find_needed(singles)}
+    reduced = without_injected(case, _find_irrelevant(ablations))
+    return [
+        fault_class
+        for fault_class in FAULT_CLASSES
+        if needed_settings.isdisjoint(fault_class.settings) and fault_class.remove(reduced) != reduced
+    ]
+
+
 def _fault_classes(
-    reruns: _Reruns, case: Case, end_s: float
+    reruns: _Reruns, case: Case, candidates: Iterable[FaultClass], end_s: float
 ) -> tuple[dict[FaultClass, int], tuple[str, ...], tuple[str, ...]]:
     """Return up to two fault classes without which no run fails, the others tested, and those untested."""
     needed: dict[FaultClass, int] = {}
     others, untested = [], []
-    for fault_class in FAULT_CLASSES:
-        if (variant := fault_class.remove(case)) == case:
-            continue
+    for fault_class in candidates:
         if len(needed) == 2 or not reruns.significant or work_s() >= end_s:
             untested.append(fault_class.name)
             continue
         try:
-            runs = reruns.runs_without_failure(variant, reruns.signature.is_absent, inf)
+            runs = reruns.runs_without_failure(fault_class.remove(case), reruns.signature.is_absent, inf)
         except UserError:  # the variant is not a valid scenario
             continue
         if runs:

@@ -31,11 +31,13 @@ class FaultClass:
         name: Its name in the JSON output of `explain`.
         instead: What holds without it, in words.
         remove: A function that returns a test case without it.
+        settings: The settings of the environment that belong to it, such as "network.loss".
     """
 
     name: str
     instead: str
     remove: Callable[[Case], Case]
+    settings: tuple[str, ...] = ()
 
 
 def _isolate_instead(category: FaultCategory, mode: str, case: Case) -> Case:
@@ -113,14 +115,26 @@ FAULT_CLASSES = (
         "nodes are isolated instead of being restarted",
         partial(_isolate_instead, "crash", "drop"),
     ),
-    FaultClass("clocks", "all clocks are accurate", _accurate_clocks),
-    FaultClass("disks", "disk writes take no time", _instant_disks),
+    FaultClass(
+        "clocks",
+        "all clocks are accurate",
+        _accurate_clocks,
+        ("clocks.drift", "clocks.drift_model", "clocks.offset", "clocks.ntp"),
+    ),
+    FaultClass(
+        "disks", "disk writes take no time", _instant_disks, ("disk.write", "disk.fsync", "disk.stalls")
+    ),
     # A paused node gets its messages late, too.
     FaultClass(
         "pauses", "nodes are isolated instead of being paused", partial(_isolate_instead, "pause", "hold")
     ),
-    FaultClass("duplicates", "no message is duplicated", partial(_everywhere, "duplicate", "0%")),
-    FaultClass("reordering", "each link delivers its messages in order", _in_order),
-    FaultClass("loss", "the network loses no message", _lossless),
-    FaultClass("latency", f"the network is {SPEEDUP} times as fast", _faster),
+    FaultClass(
+        "duplicates",
+        "no message is duplicated",
+        partial(_everywhere, "duplicate", "0%"),
+        ("network.duplicate",),
+    ),
+    FaultClass("reordering", "each link delivers its messages in order", _in_order, ("network.reorder",)),
+    FaultClass("loss", "the network loses no message", _lossless, ("network.loss",)),
+    FaultClass("latency", f"the network is {SPEEDUP} times as fast", _faster, ("network.latency",)),
 )

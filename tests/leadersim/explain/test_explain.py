@@ -139,19 +139,21 @@ def with_contender(protocol: str, process: Any) -> ProtocolSpec:
 
 
 @pytest.mark.parametrize(
-    ("spec", "blocks", "needs"),
+    ("spec", "blocks", "last_needed", "classes"),
     [
         # A restart forgets the term. Nodes that are cut off instead keep it in memory.
         (
             with_contender("bully", ForgetsItsRound),
             "faults: [{at: 1s, crash: n3, restart_after: 1s}, {at: 4s, crash: servers, restart_after: 5ms}]",
-            "restarts",
+            "process crash of the servers",
+            ["restarts"],
         ),
         # It compares the holder's clock with its own, which may be ahead by more than a lease.
         (
             with_contender("kubernetes", RenewTimeCompared),
             "clocks: {offset: {uniform: [-60s, 60s]}}",
-            "clocks",
+            "clock offset of -60s to 60s",
+            [],  # the table of faults has named the clocks already
         ),
     ],
 )
@@ -161,7 +163,8 @@ def test_a_bug_is_reported_with_its_fault_class(
     monkeypatch: pytest.MonkeyPatch,
     spec: ProtocolSpec,
     blocks: str,
-    needs: str,
+    last_needed: str,
+    classes: list[str],
 ) -> None:
     monkeypatch.setitem(registry._registered, "slip", spec)
     head = "schema: 2\nname: slip\ndescription: A slip.\nduration: 5s\nprotocol: {name: slip, nodes: 3}\n"
@@ -169,7 +172,8 @@ def test_a_bug_is_reported_with_its_fault_class(
     output = explained(head + idle + blocks, capsys)
 
     assert output["blame"] == "bug"
-    assert [each["name"] for each in output["fault_classes"]] == [needs]
+    assert [each["name"] for each in output["fault_classes"]] == classes
+    assert [row["names"] for row in output["faults"] if row["necessary"]][-1] == [last_needed]
 
 
 def test_a_fault_has_the_users_words_and_its_timing() -> None:

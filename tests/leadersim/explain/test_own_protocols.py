@@ -151,6 +151,14 @@ def test_only_the_effect_that_causes_a_failure_is_blamed(
     ] == blamed
 
 
+def test_what_the_table_of_faults_has_answered_is_neither_tested_again_nor_untested(case: Case) -> None:
+    network = {"latency": "5ms", "loss": "100%"}
+    diagnosis = diagnose(case(FailsWithoutAPing, network=network), OLDER_TERM, 1)
+
+    assert [cause.setting for cause in diagnosis.causes] == ["network.loss"]
+    assert [*diagnosis.fault_classes, *diagnosis.other_classes, *diagnosis.untested_classes] == []
+
+
 def failing_if_unheard(condition: Callable[[set[int]], object]) -> type[Toy]:
     """Return a process whose n1 fails if `condition` holds for the numbers of the silent nodes."""
 
