@@ -654,7 +654,7 @@ adverse-settings:
   title: the network, clocks or disks as a cause
   one: "Possible causes among the scenario's settings: {settings:and}."
   about: >-
-    The settings of `network:`, `clocks:` and `disk:` can do harm as faults do, alone or together with one. Those
+    The settings of `network:`, `clocks:`, `disk:` and `nodes:` can do harm as faults do, alone or together with one. Those
     named here are large beside the protocol's timers or `client_timeout`. `leadersim explain` tries the run without them.
 quorum-lost:
   severity: note

@@ -1,4 +1,4 @@
-"""The settings of `network:`, `clocks:` and `disk:` that can do harm as a fault does.
+"""The settings of `network:`, `clocks:`, `disk:` and `nodes:` that can do harm as a fault does.
 
 `run` names them as possible causes. Only `explain` can tell whether they are, by trying the run without them.
 """
@@ -28,6 +28,8 @@ def describe_adverse_settings(
     durations_ns = {
         "network latency": max(latencies_ns, default=0),
         "clock offsets": max(map(_find_extreme, scenario.clocks.offset.values()), default=0),
+        "NTP errors": _find_extreme(scenario.clocks.ntp.error if scenario.clocks.ntp else None),
+        "processing time": _find_extreme(scenario.nodes.service_time),
         "disk latency": _find_extreme(scenario.disk.write) + _find_extreme(scenario.disk.fsync),
     }
     for name, duration_ns in durations_ns.items():
