@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 import leadersim
+from analysis.render.lanes import first_anomalies
 from analysis.result import Result
 from analysis.summary.summary import Summary
 from leadersim._cases.oracle import first_finding
@@ -157,3 +158,11 @@ def test_an_assumption_concerns_only_its_roles(
 
     assert "safety-not-guaranteed" in list_codes(run(text.replace("NODE", concerned)))
     assert "safety-not-guaranteed" not in list_codes(run(text.replace("NODE", unconcerned)))
+
+
+def test_a_picture_marks_no_violation_that_the_verdict_passes_over() -> None:
+    result = run(SLOW_READ_LEASE, "workload.reads=0%")
+
+    assert result.violations
+    assert result.verdict.status == "pass"
+    assert first_anomalies(result.records) == []

@@ -22,7 +22,7 @@ from analysis.measures.leaderships import Leadership, find_leaderships
 from analysis.measures.metrics import Metrics
 from analysis.measures.state_history import end_ns, nodes_of, state_spans
 from analysis.render.downtime import downtime_of, remarks_on
-from analysis.render.finding import CODE_OF_ANOMALY, Finding
+from analysis.render.finding import CODE_OF_ANOMALY, Finding, violation_code
 from sim.trace.records import (
     AnomalyDetected,
     Campaigned,
@@ -357,7 +357,7 @@ class Mark:
 def _anomalies(records: Sequence[Record]) -> Iterator[Mark]:
     """Yield each occurrence of a violation or a serious anomaly that the lanes do not already show."""
     for record in records:
-        if type(record) is Violated and record.property not in VISIBLE_IN_LANES:
+        if type(record) is Violated and violation_code(record) and record.property not in VISIBLE_IN_LANES:
             yield Mark(record.at_ns, "", record.property.replace("_", " "))
         elif type(record) is AnomalyDetected and record.anomaly in CODE_OF_ANOMALY:
             finding = Finding(CODE_OF_ANOMALY[record.anomaly])
