@@ -79,7 +79,7 @@ class FailureSignature:
         """Run a test case, and return whether it is evidence against this failure.
 
         A run is no evidence if it raises an exception, if it has the violation beyond the protocol's
-        assumptions, or if the property is no longer checked in it.
+        assumptions, or if the property is no longer guaranteed in it.
         """
         if self.condition is not None or self.beyond_assumptions:
             with suppress(Exception):

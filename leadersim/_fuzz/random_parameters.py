@@ -50,7 +50,7 @@ class ParameterSampler:
         self.sizes = [field.name for field in self._fields if self._is_node_count(field)]
         """Settings that change the number of nodes."""
         self._with_most_guarantees = cache(self._find_most_guarantees)
-        self._with_more_conditions = cache(self._find_more_conditions)
+        self._with_more_conditions = cache(self._find_more_bounded)
 
     def _is_node_count(self, field: Field[Any]) -> bool:
         def counts(number: int) -> list[int]:
@@ -142,8 +142,8 @@ class ParameterSampler:
         changes = [*self._switched(current), *self._stretched(current)]
         return min([current, *filter(self.is_valid, changes)], key=self._lost_guarantees)
 
-    def _find_more_conditions(self, current: Any) -> list[Any]:
-        """Return variants with one choice changed that have more conditional guarantees.
+    def _find_more_bounded(self, current: Any) -> list[Any]:
+        """Return variants with one choice changed that have more guarantees with limits of their own.
 
         An example is lease reads. A flag that the choice requires is set too. These variants are favoured
         because guarantees that depend on timing are the easiest to get wrong.
