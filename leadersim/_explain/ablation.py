@@ -26,7 +26,7 @@ from leadersim._explain.injected import (
     room_to_shift,
     without_injected,
 )
-from leadersim._explain.mitigations import Mitigation, choose_stretch, fence, mitigations, priced
+from leadersim._explain.mitigations import FENCING, Mitigation, choose_stretch, mitigations, priced
 from leadersim._explain.stretching import stretch_faults
 from leadersim._run.loading import from_dict
 from leadersim._run.single import run
@@ -428,9 +428,8 @@ def _mitigations(
 ) -> tuple[dict[Mitigation, int], dict[Mitigation, int], tuple[Mitigation, ...], tuple[Mitigation, ...]]:
     """Return the first two candidates with which no run fails, the stopgaps, those tried, and those left."""
     end_s, scenario = work_s() + budget_s, from_dict(case)
-    fences = [each.settings for each in fence(scenario)]
     if reruns.signature.period_ns:  # fencing shortens no outage
-        candidates = [each for each in candidates if each.settings not in fences]
+        candidates = [each for each in candidates if each.settings != FENCING]
     effective: dict[Mitigation, int] = {}
     stopgaps: dict[Mitigation, int] = {}
     tried: dict[tuple[str, ...], Mitigation] = {}
@@ -442,7 +441,7 @@ def _mitigations(
             untried.append(mitigation)
             continue
         # Fencing cannot make a fault miss its target, so a missed fault does not count against it.
-        allowed = {*tolerated, "fault-missed"} if mitigation.settings in fences else tolerated
+        allowed = {*tolerated, "fault-missed"} if mitigation.settings == FENCING else tolerated
         is_advisable = partial(_is_advisable, reruns.signature, allowed)
         likely_end_s = inf if reruns.needed <= UNBUDGETED_RUNS_MAX else work_s() + budget_s
         own_end_s = likely_end_s if mitigation.is_likely else end_s

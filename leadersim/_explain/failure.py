@@ -44,6 +44,7 @@ class FailureSignature:
         loops: Whether the failure is the exception that ends a busy loop.
         extended: Whether the scenario has a fault or workload of the user's, which may be what raises.
         period_ns: For an outage, the times between which it must begin. It must also fail the `condition`.
+        needs_unfenced: Whether it is a failure only if no store checks fencing tokens.
     """
 
     name: str
@@ -52,6 +53,7 @@ class FailureSignature:
     loops: bool = False
     extended: bool = False
     period_ns: tuple[float, float] | None = None
+    needs_unfenced: bool = False
 
     @property
     def is_bug(self) -> bool:
@@ -103,6 +105,8 @@ class FailureSignature:
             return _outage_at(Metrics(run).facts.outages, self.condition, *self.period_ns)
         if self.condition is not None:
             metrics = Metrics(run)
+            if self.needs_unfenced and metrics.facts.start.fenced and metrics.facts.start.resources:
+                return None
             outcome = outcome_of(self.condition, metrics[self.name], metrics.at_least(self.name))
             return run.records[-1].at_ns if outcome.ok is False else None
         times = (r.at_ns for r in run.records if type(r) is Violated and r.property == self.name)
@@ -207,4 +211,6 @@ def signature_of(result: Result, finding: Finding) -> FailureSignature:
         return FailureSignature(
             name, beyond_assumptions=all(violation.broken_assumption for violation in violations)
         )
-    return FailureSignature(metric, Condition(metric, "==", 0, "0"))
+    return FailureSignature(
+        metric, Condition(metric, "==", 0, "0"), needs_unfenced=finding.code == "split-brain"
+    )

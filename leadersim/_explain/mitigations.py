@@ -76,6 +76,7 @@ class Mitigation:
         return tuple(setting.partition("=")[0] for setting in self.settings)
 
 
+FENCING = ("workload.fenced=true",)
 HALF, TWICE = 0.5, 2
 _LONGER = (2, 3, 4, 6, 8)
 """The factors by which a timeout may be lengthened."""
@@ -315,8 +316,9 @@ def fence(scenario: Scenario) -> Iterator[Mitigation]:
     fenced = replace(workload.parameters, fenced=True)
     if workload.spec.resources(fenced, scenario.protocol.spec) and not [*workload.spec.check(fenced)]:
         yield Mitigation(
-            ("workload.fenced=true",),
+            FENCING,
             "the store has to check the term of each write; this does not prevent split brain",
+            is_likely=True,
         )
 
 

@@ -28,7 +28,7 @@ from analysis.summary.findings import UNTESTED
 from leadersim._explain.ablation import Ablation, Diagnosis
 from leadersim._explain.blame import Blame
 from leadersim._explain.injected import InjectedFault
-from leadersim._explain.mitigations import Mitigation
+from leadersim._explain.mitigations import FENCING, Mitigation
 from leadersim._explain.step import ChainStep
 from leadersim._explain.story import Story
 from leadersim._run.replay_command import flags, quoted
@@ -390,6 +390,8 @@ def _conclusion(incident: Result, explained: Explained) -> Conclusion:
         if explained.finding.metric == "longest_outage":
             threshold = format_seconds(explained.finding.fields["threshold"])
             sentences.append(f"This setting keeps the outage below {threshold}: {setting}.")
+        elif diagnosis.signature.needs_unfenced and setting.settings == FENCING:
+            sentences.append(f"This setting protects the data, but does not prevent the overlap: {setting}.")
         else:
             sentences.append(f"This setting prevents it: {setting}.")
         if setting.remaining:

@@ -32,7 +32,7 @@ def test_drift_is_needed_beside_the_partition_and_a_longer_session_is_no_cure() 
 
     assert list_needed(explanation) == [["partition of the leader from the servers"], ["clock drift"]]
     assert {(node[0], rate) for node, rate in rates.items()} == {("n", -300_000), ("s", 300_000)}
-    assert explanation.mitigations == []
+    assert explanation.mitigations == ["workload.fenced=true"]
     assert explanation.as_dict()["stopgaps"][0]["set"] == ["protocol.session_timeout=40s"]
 
 

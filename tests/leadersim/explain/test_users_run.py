@@ -159,3 +159,24 @@ def test_results_are_complete_and_immutable(monkeypatch: pytest.MonkeyPatch, tmp
         assert all((str(result), result.as_markdown(), result._repr_html_(), result.as_dict()))
         with pytest.raises(FrozenInstanceError):
             result.file = None  # type: ignore[misc, union-attr]
+
+
+@pytest.mark.usefixtures("hasty")
+@pytest.mark.parametrize(("expect", "is_advised"), [({}, True), ({"split_brain_time": "0s"}, False)])
+def test_fencing_is_advised_against_split_brain_unless_the_scenario_forbids_any_overlap(
+    expect: dict[str, str], is_advised: bool
+) -> None:
+    """The step ends the lease early."""
+    explanation = leadersim.explain(
+        {
+            "duration": "25s",
+            "protocol": "database-row",
+            "workload": {"name": "database-primary", "rate": "1/s"},
+            "faults": [{"at": "12s", "clock": {"of": "s1", "step": "45s"}}],
+            "expect": expect,
+        }
+    )
+
+    assert not explanation.incident.metrics["stale_writes"]
+    assert ("workload.fenced=true" in explanation.mitigations) == is_advised
+    assert ("does not prevent the overlap" in " ".join(str(explanation).split())) == is_advised
