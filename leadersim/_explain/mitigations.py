@@ -17,6 +17,7 @@ from analysis.render import Severity
 from analysis.render.downtime import NOTABLE
 from analysis.result import Result
 from analysis.summary.findings import UNSAFE_SETTINGS, UNTESTED
+from leadersim._explain.injected import injected_faults
 from leadersim._run.loading import load
 from leadersim._run.rules import as_settings, rules_broken_by
 from leadersim._run.single import run
@@ -80,6 +81,10 @@ FENCING = ("workload.fenced=true",)
 HALF, TWICE = 0.5, 2
 _LONGER = (2, 3, 4, 6, 8)
 """The factors by which a timeout may be lengthened."""
+_FAR_LONGER = (12, 16, 32, 64)
+"""The further factors that are tried against a slow environment."""
+_TIMEOUTS_PER_RUN = 4
+"""How often such a timeout must fit into the run. One that has no time to expire would pass untested."""
 _SHORTER = (0.25, HALF, 0.7)
 _UNKNOWN = "not known"
 _GIVES_UP_SOONER = "a shorter loss of contact makes a healthy leader give up"
@@ -115,7 +120,15 @@ def mitigations(scenario: Scenario, needed: Collection[int] = ()) -> list[Mitiga
     by_settings: dict[tuple[str, ...], Mitigation] = {}
     for candidate in candidates:
         by_settings.setdefault(candidate.settings, candidate)
+    if _is_caused_by_delays(scenario, needed):
+        return [each for each in by_settings.values() if not each.hastens_failover]
     return list(by_settings.values())
+
+
+def _is_caused_by_delays(scenario: Scenario, needed: Collection[int]) -> bool:
+    """Return whether the only causes are settings of the network, the disks or the processing time."""
+    causes = [fault for index, fault in enumerate(injected_faults({**scenario.written})) if index in needed]
+    return bool(causes) and all(cause.setting.startswith(("network.", "disk.", "nodes.")) for cause in causes)
 
 
 def choose_stretch(mitigation: Mitigation, scenario: Scenario, needed: Collection[int]) -> int:
@@ -232,6 +245,7 @@ def _longer_timeouts(scenario: Scenario, needed: Collection[int]) -> Iterator[Mi
     """Yield longer values for each timeout, and then for all together, since one may limit another.
 
     A timeout survives only a part of its length, so two values that outlast the needed faults are tried.
+    Delays have tails and add up in queues, so against these it grows for as long as the run can test it.
     """
     parameters = scenario.protocol.parameters
     timeouts = [field for field in timeout_fields(parameters) if field.metadata["kind"] not in (None, "tick")]
@@ -240,16 +254,20 @@ def _longer_timeouts(scenario: Scenario, needed: Collection[int]) -> Iterator[Mi
         groups.append(timeouts)
     faults = [fault for index, fault in enumerate(scenario.faults) if index in needed]
     length_ns = max((_longest_ns(fault.duration_ns) for fault in faults), default=0)
-    # A cause without a length, such as the network's latency, gives no hint at the right value.
+    # A cause without a length, such as clock drift, gives no hint at the right value.
     guesses = 3 if len(faults) < len(needed) else 1
+    is_slow = _is_caused_by_delays(scenario, needed)
+    factors = _LONGER + _FAR_LONGER if is_slow else _LONGER
     for group in groups:
         durations = [getattr(parameters, each.name) for each in group if each.metadata["unit"] == "duration"]
         present_ns = max(durations, default=0) or timeout_ns(scenario)
-        scaled = {by: {field.name: _scaled(parameters, field, by) for field in group} for by in _LONGER}
+        scaled = {by: {field.name: _scaled(parameters, field, by) for field in group} for by in factors}
         allowed = [factor for factor, values in scaled.items() if _is_allowed(scenario, values)]
         outlasting = [factor for factor in allowed if factor * present_ns > length_ns > 0]
-        for factor in outlasting[:2] or allowed[:guesses]:
-            yield _delaying(as_settings(parameters, scaled[factor]), is_likely=bool(outlasting))
+        testable = sum(_TIMEOUTS_PER_RUN * factor * present_ns <= scenario.duration_ns for factor in allowed)
+        reach = max(guesses, testable) if is_slow else guesses
+        for factor in outlasting[:2] or allowed[:reach]:
+            yield _delaying(as_settings(parameters, scaled[factor]), is_likely=is_slow or bool(outlasting))
 
 
 def _shorter_timeouts(scenario: Scenario) -> Iterator[Mitigation]:

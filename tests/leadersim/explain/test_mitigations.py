@@ -216,3 +216,22 @@ def test_the_cost_has_the_downtime_that_a_mitigation_adds() -> None:
 
     assert float(re.findall(r"[\d.]+", waiting.cost)[0]) == pytest.approx(10, abs=2)
     assert harmless.cost == "?"
+
+
+@pytest.mark.parametrize("slow", [{"network": {"latency": "400ms"}}, {"disk": {"fsync": "400ms"}}])
+def test_timeouts_only_grow_against_a_slow_environment_as_far_as_the_run_can_test(
+    slow: dict[str, Any],
+) -> None:
+    found = mitigations(from_dict({"duration": "30s", "protocol": "raft", **slow}), needed=[0])
+    longer = [each for each in found if each.delays_failover]
+
+    assert settings(longer)[-1] == "protocol.election_timeout=[2400ms, 4800ms]"
+    assert all(each.is_likely for each in longer)
+    assert not any(each.hastens_failover for each in found)
+
+
+def test_shorter_timeouts_are_tried_if_a_crash_is_needed_beside_the_latency() -> None:
+    causes = {"network": {"latency": "20ms"}, "faults": [{"at": "5s", "crash": "leader"}]}
+    found = mitigations(from_dict({"duration": "30s", "protocol": "raft", **causes}), needed=[0, 1])
+
+    assert any(each.hastens_failover for each in found)
