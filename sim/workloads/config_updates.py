@@ -4,6 +4,9 @@ The leader commits each configuration to the registry, which is the resource. Ea
 once. The leader then pushes the configuration to the subscribers, which are the client nodes ("c1", ...). A
 new leader reads the newest number from the registry, and publishes the next configuration at once.
 
+Pushes travel on separate connections, and can overtake each other. No election could prevent that, so every
+subscriber ignores a push that is older than the configuration which it has from the same leadership.
+
 A fenced subscriber rejects pushes from an old leader, and configurations older than its own. If terms are
 unordered, the subscribers use the fenced registry's count of its owners as the fencing token.
 
@@ -165,7 +168,7 @@ class Registry(Resource):
 
 
 class Subscriber(Resource):
-    """Applies each configuration that it receives. If fenced, it ignores those older than its own."""
+    """Applies configurations, but no older one from the same leadership or, if fenced, from any."""
 
     image: ConfigurationImage
     ordered = True  # the registry's generations are ordered
@@ -173,7 +176,8 @@ class Subscriber(Resource):
     def handle_write(self, source: NodeId, write: StoreWrite) -> int | None:
         """Apply a configuration. Return the previous number, or None if the configuration is ignored."""
         configuration, before = Configured(*write.action), self.image.newest
-        if self.fence.fenced and configuration.number < before.number:
+        is_same_leadership = (configuration.node, configuration.term) == (before.node, before.term)
+        if (is_same_leadership or self.fence.fenced) and configuration.number < before.number:
             return None
         self.write(configuration)
         return before.number

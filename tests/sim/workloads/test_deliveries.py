@@ -165,3 +165,18 @@ def test_a_slow_clock_only_refuses_needlessly() -> None:
     assert metrics["detail.anomalies.refused_below_limit"]
     assert metrics["detail.anomalies.admitted_over_limit"] == 0
     assert metrics["downtime"] == 0
+
+
+@pytest.mark.parametrize(
+    "trouble",
+    [
+        {"faults": [{"at": "10s", "isolate": "c1", "for": "8s"}]},
+        {"network": {"latency": {"uniform": ["1ms", "100ms"]}}},
+    ],
+    ids=["retransmission", "jitter"],
+)
+def test_the_configurations_of_one_leader_are_applied_in_order(trouble: dict[str, object]) -> None:
+    metrics = simulate({"name": "config-updates", "interval": "50ms"}, **trouble).metrics
+
+    assert metrics["leader_changes"] == 0
+    assert metrics["detail.anomalies.older_after_newer"] == 0
