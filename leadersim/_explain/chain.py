@@ -210,9 +210,31 @@ def _anomaly(facts: Facts, anomaly: AnomalyDetected) -> ChainStep:
         ),
         "jobs_run_twice": ("chain-duplicate-job", "{node} started a job that had already run ({detail})"),
         "jobs_missed": ("chain-missed-job", "a job was missed ({detail})"),
+        "late_starts": ("chain-late-job", "{detail}"),
+        "early_starts": ("chain-early-job", "{detail}"),
+        "missed_notifications": ("chain-lock-left-free", "the lock had been {detail}"),
+        "duplicate_numbers": (
+            "chain-number-reused",
+            "{node} reused the number of a configuration ({detail})",
+        ),
+        "older_after_newer": (
+            "chain-older-configuration",
+            "{store} applied an older configuration from {node} ({detail})",
+        ),
+        "admitted_over_limit": ("chain-over-limit", "{node} admitted a request over the limit ({detail})"),
+        "refused_below_limit": ("chain-below-limit", "a request was refused below the limit ({detail})"),
     }
     key, sentence = sentences.get(name, ("chain-anomaly", "the workload detected {anomaly}: {detail}"))
-    return chain_step(at_ns, key, sentence, anomaly=name, node=node, count=anomaly.amount, detail=detail)
+    return chain_step(
+        at_ns,
+        key,
+        sentence,
+        anomaly=name,
+        node=node,
+        store=anomaly.resource,
+        count=anomaly.amount,
+        detail=detail,
+    )
 
 
 def _harm(facts: Facts, harm: Sequence[ChainStep], nodes: Sequence[str], culprit: str = "") -> _Incident:

@@ -333,11 +333,11 @@ def fence(scenario: Scenario) -> Iterator[Mitigation]:
         return
     fenced = replace(workload.parameters, fenced=True)
     if workload.spec.resources(fenced, scenario.protocol.spec) and not [*workload.spec.check(fenced)]:
-        yield Mitigation(
-            FENCING,
-            "the store has to check the term of each write; this does not prevent split brain",
-            is_likely=True,
+        declared = next(
+            field.metadata.get("mitigation") for field in fields(fenced) if field.name == "fenced"
         )
+        cost = declared[1] if declared else "the store has to check the term of each write"
+        yield Mitigation(FENCING, f"{cost}; this does not prevent split brain", is_likely=True)
 
 
 # What is accepted and safe --------------------------------------------------------------------------

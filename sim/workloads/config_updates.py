@@ -52,7 +52,11 @@ class Parameters:
         1,
     )
     fenced: bool = parameter(
-        False, "flag", "The registry and the subscribers check fencing tokens and reject old leaders."
+        False,
+        "flag",
+        "The registry and the subscribers check fencing tokens and reject old leaders.",
+        kind="safeguard",
+        mitigation=(True, "the registry has to check terms, and each subscriber terms and numbers"),
     )
 
 

@@ -405,3 +405,10 @@ def test_a_late_vote_for_an_old_term_is_shown(monkeypatch: pytest.MonkeyPatch) -
     votes = [step for step in chain if step.is_raw and step.fields.get("label") == "vote granted"]
     assert votes[-1].at_ns == chain[-1].at_ns
     assert votes[-1].fields["delay"] >= 0.4
+
+
+def test_a_late_configuration_is_told_in_words_with_the_reason_for_its_delay() -> None:
+    chain = chain_of("14-configuration", "detail.anomalies.older_after_newer")
+
+    assert keys(chain)[-3:] == ["write-retransmitted", "stale-write", "older-configuration"]
+    assert re.match(r"c\d applied an older configuration from n\d", chain[-1].text)

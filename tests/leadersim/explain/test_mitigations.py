@@ -235,3 +235,9 @@ def test_shorter_timeouts_are_tried_if_a_crash_is_needed_beside_the_latency() ->
     found = mitigations(from_dict({"duration": "30s", "protocol": "raft", **causes}), needed=[0, 1])
 
     assert any(each.hastens_failover for each in found)
+
+
+def test_the_cost_of_fencing_includes_the_subscribers() -> None:
+    publishing = from_dict({"duration": "1s", "protocol": "raft", "workload": "config-updates"})
+
+    assert "subscriber" in mitigations(publishing)[-1].cost
