@@ -9,7 +9,9 @@ comes with the number of runs that did not have it.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
+from fractions import Fraction
 from functools import cache, partial
 from itertools import chain, count, islice
 from math import comb, inf
@@ -94,6 +96,8 @@ class Diagnosis:
         mitigations: Up to two settings with which no run failed, the best first, with the number of runs.
         stopgaps: The settings that only outlast these faults, each with the factor by which the faults were
             stretched when the failure returned.
+        improvements: If there are no `mitigations`, the settings with which at most half as many runs failed,
+            the best first. Each has the number of runs with this or other harm, and the number of all runs.
         tried: The candidate mitigations that were tried.
         untried: Those that were not, for lack of time or after two were found.
         shift_ns: By how much, at most, the faults were delayed with other seeds.
@@ -110,6 +114,7 @@ class Diagnosis:
     untested_classes: tuple[str, ...]
     mitigations: Mapping[Mitigation, int]
     stopgaps: Mapping[Mitigation, int]
+    improvements: Mapping[Mitigation, tuple[int, int]]
     tried: tuple[Mitigation, ...]
     untried: tuple[Mitigation, ...]
     shift_ns: int = 0
@@ -174,6 +179,9 @@ def diagnose(
     effective, stopgaps, tried, untried = _mitigations(
         reruns, case, ablations, tolerated, candidates, max(budget_s / 3, end_s - work_s())
     )
+    improvements = {}
+    if not effective and not signature.is_bug:
+        improvements = _find_improvements(reruns, case, needed, tolerated, tried, work_s() + budget_s / 2)
     return Diagnosis(
         signature,
         len(reruns.seeds),
@@ -186,6 +194,7 @@ def diagnose(
         untested,
         effective,
         stopgaps,
+        improvements,
         tried,
         untried,
         reruns.shift_ns,
@@ -284,10 +293,8 @@ class _Reruns:
         The first runs, which are enough to rule out chance, are judged by `passes`. The result is None if
         these do not finish by `end_s`. There are never fewer runs than of the unchanged scenario.
         """
-        runs, failures, needed = len(self.seeds), max(1, len(self.failing)), self.needed
-        seeds = chain(self.failing, (seed for seed in count(1) if seed not in self.failing))
-        wanted = max(needed, CONFIRMING_FAILURES * runs // failures)
-        cases = [self._with_seed(case, seed) for seed in islice(seeds, wanted)]
+        cases = self._list_trials(case)
+        runs, needed, wanted = len(self.seeds), self.needed, len(cases)
         results = self._pool.map(passes, cases[:needed])
         for _ in range(needed):
             if work_s() > end_s:
@@ -304,6 +311,29 @@ class _Reruns:
             if not next(results):
                 return 0
         return wanted
+
+    def measure_improvement(
+        self, case: Case, passes: Callable[[Case], bool], end_s: float
+    ) -> tuple[int, int] | None:
+        """Return the failures and the runs of a variant that is no cure, if it at least halves the failures.
+
+        The runs go on until one has failed, so that the count does not suggest a cure. The result is also
+        None if they do not finish by `end_s`.
+        """
+        failures = 0
+        for runs, has_passed in enumerate(self._pool.map(passes, self._list_trials(case)), 1):
+            failures += not has_passed
+            if 2 * failures > len(self.failing) or not self.are_fewer(failures) or work_s() > end_s:
+                break
+            if failures and runs >= len(self.seeds):
+                return failures, runs
+        return None
+
+    def _list_trials(self, case: Case) -> list[Case]:
+        """Return a variant with each seed that it takes to confirm a cure, the failing seeds first."""
+        seeds = chain(self.failing, (seed for seed in count(1) if seed not in self.failing))
+        wanted = max(self.needed, CONFIRMING_FAILURES * len(self.seeds) // max(1, len(self.failing)))
+        return [self._with_seed(case, seed) for seed in islice(seeds, wanted)]
 
 
 def _is_advisable(signature: FailureSignature, tolerated: Collection[str], case: Case) -> bool:
@@ -470,6 +500,27 @@ def _mitigations(
         else:
             effective[priced(mitigation, scenario)] = runs
     return effective, stopgaps, tuple(tried.values()), tuple(untried)
+
+
+def _find_improvements(
+    reruns: _Reruns,
+    case: Case,
+    needed: Collection[int],
+    tolerated: Collection[str],
+    tried: Sequence[Mitigation],
+    end_s: float,
+) -> dict[Mitigation, tuple[int, int]]:
+    """Return the changes that make the failure much rarer, other than by outlasting its faults."""
+    scenario, is_advisable = from_dict(case), partial(_is_advisable, reruns.signature, tolerated)
+    found = {}
+    for change in reversed(tried):  # the largest changes come last, and are the likeliest to help
+        with suppress(Exception):  # the setting is refused, or the protocol raises with it
+            if work_s() > end_s or choose_stretch(change, scenario, needed) > 1:
+                continue
+            if counts := reruns.measure_improvement(changed(case, *change.settings), is_advisable, end_s):
+                found[change] = counts
+    ranked = sorted(found, key=lambda change: Fraction(*found[change]))
+    return {priced(change, scenario): found[change] for change in ranked}
 
 
 def _goes_further(

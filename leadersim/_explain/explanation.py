@@ -202,7 +202,8 @@ class Explanation(Displayed):
         Returns:
             A dict with the `summary` of the run, the `finding` that is explained or None, the `faults`, the
             `mitigations`, and under `text` what the screen shows. If there is a finding, it also has the
-            `chain`, the `blame`, the `stopgaps`, the `minimal` scenario and the counts of runs.
+            `chain`, the `blame`, the `stopgaps`, the `improvements` that help only in some runs, the
+            `minimal` scenario and the counts of runs.
         """
         values: dict[str, Any] = {"finding": None, "faults": [], "mitigations": []}
         if self._explained is not None:

@@ -116,6 +116,15 @@ class Explained:
                 }
                 for stopgap, factor in diagnosis.stopgaps.items()
             ],
+            "improvements": [
+                {
+                    "set": list(change.settings),
+                    "failures": failures,
+                    "runs": runs,
+                    "cost": {"text": change.cost, "failover_s": change.failover_s},
+                }
+                for change, (failures, runs) in diagnosis.improvements.items()
+            ],
             "untried_mitigations": [list(mitigation.settings) for mitigation in diagnosis.untried],
             "minimal": self.story.minimal,
             "chain": [
@@ -330,11 +339,24 @@ def _short(mitigation: Mitigation) -> str:
     return join_words([setting.removeprefix("protocol.") for setting in mitigation.settings])
 
 
+def _describe_attempts(diagnosis: Diagnosis, is_outage: bool) -> Iterator[Block]:
+    """Yield the changes that helped without being a cure, and then the others that were tried."""
+    for change, (failures, runs) in diagnosis.improvements.items():
+        text = (
+            f"Setting {_short(change)} helps, but this or other harm remains in {_of_runs(failures, runs)}."
+        )
+        if is_outage and not change.remaining:
+            text += f" The longest outage of this run is then {format_seconds(change.outage_s)}."
+        yield Paragraph(f"{text} The cost: {change.cost}.")
+    described = {change.settings for change in (*diagnosis.improvements, *diagnosis.stopgaps)}
+    if others := "; ".join(_short(change) for change in diagnosis.tried if change.settings not in described):
+        yield Paragraph(f"These changes were not enough, or did other harm: {others}.")
+
+
 def _prevention(explained: Explained) -> Iterator[Section]:
     diagnosis, is_bug = explained.diagnosis, explained.blame is Blame.BUG
     blocks: list[Block] = []
     is_outage = explained.finding.metric == "longest_outage"
-    outlasting = {stopgap.settings for stopgap in diagnosis.stopgaps}
     if diagnosis.mitigations and is_outage:
         rows = [[_short(each), format_seconds(each.outage_s), each.cost] for each in diagnosis.mitigations]
         blocks.append(Table([Column("setting"), Column("longest\noutage", "number"), Column("cost")], rows))
@@ -350,10 +372,9 @@ def _prevention(explained: Explained) -> Iterator[Section]:
         blocks.append(Table([Column("setting"), Column("happens in", "number"), Column("cost")], rows))
     elif is_bug:
         return
-    elif useless := [change for change in diagnosis.tried if change.settings not in outlasting]:
-        tried = "; ".join(map(_short, useless))
-        blocks.append(Paragraph(f"None of these changes helped in every run without other harm: {tried}."))
-    elif not diagnosis.tried:
+    elif diagnosis.tried:
+        blocks += _describe_attempts(diagnosis, is_outage)
+    else:
         blocks.append(Paragraph("No change of a setting was tested."))
     for stopgap, factor in diagnosis.stopgaps.items():
         text = (
@@ -396,6 +417,8 @@ def _conclusion(incident: Result, explained: Explained) -> Conclusion:
             sentences.append(f"This setting prevents it: {setting}.")
         if setting.remaining:
             sentences.append(f"The run then still fails, because of {join_words(setting.remaining)}.")
+    elif diagnosis.improvements:
+        sentences.append(f"This setting helps, but not in every run: {next(iter(diagnosis.improvements))}.")
     elif diagnosis.stopgaps and explained.blame is not Blame.BUG:
         sentences.append("No setting was found that also helps against longer faults.")
     return Conclusion(summary.status, label, " ".join(sentences))

@@ -180,3 +180,16 @@ def test_fencing_is_advised_against_split_brain_unless_the_scenario_forbids_any_
     assert not explanation.incident.metrics["stale_writes"]
     assert ("workload.fenced=true" in explanation.mitigations) == is_advised
     assert ("does not prevent the overlap" in " ".join(str(explanation).split())) == is_advised
+
+
+@pytest.mark.slow
+def test_a_setting_that_shortens_most_outages_is_shown_although_a_split_vote_can_defeat_it() -> None:
+    case = RAFT | {"duration": "1500ms", "faults": [CRASH | {"at": "1s"}], "network": {"latency": "5ms"}}
+    explanation = leadersim.explain(case)
+    best = explanation.as_dict()["improvements"][0]
+
+    assert explanation.mitigations == []
+    assert "protocol.election_timeout=[75ms, 150ms]" in best["set"]
+    assert 0 < best["failures"] <= best["runs"] / 2
+    assert "[75ms," in str(explanation).partition("CONCLUSION")[2]
+    assert "75ms" not in str(explanation).split("were not enough")[1].partition("CONCLUSION")[0]
