@@ -350,7 +350,7 @@ def likely_mitigations(incident: Result, scenario: Scenario) -> Iterator[Mitigat
         yield Mitigation(("protocol.reads=read_index",), "each read waits for a round of heartbeats")
     if incident.metrics["stale_writes"]:  # only fencing also prevents them under longer faults
         yield from fence(scenario)
-    if any(outage.main_reason is OutageReason.NO_QUORUM for outage in incident.metrics.facts.outages):
+    if any(outage.reason is OutageReason.NO_QUORUM for outage in incident.metrics.facts.outages):
         if len({len(change.voters) for change in incident.metrics.facts.of(MembersChanged)}) > 1:
             # The quorum may have been lost because a server had lost its vote.
             safeguards = {f"protocol.{field.name}" for field in fields_of_kind(parameters, "safeguard")}
