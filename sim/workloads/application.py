@@ -38,6 +38,8 @@ if TYPE_CHECKING:
 OnReply = Callable[[StoreReply], None]
 REQUEST_IDS_PER_INCARNATION = 1_000_000_000
 """The size of the range of request numbers that is reserved for each incarnation of a process."""
+RETRY_BUDGET = 10
+"""The `Calls.retry_budget` of a leader that serves clients, whose retries could keep a store overloaded."""
 
 
 class _Call(NamedTuple):

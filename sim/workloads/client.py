@@ -92,8 +92,10 @@ def create_clients(
     on_acknowledged: OnAcknowledged | None = None,
 ) -> dict[str, ExtraNode]:
     """Return the client nodes. `on_acknowledged(client, serial)` is called for each successful command."""
+    # With a resource, the leader's application answers the clients, and it does not redirect them.
+    client_class = StickyClient if world.group.resources else OpenLoopClient
     return {
-        name: ExtraNode(lambda host, image: OpenLoopClient(host, world, parameters, draw, on_acknowledged))
+        name: ExtraNode(lambda host, image: client_class(host, world, parameters, draw, on_acknowledged))
         for name in name_clients(parameters)
     }
 
@@ -335,6 +337,9 @@ class StickyClient(OpenLoopClient):
         """Schedule the first command, and wait for the first leader."""
         super().start()
         self._world.trace.listen("served", self._on_served)
+        for node in self._world.contenders:  # a configured primary leads before any client has started
+            if (term := self._world.nodes[node].leading_term) is not None:
+                self._on_served(node, term)
 
     def _on_served(self, node: NodeId, term: int) -> None:
         if self._world.now <= self._world.tally.from_ns:

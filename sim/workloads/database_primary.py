@@ -22,8 +22,8 @@ from typing import TYPE_CHECKING
 from protocols.api import NodeId, Outcome, ProtocolSpec, Request, parameter, record
 from sim.rng.distributions import Constant
 from sim.workloads import replicated_database
-from sim.workloads.application import Application, Applications
-from sim.workloads.client import ClientParameters, StickyClient, check_clients, create_clients, name_clients
+from sim.workloads.application import RETRY_BUDGET, Application, Applications
+from sim.workloads.client import ClientParameters, check_clients, create_clients, name_clients
 from sim.workloads.registry import BUILT_IN, RESOURCE, ExtraNode, WorkloadSpec, keeps_log
 from sim.workloads.resource import Action, AnomalyChecker, Resource, ResourceImage, StoreReply, StoreWrite
 from sim.workloads.stale_reads import ReadChecker
@@ -32,9 +32,6 @@ if TYPE_CHECKING:
     from sim.engine.node import Node
     from sim.engine.world import World
     from sim.rng.streams import Stream
-
-RETRY_BUDGET = 10
-"""The leader's retries in each `attempt_timeout`. Unlimited, they would keep a busy store overloaded."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -274,10 +271,7 @@ def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:
     updates = UpdateChecker(world)
     Applications(world, lambda node: Primary(node, world, parameters))
     store = KeyValueStore.on_node(StoreImage(), parameters.fenced, updates)
-    client = ExtraNode(
-        lambda host, image: StickyClient(host, world, parameters, draw, updates.on_acknowledged)
-    )
-    return {RESOURCE: store, **dict.fromkeys(name_clients(parameters), client)}
+    return {RESOURCE: store, **create_clients(world, parameters, draw, updates.on_acknowledged)}
 
 
 def _draw_write(choices: Stream, value: int) -> Action:

@@ -5,7 +5,7 @@ and forwards each one to the backend, which is the resource. A new leader first 
 requests it served in the windows that may still be open.
 
 A refusal is service, unless two windows of true time have passed without an admission. No client is then
-served from the first refusal after one window until the next admission.
+served from one window after the last admission until the next.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 
 from protocols.api import MS, NodeId, Request, parameter, record
 from sim.rng.distributions import Constant
-from sim.workloads.application import Application, Applications
+from sim.workloads.application import RETRY_BUDGET, Application, Applications
 from sim.workloads.client import ClientParameters, check_clients, create_clients, name_clients
 from sim.workloads.deliveries import Deliveries
 from sim.workloads.registry import BUILT_IN, RESOURCE, ExtraNode, WorkloadSpec
@@ -71,9 +71,12 @@ class Limiter(Application):
         super().__init__(node, world, parameters.fenced, parameters.retry, Constant(parameters.work))
         self._parameters = parameters
         self._checker = checker
+        self.calls.retry_budget = RETRY_BUDGET
+        self._was_served: dict[tuple[NodeId, int], bool] = {}  # by client and serial of each admitted request
         self._admitted: Counter[int] = Counter()
         self._counted_term: int | None = None  # the term to which `_admitted` belongs
         self._ready_term: int | None = None  # the term for which the counts have been loaded
+        self._held: list[tuple[int, Request]] = []  # those that arrived before that, each with its time
         self.handlers[Request] = self.on_request
 
     def start(self, term: int) -> None:
@@ -83,6 +86,8 @@ class Limiter(Application):
     def stop(self) -> None:
         """Stop admitting requests."""
         self._ready_term = None
+        self._was_served.clear()
+        self._held.clear()
         super().stop()
 
     def _on_counts(self, term: int, reply: StoreReply) -> None:
@@ -94,6 +99,10 @@ class Limiter(Application):
             self._admitted.clear()
         self._admitted |= Counter(dict(reply.result))
         self._ready_term = self._counted_term = term
+        held, self._held = self._held, []
+        for arrived_ns, request in held:
+            if self.host.now() - arrived_ns < self._parameters.deadline:
+                self.on_request(request.client, request)
 
     def _get_window(self) -> int:
         return self.host.wall() // self._parameters.window
@@ -101,21 +110,29 @@ class Limiter(Application):
     def on_request(self, client: NodeId, request: Request) -> None:
         """Check leadership and the counter. Forward an admitted request when the work is done."""
         term, window = self.node.leads(), self._get_window()
-        if term is None or term != self._ready_term:
+        if term is None:
             self.answer(request, "not_leader")
+        elif term != self._ready_term:  # a rejection would send the client to search all other nodes
+            self._held.append((self.host.now(), request))
+        elif (client, request.serial) in self._was_served:  # a retry must not spend the budget again
+            if self._was_served[client, request.serial]:
+                self.answer(request, "ok", True, term)
         elif self._admitted[window] >= self._parameters.limit:
             self._checker.on_refused(self.host.id, self.node.terms.of(term))
             self.answer(request, "ok", False, term)
         else:
             self._admitted[window] += 1
-            admission = window, self._checker.world.now  # only the checker reads the true time
+            self._was_served[client, request.serial] = False
+            admission = window, self._checker.on_admitted()  # only the checker reads the true time
             self.work(lambda: self._serve(term, admission, request))
 
     def _serve(self, term: int, admission: Action, request: Request) -> None:
         def on_served(reply: StoreReply) -> None:
             if reply.accepted:
+                self._was_served[request.client, request.serial] = True
                 self.answer(request, "ok", True, term)
             else:
+                del self._was_served[request.client, request.serial]
                 self.answer(request, "not_leader")
 
         self.calls.write(term, admission, on_served)
@@ -172,8 +189,7 @@ class WindowChecker(AnomalyChecker):
         self._parameters = parameters
         self._admissions: list[Decision] = []  # those that the backend has served
         self._refusals: list[Decision] = []
-        self._last_served_ns = 0
-        self._due_ns: int | None = None  # the first refusal that came more than a window after that
+        self._last_admitted_ns = self._last_served_ns = 0
         self._deliveries = Deliveries(world, RESOURCE, parameters.window)
 
     def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: bool) -> None:
@@ -181,19 +197,20 @@ class WindowChecker(AnomalyChecker):
         if result:
             _, admitted_ns = action
             self._admissions.append(Decision(admitted_ns, is_refusal=False, node=node, term=term))
-            self._last_served_ns, self._due_ns = self.world.now, None
+            self._last_served_ns = self.world.now
             self._deliveries.end_wait()
+
+    def on_admitted(self) -> int:
+        """Note an admission that has yet to reach the backend, and return its true time."""
+        self._last_admitted_ns = self.world.now
+        return self.world.now
 
     def on_refused(self, node: NodeId, term: int) -> None:
         """Note a refusal. Only a refusal shows that somebody is waiting for an admission."""
         now_ns, window_ns = self.world.now, self._parameters.window
         self._refusals.append(Decision(now_ns, is_refusal=True, node=node, term=term))
-        if now_ns <= self._last_served_ns + window_ns:
-            return
-        if self._due_ns is None:
-            self._due_ns = now_ns
-        if now_ns > self._last_served_ns + 2 * window_ns:
-            self._deliveries.expect(self._due_ns)
+        if now_ns > self._last_admitted_ns + 2 * window_ns:
+            self._deliveries.expect(self._last_served_ns + window_ns)
 
     def close(self) -> None:
         """Judge the decisions. That must wait until now, since admissions reach the backend in any order."""
@@ -203,7 +220,8 @@ class WindowChecker(AnomalyChecker):
             self.count("admitted_over_limit", RESOURCE, node, term, detail, since_ns=at_ns)
         # Requests that were admitted just before the end of the run are still on their way to the backend.
         settled_ns = self.world.now - self._parameters.work - self.world.scenario.client_timeout_ns
-        decisions = self._admissions + [refusal for refusal in self._refusals if refusal.at_ns < settled_ns]
+        until_ns = min(settled_ns, self.world.scenario.duration_ns)
+        decisions = self._admissions + [refusal for refusal in self._refusals if refusal.at_ns < until_ns]
         for at_ns, _, node, term in find_needless_refusals(self._replay(decisions), limit, window_ns):
             detail = f"fewer than {limit} served in the last window"
             self.count("refused_below_limit", RESOURCE, node, term, detail, since_ns=at_ns)

@@ -79,7 +79,7 @@ class ReadChecker:
     def _find_obstacle(self, command: tuple[object, ...]) -> str:
         """Return why no read can be judged after this command, or ""."""
         try:
-            hash(command)
+            frozenset(command)
         except TypeError:
             return "a key or value is mutable, such as a list"
         match command:
@@ -102,6 +102,7 @@ class ReadChecker:
             register.confirm(command[2], self._world.now)
         elif result not in register.writes:
             self._obstacle = f"{client} read {result!r} from key {key!r}, which no client had written"
+            self._world.report("linearizability", (node, client), self._obstacle)
         elif writer := register.find_overwriter(result, began_ns):
             evidence = f"{node} answered {client} with a value of key {key!r} that {writer} had overwritten"
             self._record_stale_read(client, node, term, evidence)

@@ -12,9 +12,10 @@ from bisect import bisect_right
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
+from functools import cache
 from itertools import pairwise
 
-from protocols.api import RELEASED
+from protocols.api import MS, RELEASED
 from sim.trace.records import (
     Crashed,
     FaultStarted,
@@ -145,8 +146,16 @@ class BlackBox:
 
     def _find_silences(self, client: str) -> Iterator[Span]:
         """Yield the times from when a job, configuration or admission was due until it came, if too late."""
+        granted = [request for request in self.requests if request.value is True]
         refusals_ns = [
-            request.at_ns for request in self.requests if request.client == client and request.value is False
+            request.at_ns
+            for request in self.requests
+            if request.client == client and request.value is False
+            # The admission that has used up the limit may still be on its way to the backend.
+            if not any(
+                other.at_ns < request.completed_at_ns and request.at_ns < other.completed_at_ns
+                for other in granted
+            )
         ]
         for last_ns, next_ns in pairwise([*self.list_arrivals(client), self.end_ns]):
             due_ns = last_ns + self.interval_ns
@@ -317,7 +326,7 @@ def bound_admissions_over_limit(box: BlackBox, limit: int) -> tuple[int, int]:
         if reply.type == "Reply" and reply.target in box.clients:
             call = reply.source, reply.target, reply.fields["serial"]
             if reply.fields["value"] is True:
-                confirmations[call] += 1
+                confirmations[call] = 1  # it answers a retry without a new admission
             else:
                 refusals[*call, reply.sent_at_ns] += 1
     admitted_ns, confirmed_ns = [], []
@@ -331,9 +340,8 @@ def bound_admissions_over_limit(box: BlackBox, limit: int) -> tuple[int, int]:
         if confirmations[call]:
             confirmations[call] -= 1
             confirmed_ns.append(at_ns)
-    return count_excess(confirmed_ns, box.interval_ns, limit), count_excess(
-        admitted_ns, box.interval_ns, limit
-    )
+    shortest_ns = box.interval_ns * 999 // 1000 - 20 * MS  # the tolerances in docs/concepts/choosing.md
+    return count_excess(confirmed_ns, shortest_ns, limit), count_excess(admitted_ns, box.interval_ns, limit)
 
 
 def _find_time_of_handling(box: BlackBox, message: Message) -> int:
@@ -346,9 +354,18 @@ def _find_time_of_handling(box: BlackBox, message: Message) -> int:
 
 
 def count_excess(admissions_ns: list[int], window_ns: int, limit: int) -> int:
-    """Return the admissions beyond the limit of their window, for the phase that has the fewest."""
-    excesses = []
-    for edge_ns in admissions_ns:  # the counts change only when an edge passes an admission
-        windows = Counter((at_ns - edge_ns) // window_ns for at_ns in admissions_ns)
-        excesses.append(sum(count - limit for count in windows.values() if count > limit))
-    return min(excesses, default=0)
+    """Return the fewest admissions beyond the limit, for any windows that last at least `window_ns`."""
+    times_ns = sorted(admissions_ns)
+
+    @cache
+    def count_after(edge_ns: int) -> int:
+        first, earliest, latest = (bisect_right(times_ns, edge_ns + n * window_ns) for n in range(3))
+        if first == len(times_ns):
+            return 0
+        # A longer window helps only if it takes in an admission, and one of twice the length can be split.
+        ends_ns = [edge_ns + window_ns, *times_ns[earliest:latest]]
+        return min(
+            max(0, bisect_right(times_ns, end_ns) - first - limit) + count_after(end_ns) for end_ns in ends_ns
+        )
+
+    return count_after(-window_ns)

@@ -7,6 +7,9 @@ from pathlib import Path
 import pytest
 
 from leadersim import Result, run
+from protocols.api import SECOND
+from sim.trace.records import Saved
+from tests.support import black_box
 
 CASES = Path(__file__).parents[2] / "data" / "results"
 LEASE = {"name": "lock-server", "ttl": "10s"}
@@ -146,10 +149,28 @@ def test_ordinary_clocks_do_no_harm(workload: str) -> None:
 
 
 def test_two_leaders_exceed_the_limit_although_their_clocks_show_different_windows() -> None:
-    """They admit 16 requests in one second, and the windows before and after it are full."""
-    metrics = run(CASES / "limiter-over-limit-unseen.yaml").metrics
+    result = run(CASES / "limiter-over-limit-unseen.yaml", trace="full")
+    box = black_box.BlackBox([*result.records, *result.details], 0, "rate-limiter", SECOND)
+    least, most = black_box.bound_admissions_over_limit(box, limit=10)
 
-    assert metrics["detail.anomalies.admitted_over_limit"] == 16 - 10
+    assert 0 < least <= (result.metrics["detail.anomalies.admitted_over_limit"] or 0) <= most
+
+
+def test_a_retry_does_not_spend_the_budget_again() -> None:
+    """A reply takes 400 ms, and the client retries after 300 ms."""
+    workload = {"name": "rate-limiter", "limit": 100}
+    protocol = {"name": "lock-server", "nodes": 1}
+    scenario = {"duration": "5s", "protocol": protocol, "workload": workload, "network": {"latency": "100ms"}}
+    result = run(scenario, trace="full")
+    admissions = [record for record in result.details if isinstance(record, Saved) and record.type == "Spent"]
+
+    assert 0 < len(admissions) <= len(result.operations)
+
+
+def test_a_refusal_after_a_quiet_time_is_service_while_an_admission_is_on_its_way() -> None:
+    workload = {"name": "rate-limiter", "limit": 1, "rate": "1/s", "work": "250ms"}
+
+    assert run({"duration": "5min", "protocol": "lock-server", "workload": workload}).metrics["downtime"] == 0
 
 
 def test_a_fast_clock_admits_too_much() -> None:
@@ -180,3 +201,11 @@ def test_the_configurations_of_one_leader_are_applied_in_order(trouble: dict[str
 
     assert metrics["leader_changes"] == 0
     assert metrics["detail.anomalies.older_after_newer"] == 0
+
+
+def test_refusals_in_the_extension_of_a_run_are_not_counted() -> None:
+    """After the crash, the two seconds that are measured have room for twenty admissions."""
+    scenario = {"duration": "4s", "protocol": LEASE | {"ttl": "2s"}, "workload": "rate-limiter"}
+    result = run(scenario | {"faults": [{"at": "2s", "crash": "r1"}]})
+
+    assert 0 < (result.metrics["detail.anomalies.refused_below_limit"] or 0) <= 20

@@ -7,6 +7,7 @@ import pytest
 import leadersim
 from analysis.compare.comparison import Comparison
 from leadersim.errors import ScenarioError
+from sim.workloads.registry import BUILT_IN
 
 pytestmark = pytest.mark.slow
 LEASE = {"name": "lock-server", "ttl": "3s"}
@@ -20,7 +21,7 @@ def run(protocol: object = LEASE, workload: object = DATABASE, **keys: object) -
 
 
 @pytest.mark.parametrize("latency", ["25ms", "100ms"])
-@pytest.mark.parametrize("workload", ["database-primary", "distributed-lock", "external-store"])
+@pytest.mark.parametrize("workload", BUILT_IN)
 @pytest.mark.parametrize("protocol", ["lock-server", "redis-sentinel", "etcd-cluster"])
 def test_latency_alone_causes_no_downtime(protocol: str, workload: str, latency: str) -> None:
     """The longest command takes four round trips: the client's, a handshake, the read and the write."""

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import pytest
 
 import leadersim
-from protocols.api import MS
+from protocols.api import MS, Reply
 from sim.engine.kernel import Steps
-from sim.workloads.client import Client, workload
+from sim.workloads.client import Client, RetryingClient, workload
 from sim.workloads.stale_reads import Register
 from tests.support.answers import finding_of
 
@@ -73,3 +73,15 @@ def test_reads_that_cannot_be_judged_change_only_a_verdict_that_depends_on_them(
     assert result.metrics["stale_reads"] is None
     assert finding_of(result.summary, "reads-not-checked")
     assert result.verdict.status == status
+
+
+def test_a_read_of_a_value_that_nobody_wrote_fails_the_run(monkeypatch: pytest.MonkeyPatch) -> None:
+    on_reply = RetryingClient.on_reply
+
+    def corrupt(client: RetryingClient, source: str, reply: Reply) -> None:
+        on_reply(client, source, replace(reply, value="garbage"))
+
+    monkeypatch.setattr(RetryingClient, "on_reply", corrupt)
+    reader = {"name": "database-primary", "reads": "50%"}
+
+    assert leadersim.run({"duration": "1s", "protocol": "raft", "workload": reader}).verdict.status == "fail"
