@@ -578,12 +578,12 @@ class RateLimiter(_Workload):
         """
 
 class Clocks(_Clocks):
-    def __init__(self, *, drift: _rateErrors | Mapping[str, Any] | None = None, offset: _offsets | None = None, drift_model: Literal['constant'] | _DriftModel | None = None, ntp: _Ntp | None = None) -> None:
+    def __init__(self, *, drift: _rateErrors | Mapping[str, Any] | None = None, offset: _offsets | Mapping[str, Any] | None = None, drift_model: Literal['constant'] | _DriftModel | None = None, ntp: _Ntp | None = None) -> None:
         r"""The nodes' clocks. A rate error affects timers and the wall clock; an offset only the wall clock.
 
         Args:
             drift: rate error of all nodes, or {n1: 100ppm, clients: ...}
-            offset: initial offset of each wall clock from true time
+            offset: initial offset of all wall clocks, or {n1: -2s, ...}
             drift_model: how the rate error changes over time (default: constant)
             ntp: correction of the wall clocks (default: none)
         """

@@ -50,7 +50,7 @@ from sim.errors import UserError
 from sim.untrusted.files import read_file, write_text
 
 FORMAT = "leadersim-baseline"
-VERSION = 9
+VERSION = 10
 SIZE_MAX = 1 << 26
 FIRST_LOOK = 50
 SEEDS = 400

@@ -302,7 +302,7 @@ def test_without_a_workload_a_slow_network_may_hide_further_outages(text: str, o
         pytest.param([fault(20, 1, "disk", "c")], {}, "inconclusive", id="a disk"),
         pytest.param([], {"background_faults": True}, "inconclusive", id="background faults"),
         pytest.param([SLOW], {"resources": "r"}, "pass", id="a store"),
-        pytest.param([SLOW], {"resources": "c", "contenders": "ab"}, "inconclusive", id="a server as store"),
+        pytest.param([SLOW], {"resources": "c", "contenders": "ab"}, "pass", id="a server as store"),
     ],
 )
 def test_a_workload_is_needed_only_for_faults_whose_harm_is_not_recorded(

@@ -160,14 +160,14 @@ holder-slow-clock:
   changes: [{fault: 1, count: 10, election: 5.23, failover: 5.23}]
   per_run: {downtime: 0, availability_percent: 100.0, split_brain: 5.65, stale_writes: 5}
 
-# A slow link does not impair the holder, so the clock starts at its last renewal.
+# A slow link does not impair the holder, but the clock starts no earlier than the fault.
 holder-slow-link:
   scenario:
     duration: 40s
     protocol: {name: lock-server, ttl: 6s}
     faults:
       - {at: 8s..11s, degrade: {from: leader, latency: 20s}, for: 20s}
-  changes: [{fault: 0, count: 10, from_last_contact: true, election: 6.39, failover: 6.39}]
+  changes: [{fault: 0, count: 10, election: 5.25, failover: 5.25}]
   per_run: {downtime: 0.404, availability_percent: 98.9}
 
 # Releases are not leader changes, and a free lock is available.
@@ -307,7 +307,7 @@ sentinel-client-on-each-side:
     faults:
       - {at: 10s, partition: [[n1, c1], [n2, n3, servers, c2]], for: 30s}
   changes: [{fault: 0, count: 10, election: 5.96, failover: 5.96}]
-  per_run: {downtime: 2.99, availability_percent: 95.6, split_brain: 34.1, lost_writes: 207}
+  per_run: {downtime: 3.04, availability_percent: 95.6, split_brain: 34.1, lost_writes: 207}
 
 # The old master keeps accepting writes, so the damage is lost writes and not downtime.
 sentinel-partition:
@@ -318,7 +318,7 @@ sentinel-partition:
     faults:
       - {at: 10s, partition: [[leader], [others]], for: 30s}
   changes: [{fault: 0, count: 10, election: 5.96, failover: 5.96}]
-  per_run: {downtime: 0.105, availability_percent: 99.8, split_brain: 34.1, lost_writes: 416}
+  per_run: {downtime: 0.119, availability_percent: 99.8, split_brain: 34.1, lost_writes: 416}
 
 # The restarted master, which no client uses, is split brain but costs no availability.
 sentinel-restart:
@@ -342,14 +342,14 @@ sentinel-slow-link-with-decoy:
   changes: [{fault: null, count: 10, from_last_contact: true, election: 6.33, failover: 6.33, downtime: 0}]
   per_run: {downtime: 0, availability_percent: 100.0, split_brain: 37}
 
-# The clock starts at the last contact with two sentinels, whatever failover_timeout is.
+# The clock starts with the latency, whatever failover_timeout is.
 sentinel-slow-link:
   scenario:
     duration: 80s
     protocol: {name: redis-sentinel, down_after_milliseconds: 5s}
     faults:
       - {at: 20s, degrade: {from: leader, latency: 20s}, for: 30s}
-  changes: [{fault: 0, count: 10, from_last_contact: true, election: 6.34, failover: 6.34}]
+  changes: [{fault: 0, count: 10, election: 5.74, failover: 5.74}]
   per_run: {downtime: 0, availability_percent: 100.0, split_brain: 37}
 
 # The time between runs is available, and the lock of the dead holder is downtime.

@@ -44,7 +44,7 @@ def test_explain_does_not_blame_raft_for_the_reads_that_its_settings_allow() -> 
     expect = "expect={detail.violations.linearizability: 0}"
     found = explain(load(scenario_file("cut-off-leader-unsafe-lease"), [expect]), jobs=1).as_dict()
 
-    assert found["finding"]["fields"]["property"] == "linearizability"
+    assert found["finding"]["code"] == "expectation-failed"
     assert found["blame"] is None
     assert found["failures"] > 0  # it recurs under other seeds
 

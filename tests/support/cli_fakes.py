@@ -101,7 +101,8 @@ BAD = Violated(8 * S, "election_safety", ("n1", "n2"), "both led in term 2", "")
 def violated(*, outside: str = "") -> list[Record]:
     """Return the same ten seconds, with a violation at 8 s."""
     records = leader_crash()
-    return [*records[:-1], Violated(8 * S, BAD.property, BAD.nodes, BAD.evidence, outside), records[-1]]
+    name = "exclusive_work" if outside else BAD.property  # beyond the assumptions, only harm counts
+    return [*records[:-1], Violated(8 * S, name, BAD.nodes, BAD.evidence, outside), records[-1]]
 
 
 def result(

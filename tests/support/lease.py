@@ -37,7 +37,7 @@ class Outcome:
     """What a run has shown."""
 
     overlap_s: float
-    violated: frozenset[str]
+    violated: frozenset[str]  # without the properties whose guarantee had lapsed
     first_leader_s: float | None
     leader_at_end: bool
     gap_s: float  # the longest time without a leader between two
@@ -55,13 +55,21 @@ def outcome(layout: Topology, seed: int = 1) -> Outcome:
     led = [record.at_ns for record in records if type(record) is Led]
     return Outcome(
         longest_overlap_s(cluster),
-        frozenset(record.property for record in records if type(record) is Violated),
+        frozenset(
+            record.property
+            for record in records
+            if type(record) is Violated and _was_guaranteed(record, cluster)
+        ),
         led[0] / SECOND if led else None,
         any(cluster.leading_term(node) is not None for node in cluster.contenders),
         longest_gap_s(cluster),
         sum(type(r) is WriteJudged and not r.accepted and r.term >= r.highest for r in records),
         (cluster.now - taken[-1]) / SECOND,
     )
+
+
+def _was_guaranteed(violation: Violated, cluster: Cluster) -> bool:
+    return not violation.broken_assumption or violation.property not in cluster.fault_model.lapsed
 
 
 def longest_gap_s(cluster: Cluster) -> float:

@@ -13,6 +13,7 @@ from typing import Any, Literal
 from analysis.grouping import group_by
 from analysis.measures.metrics import Metrics
 from analysis.measures.state_history import nodes_of
+from analysis.render.finding import violation_code
 from analysis.render.lanes.animation import animation, window
 from analysis.render.lanes.data import NOBODY, STALE, build_drawing
 from analysis.render.lanes.messages import HIDDEN, messages
@@ -75,7 +76,7 @@ def _violation_excerpts(
     A violation is skipped if its time is in `covered_us`. The window is set by a number of messages and not
     by a duration, because the time scales of the protocols range from milliseconds to minutes.
     """
-    violations = (record for record in run.records if type(record) is Violated)
+    violations = (record for record in run.records if type(record) is Violated and violation_code(record))
     lanes = nodes_of(run.records)
     arrivals_us = sorted(r.at_ns // 1000 for r in run.details if type(r) is Message and r.type not in HIDDEN)
     for name, (violation, *_) in group_by(violations, attrgetter("property")).items():

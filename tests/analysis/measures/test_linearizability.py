@@ -243,7 +243,7 @@ def test_a_stale_read_among_many_concurrent_writes_fails_the_run() -> None:
         proof(conflict, [record for record in result.details if type(record) is Operation])
     )
     assert (result.verdict.status, result.metrics[METRIC]) == ("fail", 1)
-    assert finding_of(result.summary, "invariant-violated").fields["evidence"] == conflict.evidence
+    assert "linearizability" in {violation.property for violation in result.violations}
 
 
 def test_many_concurrent_writes_pass_unless_a_stale_read_is_added() -> None:
@@ -281,5 +281,5 @@ def test_a_run_that_cannot_be_checked_is_inconclusive(scenario: Any, trace: Any,
 def test_the_metric_is_not_zero_merely_because_the_scenario_did_not_ask_for_the_check() -> None:
     file = scenario_file("calibration/stale-lease-read")
 
-    assert leadersim.run(file).metrics[METRIC] is None
-    assert leadersim.run(file, trace="summary").metrics[METRIC] == 1
+    assert leadersim.run(file, overrides=["protocol.reads=log"]).metrics[METRIC] is None
+    assert leadersim.run(file).metrics[METRIC] == 1

@@ -160,7 +160,7 @@ def test_an_effect_is_not_told_before_its_cause() -> None:
     run = leadersim.run({"duration": "30s", "protocol": "database-row", "faults": [fault]})
     first = events(run.metrics.facts, brief=True)[0]
 
-    assert run.leader_changes["onset_s"].iloc[0] < 12
+    assert run.leader_changes["last_contact_s"].iloc[0] < 12
     assert (first.at_ns, bool(first.effects)) == (12 * S, True)
 
 

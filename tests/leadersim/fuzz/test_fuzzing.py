@@ -316,8 +316,8 @@ def test_linearizability_is_checked_if_a_scenario_expects_it() -> None:
 
     assert stale.verdict.status == "fail"
     assert safe.verdict.status == "pass"
-    assert stale.verdict.unexpected == ("linearizability",)
-    assert leadersim.run(file).violations == []
+    assert stale.metrics[expected] == 1
+    assert leadersim.run(file).verdict.ok  # its settings declare that reads may be stale
 
 
 # Shrinking ------------------------------------------------------------------------------------------

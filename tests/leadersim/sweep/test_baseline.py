@@ -127,7 +127,7 @@ def test_an_expected_percentile_needs_all_seeds() -> None:
     [
         with_finding("split-brain", duration=2, incidents=1),
         with_finding("fenced-split-brain", duration=2, incidents=1, rejected=0),
-        with_finding("not-recovered"),
+        with_finding("not-recovered", duration=2),
     ],
 )
 def test_new_harm_is_a_regression_although_the_runs_pass(harm: Row) -> None:

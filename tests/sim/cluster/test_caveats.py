@@ -142,7 +142,9 @@ def test_a_limit_of_the_model_qualifies_a_tie_and_does_not_break_it() -> None:
     scenario = yaml.safe_load(
         f"{{duration: 5s, protocol: raft, {fault('disk: {of: all, fsync: 1ms}, for: 1s')}}}"
     )
-    comparison = leadersim.compare(scenario, ["raft", ETCD], seeds=2, jobs=1).summary
+    comparison = leadersim.compare(
+        scenario | {"workload": "external-store"}, ["raft", ETCD], seeds=2, jobs=1
+    ).summary
 
     assert isinstance(comparison, Comparison)
     assert [each.place for each in comparison.findings if each.code == "model-limit"] == [ETCD]
