@@ -415,7 +415,7 @@ configuration-out-of-order:
 over-the-limit:
   severity: warning
   title: requests over the limit
-  one: The rate limiter admitted {count:request|requests} over its limit.
+  one: The rate limiter admitted at least {count:request|requests} over its limit.
   many: The rate limiter admitted requests over its limit in {runs:,} of {total:,} runs, at most {count:,} in a run.
   about: >-
     No single limiter could have admitted these requests, wherever its windows began. Two leaders each handed out

@@ -4,13 +4,13 @@ Clients send their requests to the leader. The leader counts admitted requests p
 and forwards each one to the backend, which is the resource. A new leader first asks the backend how many
 requests it served in the windows that may still be open.
 
-A refusal is service, unless two windows of true time have passed without an admission. No client is then
-served from one window after the last admission until the next.
+A refusal is service while a window can be full. An admission is due once the last `window` of true time holds
+fewer than `limit`. If requests are still refused a client timeout later, no client is served until it comes.
 """
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, deque
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
@@ -189,7 +189,8 @@ class WindowChecker(AnomalyChecker):
         self._parameters = parameters
         self._admissions: list[Decision] = []  # those that the backend has served
         self._refusals: list[Decision] = []
-        self._last_admitted_ns = self._last_served_ns = 0
+        self._last_admitted_ns = 0
+        self._served_ns = deque([0], maxlen=parameters.limit)  # when the latest reached the backend
         self._deliveries = Deliveries(world, RESOURCE, parameters.window)
 
     def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: bool) -> None:
@@ -197,7 +198,7 @@ class WindowChecker(AnomalyChecker):
         if result:
             _, admitted_ns = action
             self._admissions.append(Decision(admitted_ns, is_refusal=False, node=node, term=term))
-            self._last_served_ns = self.world.now
+            self._served_ns.append(self.world.now)
             self._deliveries.end_wait()
 
     def on_admitted(self) -> int:
@@ -209,8 +210,10 @@ class WindowChecker(AnomalyChecker):
         """Note a refusal. Only a refusal shows that somebody is waiting for an admission."""
         now_ns, window_ns = self.world.now, self._parameters.window
         self._refusals.append(Decision(now_ns, is_refusal=True, node=node, term=term))
-        if now_ns > self._last_admitted_ns + 2 * window_ns:
-            self._deliveries.expect(self._last_served_ns + window_ns)
+        due_ns = max(self._served_ns[0] + window_ns, self._served_ns[-1])
+        # The last admission may still be on its way to the backend.
+        if now_ns > max(due_ns, self._last_admitted_ns) + self.world.scenario.client_timeout_ns:
+            self._deliveries.expect(due_ns)
 
     def close(self) -> None:
         """Judge the decisions. That must wait until now, since admissions reach the backend in any order."""

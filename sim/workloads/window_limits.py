@@ -32,30 +32,23 @@ class Decision(NamedTuple):
     term: int
 
 
-class _Excess(NamedTuple):
-    """An admission over the limit, linked to the one before it so that candidates can share their past."""
-
-    admission: Decision
-    previous: _Excess | None
-
-
 class _Window(NamedTuple):
     """A candidate for the current window. It has no room for the admission with the index `full_at`."""
 
     start_ns: int
     full_at: int
-    excess: _Excess | None
 
 
 def find_excess(admissions: Iterable[Decision], limit: int, window_ns: int) -> list[Decision]:
-    """Return the fewest admissions without which a single limiter could have made the rest, in time order.
+    """Return each admission that raised the number of those that no single limiter could have made.
 
     This is dynamic programming over the positions of the windows. The candidates are grouped by their cost,
     which is the excess so far. Within a group, the one that starts first is also the first to be full.
     """
     shortest_ns = window_ns - round(window_ns * RATE_TOLERANCE)
     candidates: defaultdict[int, deque[_Window]] = defaultdict(deque)
-    candidates[0].append(_Window(-window_ns, limit, None))
+    candidates[0].append(_Window(-window_ns, limit))
+    excess: list[Decision] = []
     previous_ns = 0
     for index, admission in enumerate(admissions):
         earliest_ns = inf  # a new window of a higher cost is of use only if it starts earlier
@@ -65,10 +58,10 @@ def find_excess(admissions: Iterable[Decision], limit: int, window_ns: int) -> l
             next_ns = max(previous_ns, oldest.start_ns + shortest_ns)
             can_end = next_ns <= admission.at_ns + OFFSET_TOLERANCE_NS
             if can_end and next_ns < earliest_ns:
-                windows.append(_Window(next_ns, index + limit, oldest.excess))
+                windows.append(_Window(next_ns, index + limit))
                 earliest_ns = next_ns
             if oldest.full_at == index and not can_end:
-                overflowing[cost + 1] = _Window(oldest.start_ns, index + 1, _Excess(admission, oldest.excess))
+                overflowing[cost + 1] = _Window(oldest.start_ns, index + 1)
             while windows and windows[0].full_at == index:
                 windows.popleft()
             if not windows:
@@ -77,13 +70,9 @@ def find_excess(admissions: Iterable[Decision], limit: int, window_ns: int) -> l
             if not candidates[cost] or window.start_ns < candidates[cost][0].start_ns:
                 candidates[cost].appendleft(window)
         previous_ns = admission.at_ns
-    return sorted(_follow_links(candidates[min(candidates)][0].excess))
-
-
-def _follow_links(excess: _Excess | None) -> Iterator[Decision]:
-    while excess is not None:
-        yield excess.admission
-        excess = excess.previous
+        if min(candidates) > len(excess):
+            excess.append(admission)
+    return excess
 
 
 def find_needless_refusals(decisions: Iterable[Decision], limit: int, window_ns: int) -> Iterator[Decision]:

@@ -100,14 +100,15 @@ def observed(written: Written) -> tuple[Result, BlackBox]:
     """Run the scenario, and return what it measured and what the oracle saw."""
     workload = written.get("workload", {}).get("name", "")
     result = leadersim.run(written, trace="full" if workload in INTERVALS else "summary")
-    interval_ns = 0
+    interval_ns = limit = 0
     if workload in INTERVALS:
         assert result.scenario is not None
         assert result.scenario.workload is not None
         interval_ns = getattr(result.scenario.workload.parameters, INTERVALS[workload])
+        limit = getattr(result.scenario.workload.parameters, "limit", 0)
     startup_s = result.metrics["startup_time"]  # the oracle cannot see when the first leader is ready
     startup_ns = result.records[-1].at_ns if startup_s is None else round(startup_s * 1e9)
-    return result, BlackBox([*result.records, *result.details], startup_ns, workload, interval_ns)
+    return result, BlackBox([*result.records, *result.details], startup_ns, workload, interval_ns, limit)
 
 
 # What the oracle is told about a scenario --------------------------------------------------------

@@ -110,7 +110,7 @@ class Cell:
         result = leadersim.run(self.write_scenario(), seed=seed, trace="full")
         startup_ns = round(get_figure(result, "startup_time") * 1e9)
         records = [*result.records, *result.details]
-        return result, BlackBox(records, startup_ns, self.use_case, INTERVALS_NS[self.use_case])
+        return result, BlackBox(records, startup_ns, self.use_case, INTERVALS_NS[self.use_case], LIMIT)
 
 
 def get_figure(result: Result, name: str) -> float:
@@ -195,7 +195,7 @@ def check_stale_reads(cell: Cell, result: Result, box: BlackBox) -> None:
 def check_admissions(cell: Cell, result: Result, box: BlackBox) -> None:
     """Admissions are counted in windows of true time."""
     if cell.use_case == "rate-limiter":
-        least, most = black_box.bound_admissions_over_limit(box, LIMIT)
+        least, most = black_box.bound_admissions_over_limit(box)
         assert least <= get_figure(result, "detail.anomalies.admitted_over_limit") <= most
 
 

@@ -61,13 +61,16 @@ class BlackBox:
     """What can be seen of one run from outside. Requests need the trace level "summary", and arrivals "full".
 
     Requests sent before `startup_ns` are left out, since waiting for the first leader is not downtime.
-    `interval_ns` is the time between two jobs or configurations, or the window of the rate limiter.
+    `interval_ns` is the time between two jobs or configurations, or the window for `limit` admissions.
     """
 
-    def __init__(self, records: Iterable[Record], startup_ns: int, workload: str, interval_ns: int) -> None:
+    def __init__(
+        self, records: Iterable[Record], startup_ns: int, workload: str, interval_ns: int, limit: int
+    ) -> None:
         self.records = records = list(records)
         self.workload = workload
         self.interval_ns = interval_ns
+        self.limit = limit
         self.start = next(each for each in records if isinstance(each, RunStarted))
         self.startup_ns = startup_ns
         self.end_ns = next(each.at_ns for each in records if isinstance(each, RunEnded))
@@ -146,25 +149,29 @@ class BlackBox:
 
     def _find_silences(self, client: str) -> Iterator[Span]:
         """Yield the times from when a job, configuration or admission was due until it came, if too late."""
-        granted = [request for request in self.requests if request.value is True]
-        refusals_ns = [
-            request.at_ns
-            for request in self.requests
-            if request.client == client and request.value is False
-            # The admission that has used up the limit may still be on its way to the backend.
-            if not any(
-                other.at_ns < request.completed_at_ns and request.at_ns < other.completed_at_ns
-                for other in granted
-            )
-        ]
-        for last_ns, next_ns in pairwise([*self.list_arrivals(client), self.end_ns]):
-            due_ns = last_ns + self.interval_ns
+        arrivals_ns = self.list_arrivals(client)
+        for index, (last_ns, next_ns) in enumerate(pairwise([*arrivals_ns, self.end_ns])):
             if self.workload in ("job-scheduler", "config-updates"):
-                until_ns = min(next_ns, self._runs_until(client, last_ns))
+                due_ns, until_ns = last_ns + self.interval_ns, min(next_ns, self._runs_until(client, last_ns))
                 if until_ns - due_ns > self.start.client_timeout_ns:
                     yield due_ns, until_ns
-            elif any(due_ns + self.interval_ns < at_ns < next_ns for at_ns in refusals_ns):
-                yield due_ns, next_ns
+            elif self.workload == "rate-limiter" and index + 1 >= self.limit:
+                due_ns = max(last_ns, arrivals_ns[index + 1 - self.limit] + self.interval_ns)
+                if self._has_refused(due_ns + self.start.client_timeout_ns, next_ns):
+                    yield due_ns, next_ns
+
+    def _has_refused(self, from_ns: int, to_ns: int) -> bool:
+        """Return whether a request was refused in that time, before the next admission was asked for."""
+        asked_ns = [
+            request.at_ns
+            for request in self.requests
+            if request.value is True and request.completed_at_ns >= to_ns
+        ]
+        to_ns = min([to_ns, *asked_ns])
+        return any(
+            request.value is False and from_ns < request.at_ns and request.completed_at_ns < to_ns
+            for request in self.requests
+        )
 
     def _periods(self) -> Iterator[Period]:
         changes = [(self.start.at_ns, "running", "", False), (self.end_ns, "running", "", False)]
@@ -314,7 +321,7 @@ def has_stale_write(box: BlackBox) -> bool:
     return False
 
 
-def bound_admissions_over_limit(box: BlackBox, limit: int) -> tuple[int, int]:
+def bound_admissions_over_limit(box: BlackBox) -> tuple[int, int]:
     """Return the least and the most admissions that no single limiter with fixed windows could have made.
 
     A node has admitted a request if it did not refuse it at once. The request has certainly reached the
@@ -341,7 +348,9 @@ def bound_admissions_over_limit(box: BlackBox, limit: int) -> tuple[int, int]:
             confirmations[call] -= 1
             confirmed_ns.append(at_ns)
     shortest_ns = box.interval_ns * 999 // 1000 - 20 * MS  # the tolerances in docs/concepts/choosing.md
-    return count_excess(confirmed_ns, shortest_ns, limit), count_excess(admitted_ns, box.interval_ns, limit)
+    return count_excess(confirmed_ns, shortest_ns, box.limit), count_excess(
+        admitted_ns, box.interval_ns, box.limit
+    )
 
 
 def _find_time_of_handling(box: BlackBox, message: Message) -> int:
