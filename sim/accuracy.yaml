@@ -166,6 +166,12 @@ protocols:
         when: {fault: [power_off], of: server, run: [no leader], settings: {keep_alive_time: [0]}}
         warning: The outage may be too long. A simulated client can wait for ever on a server that lost power, whereas
           a real kernel closes the connection in the end. Set keep_alive_time.
+      - &half-open-leader
+        text: A leader can lose its lease for the same reason.
+        name: half-open-connection
+        when: {fault: [power_off], of: server, run: [stepped down], settings: {keep_alive_time: [0]}}
+        warning: There may be too many outages. A simulated client keeps using a server that lost power, whereas a
+          real kernel closes the connection in the end. Set keep_alive_time.
       - text: The client checks its deadline at a random phase, as a real one does after a quarter of an hour. In a
           session of 5 to 30 s, a real holder that was cut off overlapped with its successor for 0.37 s on average,
           and the simulated one for 0.24 s.
@@ -191,6 +197,7 @@ protocols:
       - *etcd-disk
       - *tcp
       - *half-open
+      - *half-open-leader
     presets:
       etcd-3.4 etcd-3.5 etcd-3.6: *read
 

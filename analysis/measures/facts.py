@@ -105,6 +105,11 @@ class Facts:
         lengths_ns = [span.to_ns - span.from_ns for span in self.unseen_faults]
         if self.start.background_faults:
             lengths_ns.append(self.availability.to_ns)
+        if self.start.resources:  # a clock that has gone wrong shows only in the jobs that are due afterwards
+            clocks = (
+                span for span in self.faults if span.start.category == "clock" and not span.start.missed
+            )
+            lengths_ns += [self.availability.to_ns - span.from_ns for span in clocks]
         count = self.run.tally.ended or self.run.writes_accepted
         if not (lengths_ns and count):
             return bool(lengths_ns)

@@ -53,6 +53,7 @@ from analysis.summary.runs import Runs
 from analysis.summary.varied import Number
 from analysis.verdict import ACCEPTED, decide
 from sim.trace.expectation import Condition
+from sim.trace.wording import join_words
 
 SUMMARY_METRICS = tuple(
     dict.fromkeys((
@@ -364,6 +365,10 @@ class Summary(Runs, Displayed):
             if not all(outage["recovered"] for outage in self.rows("outages")):
                 amount += ", and the last outage had not ended"
             sentences.insert(0, f"The downtime was {amount}.")
+        elif deciding is None:
+            anomalies = [finding.title for finding in self.findings if finding.metric in ANOMALY_CODES]
+            if anomalies:
+                sentences.append(f"There were {join_words(anomalies)}.")
         # A condition that allows anything, as those of --safety do, has checked nothing.
         has_expectations = self._expect or any(
             row["section"] == "expect" and row["expected"] not in self._allowances

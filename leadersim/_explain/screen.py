@@ -378,8 +378,8 @@ def _prevention(explained: Explained) -> Iterator[Section]:
         blocks.append(Paragraph("No change of a setting was tested."))
     for stopgap, factor in diagnosis.stopgaps.items():
         text = (
-            f"Setting {_short(stopgap)} only outlasts these faults: if they are {factor} times as long or "
-            f"as large, it happens again. The cost: {stopgap.cost}."
+            f"Setting {_short(stopgap)} only outlasts these faults: it happened again when they were "
+            f"{factor} times as long or as large, and less may do. The cost: {stopgap.cost}."
         )
         blocks.append(Paragraph(text))
     if diagnosis.untried:

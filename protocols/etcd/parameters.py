@@ -165,6 +165,8 @@ class EtcdParameters(RaftParameters):
         "Idle time after which a client pings a connection (DialKeepAliveTime). gRPC raises it to at least "
         "10s, which is what etcdctl uses. 0 disables pings, as in clientv3.",
         minimum=0,
+        kind="safeguard",
+        mitigation=(PING_INTERVAL_MIN, "each client pings its idle connections"),
     )
     keep_alive_timeout: int = parameter(
         20 * SECOND,

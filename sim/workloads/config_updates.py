@@ -195,7 +195,10 @@ class ConfigurationChecker(AnomalyChecker):
         self._publishers: dict[int, tuple[NodeId, int]] = {}
         self._newest_at = dict.fromkeys(name_subscribers(parameters), (0, 0))  # (number, arrival time)
         self._interval_ns, self._work_ns = parameters.interval, parameters.work
-        self._deliveries = {name: Deliveries(world, name, parameters.interval) for name in self._newest_at}
+        steady_delay_ns = parameters.interval // 2  # a whole interval would also excuse a lost push
+        self._deliveries = {
+            name: Deliveries(world, name, parameters.interval, steady_delay_ns) for name in self._newest_at
+        }
         world.trace.listen("started", self._on_running)
         world.trace.listen("resumed", self._on_running)
 

@@ -34,8 +34,8 @@ _Attempt = tuple[Connection, int]
 class ConnectionPool:
     """Sends requests without retrying them, and calls `on_reply(resource, reply)` for each answer.
 
-    It waits at least `patience_ns` for an answer. Like an operator, it allows for the usual latency of the
-    network in its timeouts, but not for faults.
+    It waits at least `patience_ns` for a connection or an answer. Like an operator, it allows for the usual
+    latency of the network in its timeouts, but not for faults.
     """
 
     def __init__(
@@ -82,7 +82,7 @@ class ConnectionPool:
         if to not in self._timeouts_ns:
             round_trip_ns = self._node.network.slow_round_trip_ns(self._node.name, to)
             self._timeouts_ns[to] = (
-                max(CONNECT_TIMEOUT_NS, 2 * round_trip_ns),
+                max(CONNECT_TIMEOUT_NS, 2 * round_trip_ns, self._patience_ns),
                 max(REQUEST_TIMEOUT_NS, 10 * round_trip_ns, self._patience_ns),
             )
         return self._timeouts_ns[to]

@@ -65,6 +65,11 @@ ZOOKEEPER = "{name: zookeeper-election, session_timeout: 4s, recipe: %s}"
         ("kubernetes", fault("isolate: leader, for: 2s", "50s"), []),
         ("{name: kubernetes, release_on_cancel: true}", fault("stop: leader"), ["instant-stop"]),
         ("kubernetes", fault("stop: leader"), []),
+        (
+            "{name: etcd-election, ttl: 5s}",
+            fault("power_off: servers, restart_after: 8s", "60s"),
+            ["half-open-connection"],
+        ),
         ("hashicorp-raft", ROLLING % "6s", ["no-back-off"]),
         ("hashicorp-raft", ROLLING % "16s", []),
         (ZOOKEEPER % "curator", fault("crash: servers, restart_after: 5s", "15s"), ["session-given-up"]),

@@ -150,8 +150,8 @@ def test_ordinary_clocks_do_no_harm(workload: str) -> None:
 
 def test_two_leaders_exceed_the_limit_although_their_clocks_show_different_windows() -> None:
     result = run(CASES / "limiter-over-limit-unseen.yaml", trace="full")
-    box = black_box.BlackBox([*result.records, *result.details], 0, "rate-limiter", SECOND)
-    least, most = black_box.bound_admissions_over_limit(box, limit=10)
+    box = black_box.BlackBox([*result.records, *result.details], 0, "rate-limiter", SECOND, limit=10)
+    least, most = black_box.bound_admissions_over_limit(box)
 
     assert 0 < least <= (result.metrics["detail.anomalies.admitted_over_limit"] or 0) <= most
 
@@ -209,3 +209,43 @@ def test_refusals_in_the_extension_of_a_run_are_not_counted() -> None:
     result = run(scenario | {"faults": [{"at": "2s", "crash": "r1"}]})
 
     assert 0 < (result.metrics["detail.anomalies.refused_below_limit"] or 0) <= 20
+
+
+# Long intervals ----------------------------------------------------------------------------------
+
+LONG_WINDOW = {"name": "rate-limiter", "window": "10s", "limit": 100}
+
+
+@pytest.mark.parametrize(("at", "step_s"), [("20s", 20), ("27s", 10)])
+def test_windows_that_a_clock_repeats_are_downtime_in_full(at: str, step_s: int) -> None:
+    """The budget is spent in the first half of each window, and the refusals in the second are correct."""
+    result = simulate(LONG_WINDOW, change_clock(at, step=f"-{step_s}s"), duration="45s")
+
+    assert result.metrics["downtime"] == pytest.approx(step_s, abs=0.2)
+
+
+def test_requests_are_not_over_the_limit_before_the_clock_steps() -> None:
+    anomalies = simulate(LONG_WINDOW, change_clock("55s", step="-1h"), duration="60s").anomalies
+
+    assert anomalies[anomalies.anomaly == "admitted_over_limit"].at_s.min() > 55
+
+
+def test_a_clock_step_after_the_last_job_decides_no_limit() -> None:
+    workload, step = {"name": "job-scheduler", "interval": "1min"}, change_clock("130s", step="-1h")
+    result = simulate(workload, step, duration="150s", expect={"longest_outage": "< 10s"})
+
+    assert result.verdict.status == "inconclusive"
+
+
+def test_configurations_at_a_slightly_slower_pace_are_no_outage() -> None:
+    result = simulate(
+        {"name": "config-updates", "interval": "2min"}, duration="7min", clocks={"drift": "-1%"}
+    )
+
+    assert result.metrics["downtime"] == 0
+
+
+def test_the_verdict_names_anomalies_that_came_without_downtime() -> None:
+    summary = simulate("job-scheduler", clocks={"offset": "400ms"}).summary
+
+    assert "early jobs" in summary.as_dict()["text"]["conclusion"]["text"]

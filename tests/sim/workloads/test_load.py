@@ -99,3 +99,11 @@ def test_under_latency_downtime_is_ranked_only_with_a_workload() -> None:
 def test_work_that_no_write_can_survive_is_refused() -> None:
     with pytest.raises(ScenarioError, match="deadline"):
         run(workload=DATABASE | {"work": "1s"})
+
+
+def test_a_patient_client_is_served_although_a_handshake_takes_over_a_second() -> None:
+    workload = DATABASE | {"rate": "20/s", "deadline": "10s", "attempt_timeout": "5s"}
+    slower = {"at": "2s", "degrade": {"latency": "600ms"}, "for": "15s"}
+    result = run("kubernetes", workload, duration="20s", faults=[slower], client_timeout="10s")
+
+    assert result.metrics["downtime"] == 0
