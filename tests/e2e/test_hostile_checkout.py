@@ -202,7 +202,7 @@ DATA = SCENARIO + "disk: {fsync: {empirical: data.csv}}\n"
 CASES: dict[str, tuple[int, Mapping[str, str | Path | None]]] = {
     # Commands that do their work among the traps. Each has its exit code, and further files.
     "check deploy/etcd.yml -o page.html --jobs 2": (0, {}),
-    "check s.conf --findings-only": (0, {"s.conf": f"sentinel monitor m a 1 2\ninclude {TOKEN}"}),
+    "check s.conf --findings-only": (3, {"s.conf": f"sentinel monitor m a 1 2\ninclude {TOKEN}"}),
     "run s.yaml -o page.html --verbose": (0, {}),
     "run s.yaml --seeds 3 --jobs 2 -o out": (0, {}),
     "run p.yaml": (0, {"p.yaml": PATRONI, "p.yml": "scope: a\netcd3: {host: a}\n"}),
