@@ -41,6 +41,11 @@ class FaultSpan:
         return self.is_in_timeline or self.start.category == "daemon"
 
     @property
+    def can_silence(self) -> bool:
+        """Whether it can stop or delay the messages of the protocol."""
+        return not (self.is_repair or self.start.workload_only or self.start.category == "clock")
+
+    @property
     def is_repair(self) -> bool:
         """Whether it undoes other faults."""
         return self.start.category in ("heal", "restart")
@@ -150,10 +155,12 @@ class FaultHistory:
     def find_earliest_cause_ns(self, from_ns: int, to_ns: int) -> int:
         """Return when the first fault began that can explain a silence between two times, or 0 if none can.
 
-        A wrong clock stops no message, so it counts only if no other fault was in effect.
+        A wrong clock or a fault of the workload stops no message of the protocol, and a crash, pause or
+        partition that did so would have impaired the leader. These count only for lack of a likelier cause.
         """
         spans = self._select_in_effect(from_ns, to_ns)
-        causes = [span for span in spans if span.start.category != "clock"] or spans
+        silencing = [span for span in spans if span.can_silence]
+        causes = [span for span in silencing if not span.is_in_timeline] or silencing or spans
         return causes[0].from_ns if causes else 0
 
     def _select_in_effect(self, from_ns: int, to_ns: int) -> list[FaultSpan]:

@@ -120,7 +120,8 @@ class Onsets:
             return False
         if contact.contact_ns - resumed_ns > self._start.timer_ns:
             return True
-        return any(not span.is_repair for span in self._history.select_started(resumed_ns + 1, contact.at_ns))
+        later = self._history.select_started(resumed_ns + 1, contact.at_ns)
+        return any(not (span.is_repair or span.start.workload_only) for span in later)
 
     def _find_request_to_leave(self, leader: Leader, lost_ns: int) -> FaultStarted | None:
         """Return the last fault within the recovery bound that asked a leader to leave, if any."""
@@ -137,7 +138,7 @@ class Onsets:
         # A leader that has heard from nobody since its election may not need to, as in Bully. Its last
         # contact then does not tell when it failed, and the latest fault is the best estimate.
         faults = self._history.select_started(old.since_ns, lost_ns)
-        return max((span.from_ns for span in faults if span.start.category != "clock"), default=old.since_ns)
+        return max((span.from_ns for span in faults if span.can_silence), default=old.since_ns)
 
 
 def _resolve_overlap(

@@ -509,7 +509,16 @@ class ActiveFault:
     @property
     def missed(self) -> bool:
         """Whether the selectors matched too few nodes. A fault between groups of nodes needs two groups."""
-        return sum(map(bool, self.groups)) < min(2, len(self.groups))
+        return self._lacks_groups(sum(map(bool, self.groups)))
+
+    @property
+    def workload_only(self) -> bool:
+        """Whether it hits nothing but the workload's clients and stores, or their links."""
+        members = {*self.world.group.contenders, *self.world.group.servers}
+        return self._lacks_groups(sum(not members.isdisjoint(group) for group in self.groups))
+
+    def _lacks_groups(self, count: int) -> bool:
+        return count < min(2, len(self.groups))
 
     def at_end(self, undo: Callable[[], object]) -> None:
         """Call `undo` when the fault ends. Callbacks run in reverse order of registration.

@@ -101,7 +101,12 @@ class Nemesis:
             return
         groups = resolve_all(fault.selectors, SelectorContext(world, stream, event_node), fault.spreads_to)
         on = ActiveFault(fault, index, world, stream, groups, self._held, self._end_all, request)
-        record = replace(fault.record(on), missed=on.missed, random=bool(fault.rate or fault.seen))
+        record = replace(
+            fault.record(on),
+            missed=on.missed,
+            random=bool(fault.rate or fault.seen),
+            workload_only=on.workload_only,
+        )
         self._world.trace.add_event(record)
         if fault.lasts and not record.at_once:
             self._active[on] = None

@@ -399,6 +399,25 @@ def test_a_cause_that_began_after_the_last_contact_is_the_onset() -> None:
     assert lost_at(40, replace(DISK, at_ns=30), CONTACT).onset_ns == 30
 
 
+def test_a_short_pause_between_two_heartbeats_does_not_hide_that_cause() -> None:
+    assert lost_at(40, *pause_fault(26, 27, "a", 1), replace(DISK, at_ns=30), CONTACT).onset_ns == 30
+
+
+@pytest.mark.parametrize(
+    "harmless", [{"slow": "r1", "factor": "2x"}, {"degrade": {"to": "r1", "latency": "10ms"}}]
+)
+def test_a_fault_of_the_store_does_not_hide_that_cause(harmless: dict[str, object]) -> None:
+    stall = {"at": "15s", "disk": {"of": "servers", "stall": True}, "for": "50s"}
+    scenario = {
+        "duration": "80s",
+        "protocol": "database-row",
+        "workload": {"name": "external-store", "rate": "2/min"},
+        "faults": [{"at": "1s", "for": "70s", **harmless}, stall],
+    }
+
+    assert leadersim.run(scenario).metrics.facts.leader_changes[0].onset_ns == 15e9
+
+
 @pytest.mark.parametrize(
     ("faults", "lost", "cause"),
     [
