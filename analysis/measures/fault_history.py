@@ -156,11 +156,12 @@ class FaultHistory:
         """Return when the first fault began that can explain a silence between two times, or 0 if none can.
 
         A wrong clock or a fault of the workload stops no message of the protocol, and a crash, pause or
-        partition that did so would have impaired the leader. These count only for lack of a likelier cause.
+        partition that is over was judged by its recorded effect. These count only for lack of another cause.
         """
         spans = self._select_in_effect(from_ns, to_ns)
         silencing = [span for span in spans if span.can_silence]
-        causes = [span for span in silencing if not span.is_in_timeline] or silencing or spans
+        likely = [span for span in silencing if span.to_ns >= to_ns or not span.is_in_timeline]
+        causes = likely or silencing or spans
         return causes[0].from_ns if causes else 0
 
     def _select_in_effect(self, from_ns: int, to_ns: int) -> list[FaultSpan]:
