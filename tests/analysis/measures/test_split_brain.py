@@ -111,7 +111,12 @@ SUCCESSOR = Led(20, "b", 2)
         pytest.param([UNRELATED, *isolate_fault(10, "b"), SUCCESSOR], "isolate", id="an impaired rival"),
         pytest.param(
             [fault(2, 9, "clock", "a"), *isolate_fault(10, "b"), *isolation_ends(15, "b"), SUCCESSOR],
-            "clock",
+            "unknown",
+            id="a wrong clock does not clear a later fault",
+        ),
+        pytest.param(
+            [UNRELATED, *isolate_fault(10, "b"), *isolation_ends(15, "b"), SUCCESSOR],
+            "disk",
             id="a rival that is no longer impaired",
         ),
         pytest.param(

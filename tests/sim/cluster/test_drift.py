@@ -32,7 +32,7 @@ def test_drift_and_offset_are_drawn_per_node_and_reported() -> None:
     """`drawn` says what the seed chose; another seed chooses otherwise."""
     drawn: dict[str, Any] = {
         "drift": {"n1": Uniform(-100 * PPM, 100 * PPM)},
-        "offset": Uniform(-5 * MS, 5 * MS),
+        "offset": dict.fromkeys(("n1", "n2"), Uniform(-5 * MS, 5 * MS)),
     }
     world, other = _world(**drawn), _world(2, **drawn)
     clocks = [world.node(name).clock for name in ("n1", "n2")]
@@ -90,7 +90,7 @@ def test_a_random_walk_goes_on_beneath_a_freeze() -> None:
 
 def _corrected(ntp: Ntp) -> World:
     """Return a world whose first clock drifts by 50 ppm and begins 100 ms ahead."""
-    return _world(drift={"n1": Constant(50 * PPM)}, offset=Constant(100 * MS), ntp=ntp)
+    return _world(drift={"n1": Constant(50 * PPM)}, offset={"n1": Constant(100 * MS)}, ntp=ntp)
 
 
 def test_ntp_steps_the_measured_error_away() -> None:
@@ -121,7 +121,7 @@ def test_ntp_slews_the_error_down_at_its_rate() -> None:
 
 def test_a_slew_ends_when_the_measured_error_is_gone() -> None:
     """50 us at 500 ppm take 100 ms; then the clock runs at its own rate again."""
-    world = _world(offset=Constant(50_000), ntp=_ntp("slew"))
+    world = _world(offset={"n1": Constant(50_000)}, ntp=_ntp("slew"))
     clock = world.node("n1").clock
     world.run(S + 50 * MS)
     assert clock.rate_ppb == -500 * PPM
@@ -133,7 +133,8 @@ def test_a_slew_ends_when_the_measured_error_is_gone() -> None:
 
 def test_a_new_measurement_replaces_a_slew_under_way() -> None:
     """The end of the first slew must not end the second one."""
-    world = _world(offset=Constant(MS), ntp=_ntp("slew"))  # 1 ms takes 2 s, and the next poll comes after 1 s
+    # 1 ms takes 2 s, and the next poll comes after 1 s.
+    world = _world(offset={"n1": Constant(MS)}, ntp=_ntp("slew"))
     clock = world.node("n1").clock
     world.run(2 * S + S // 2)
     clock.step(MS)

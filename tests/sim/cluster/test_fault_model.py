@@ -246,9 +246,11 @@ def test_bounds_are_in_the_result() -> None:
         "measured": 6.0,
         "worst_of": result.violations[0].nodes[0],
         "exceeded_by": 5.8,
+        "property": "",
+        "others": "",
     }
 
-    assert result.as_dict()["assumptions"][1] == pause | {"property": ""}
+    assert result.as_dict()["assumptions"][1] == pause
     assert list(result.assumptions["bound"]) == ["clock_rate", "pause"]
     assert result.assumptions["measured"].tolist() == [0.0, 6.0]
 

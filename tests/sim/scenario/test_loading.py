@@ -159,8 +159,8 @@ def test_clocks() -> None:
         "n1": Uniform(-100_000, 100_000),
         **{f"n{i}": Constant(2000) for i in range(2, 6)},
     }
-    assert isinstance(clocks.offset, Normal)
-    assert clocks.offset.minimum < -(10**15)
+    assert isinstance(clocks.offset["n1"], Normal)
+    assert clocks.offset["n1"].minimum < -(10**15)
     walk = clocks.drift_model.random_walk
     assert walk is not None
     assert (walk.step_ppb, walk.every_ns, walk.limit_ppb) == (10_000, S, 200_000)
