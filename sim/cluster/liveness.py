@@ -209,6 +209,8 @@ class LivenessPhase:
     def _check_catch_up(self) -> None:
         """Report members that lack an entry committed by the middle of `within`."""
         world, due = self._world, self._due
+        if not self._leaders() and "convergence" in world.protocol.find_waived(world.parameters):
+            return  # members catch up only from a leader, and these settings guarantee none
         living = [node for node in world.servers if node not in self._unavailable]
         members = self._members.get(self._committer, living)
         logs = {node: world.log(node) for node in living if node in members and not self._stays_out(node)}

@@ -14,6 +14,7 @@ from protocols.raft.server import Raft
 from protocols.raft.timers import CheckQuorum
 from sim.cluster.cluster import Cluster
 from sim.engine.node import Node
+from sim.faults.network import around
 from sim.invariants import Report
 from sim.trace.records import (
     Crashed,
@@ -202,6 +203,23 @@ def test_a_member_that_lacks_what_was_committed_is_left_behind(
     raft = {"name": "raft", "nodes": 3, "pre_vote": True, "voter_stickiness": True, "membership": "joint"}
 
     assert converged("8s", forget, **{"protocol": raft, "workload": clients, **parts}) == violated
+
+
+@pytest.mark.parametrize(("idle_timeout", "violated"), [("0s", ["left_behind"]), ("500ms", [])])
+def test_nobody_must_catch_up_without_a_leader_unless_one_is_guaranteed(
+    idle_timeout: str, violated: list[str]
+) -> None:
+    """Raft guarantees no leader if its connections time out between two elections."""
+
+    def lose_a_follower_and_then_the_leader(cluster: Cluster) -> None:
+        follower = next(node for node in cluster.servers if node != cluster.leader())
+        cluster.network.cut("behind", around((follower,), cluster.servers, "both"), "drop")
+        silence(at(cluster, 6000))
+
+    raft = {"name": "raft", "nodes": 3, "check_quorum": True, "idle_timeout": idle_timeout}
+    clients = {"name": "database-primary", "rate": "50/s"}
+
+    assert converged("8s", lose_a_follower_and_then_the_leader, protocol=raft, workload=clients) == violated
 
 
 @pytest.mark.parametrize(("crash_ms", "violated"), [(7000, ["stability"]), (9500, [])])
