@@ -112,7 +112,8 @@ def read(folder: Path, table: str, part: Span) -> list[Row]:
 
     path, types, kinds = folder / table / part.file_name, arrow_types(), columns(table)
     try:
-        with open_file(path) as file, pq.ParquetFile(file) as stored:
+        # A thread of Arrow that still holds a Python file aborts the process if Python exits, so use none.
+        with open_file(path) as file, pq.ParquetFile(file, pre_buffer=False) as stored:
             rows, runs = stored.metadata.num_rows, part.length
             if rows > ROWS_MAX or (table == "runs" and rows != runs):
                 raise TraceError(f"{path}: damaged: found {rows} rows of {runs} runs")
@@ -120,7 +121,7 @@ def read(folder: Path, table: str, part: Span) -> list[Row]:
                 actual = stored.schema_arrow.field(name).type
                 if actual != types[kind]:
                     raise TraceError(f"{path}: damaged: found {actual} as {name}, expected {types[kind]}")
-            loaded: list[Row] = stored.read(list(kinds)).to_pylist()
+            loaded: list[Row] = stored.read(list(kinds), use_threads=False).to_pylist()
     except (OSError, pa.ArrowException, KeyError) as error:
         raise TraceError(f"{path}: damaged: {one_line(error)}") from error
     for name in (name for name, kind in kinds.items() if kind in ("texts", "ints")):
