@@ -152,16 +152,19 @@ class FaultHistory:
         fault = None if self._start.background_faults else self.find_suspect(0, at_ns)
         return fault if fault and fault.category == "clock" else None
 
-    def find_earliest_cause_ns(self, from_ns: int, to_ns: int) -> int:
+    def find_earliest_cause_ns(self, leader: str, from_ns: int, to_ns: int) -> int:
         """Return when the first fault began that can explain a silence between two times, or 0 if none can.
 
         A wrong clock or a fault of the workload stops no message of the protocol, and a crash, pause or
         partition that is over was judged by its recorded effect. These count only for lack of another cause.
+        So does a fault that hit neither the leader nor its servers.
         """
         spans = self._select_in_effect(from_ns, to_ns)
         silencing = [span for span in spans if span.can_silence]
         likely = [span for span in silencing if span.to_ns >= to_ns or not span.is_in_timeline]
-        causes = likely or silencing or spans
+        involved = {leader, *self._start.election_servers}
+        direct = [span for span in likely if not span.start.targets or involved & set(span.start.targets)]
+        causes = direct or silencing or spans
         return causes[0].from_ns if causes else 0
 
     def _select_in_effect(self, from_ns: int, to_ns: int) -> list[FaultSpan]:

@@ -61,7 +61,9 @@ class Onsets:
         if not self._history.has_hit(self._timeline.replacements[0].lost_ns):
             return onset
         fault = self._history.find_suspect(onset.at_ns, replacement.lost_ns)
-        struck_ns = self._history.find_earliest_cause_ns(onset.at_ns, replacement.lost_ns)
+        struck_ns = self._history.find_earliest_cause_ns(
+            replacement.old.node, onset.at_ns, replacement.lost_ns
+        )
         if struck_ns > onset.at_ns:  # until then, the leader was only between two heartbeats
             return Onset(struck_ns, fault)
         return onset._replace(fault=fault)

@@ -404,9 +404,14 @@ def test_a_short_pause_between_two_heartbeats_does_not_hide_that_cause() -> None
 
 
 @pytest.mark.parametrize(
-    "harmless", [{"slow": "r1", "factor": "2x"}, {"degrade": {"to": "r1", "latency": "10ms"}}]
+    "harmless",
+    [
+        {"slow": "r1", "factor": "2x"},
+        {"slow": "a follower", "factor": "2x"},
+        {"degrade": {"to": "r1", "latency": "10ms"}},
+    ],
 )
-def test_a_fault_of_the_store_does_not_hide_that_cause(harmless: dict[str, object]) -> None:
+def test_a_fault_of_the_store_or_a_standby_does_not_hide_that_cause(harmless: dict[str, object]) -> None:
     stall = {"at": "15s", "disk": {"of": "servers", "stall": True}, "for": "50s"}
     scenario = {
         "duration": "80s",
