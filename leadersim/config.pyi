@@ -13,7 +13,7 @@ from sim.syntax.links import Network as _Network
 from sim.scenario.hardware import Nodes as _Nodes
 from sim.faults.triggers import Trigger as _Trigger
 
-__all__ = ["Clocks", "Disk", "Expect", "Initial", "Liveness", "MustTolerate", "Network", "Nodes", "Trigger", "Bully", "ConsulCluster", "ConsulLock", "DatabaseRow", "EtcdCluster", "EtcdElection", "EtcdNaiveBlindPut", "EtcdNaiveKeyPerNode", "HashicorpRaft", "Kubernetes", "LockServer", "NomadCluster", "Patroni", "Raft", "RedisSentinel", "Redlock", "Ring", "Shedlock", "VaultCluster", "ZkCreateWatch", "ZkNaiveCreate", "ZookeeperElection", "ZookeeperEnsemble", "ExternalStore", "DatabasePrimary", "JobScheduler", "DistributedLock", "ConfigUpdates", "RateLimiter"]
+__all__ = ["Clocks", "Disk", "Expect", "Initial", "Liveness", "MustTolerate", "Network", "Nodes", "Trigger", "Bully", "ConsulCluster", "ConsulLock", "Lease", "EtcdCluster", "Etcd", "EtcdNaiveBlindPut", "EtcdNaiveKeyPerNode", "HashicorpRaft", "Kubernetes", "LockServer", "NomadCluster", "Patroni", "Raft", "RedisSentinel", "Redlock", "Ring", "Shedlock", "VaultCluster", "ZkCreateWatch", "ZkNaiveCreate", "Zookeeper", "ZookeeperEnsemble", "ExternalStore", "DatabasePrimary", "JobScheduler", "DistributedLock", "ConfigUpdates", "RateLimiter"]
 
 _rateErrors_uniform = TypedDict('_rateErrors_uniform', {'uniform': Sequence[str]})
 _rateErrors_normal_normal = TypedDict('_rateErrors_normal_normal', {'mean': str, 'sd': str, 'minimum': NotRequired[str]})
@@ -118,48 +118,7 @@ class ConsulLock(_Protocol):
             preset: Start from the defaults of this product; other keys in the block override them.
         """
 
-class DatabaseRow(_Protocol):
-    def __init__(self, *, nodes: int | None = None, ttl: str | None = None, renew_interval: str | None = None, poll_interval: str | None = None, request_timeout: str | None = None, rate_bound: float | str | None = None, pause_bound: str | None = None, clock_error: str | None = None, time: str | None = None, validity_from: str | None = None, method: str | None = None, replicas: int | None = None, synchronous: bool | None = None, replication_delay: str | None = None, promote_after: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None) -> None:
-        r"""A lease in a database row (UPDATE ... WHERE expires_at < now), with a fencing token
-
-        Args:
-            nodes: Number of contenders.
-            ttl: Lease duration: the row expires this long after each acquisition or renewal.
-            renew_interval: Interval between renewals. Must be shorter than ttl minus the safety margins; a third of ttl is typical.
-            poll_interval: Interval between a waiting contender's attempts to acquire the row.
-            request_timeout: How long a contender waits for a statement's result before it treats the statement as failed.
-            rate_bound: Largest clock rate error to tolerate, as a fraction below 1 (0.001 is 1,000 ppm). The holder shortens its lease by about twice this fraction.
-            pause_bound: Longest process pause to tolerate. The holder subtracts it from its lease.
-            clock_error: Largest error of the database's wall clock to tolerate. The holder subtracts twice this from its lease.
-            time: Which time the statements compare with expires_at: the database's at execution (statement, as clock_timestamp()), the database's at transaction start (transaction, as now()), or the client's wall clock (client, unsafe).
-            validity_from: When the holder starts counting its lease: when it sends the request (send), or when the reply arrives (reply, unsafe).
-            method: How the row is acquired: with one conditional UPDATE (update), or with a SELECT followed by an unconditional UPDATE (select-then-update, unsafe).
-            replicas: Number of standby databases, 0 or 1. The standby is promoted if it stops hearing from the primary.
-            synchronous: Use synchronous replication: the primary acknowledges a commit only after the connected standby has stored it. PostgreSQL does not by default, so a failover can lose the lease.
-            replication_delay: Delay before the primary sends a commit to the standby.
-            promote_after: How long the standby waits without hearing from the primary before it promotes itself.
-            release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
-        """
-
-class EtcdCluster(_Protocol):
-    def __init__(self, *, nodes: int | None = None, heartbeat_interval: str | None = None, election_timeout: str | None = None, pre_vote: bool | None = None, snapshot_count: int | None = None, membership: str | None = None, voters: int | None = None, learners: int | None = None, unsafe: bool | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
-        r"""Leader election among the members of etcd 3.4 to 3.6, with etcd's own settings
-
-        Args:
-            nodes: Number of servers. Typically 3 or 5, which tolerate 1 or 2 failures.
-            heartbeat_interval: etcd's --heartbeat-interval: the interval between the leader's heartbeats, in whole milliseconds.
-            election_timeout: etcd's --election-timeout: a follower starts an election after a silence of one to two times this. At least 5 heartbeat intervals and at most 50s. It is rounded down to whole heartbeat intervals.
-            pre_vote: A server starts an election only after a majority has confirmed that it would vote for it. This keeps a server that rejoins after a partition from disrupting the leader.
-            snapshot_count: etcd's --snapshot-count: the number of entries between snapshots.
-            membership: How the membership can change: fixed (not at all), single (one voter at a time) or joint (joint consensus).
-            voters: Number of initial voters, counted from the first server. 0 means all servers except the learners. Requires membership: single or joint.
-            learners: Number of initial learners (non-voting members), counted after the voters. Requires membership: single or joint.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
-            preset: Start from the defaults of this product; other keys in the block override them.
-        """
-
-class EtcdElection(_Protocol):
+class Etcd(_Protocol):
     def __init__(self, *, nodes: int | None = None, election_timeout: str | None = None, heartbeat_interval: str | None = None, pre_vote: bool | None = None, servers: int | None = None, lease_checkpoint_interval: str | None = None, recipe: str | None = None, ttl: str | None = None, request_timeout: str | None = None, keep_alive_time: str | None = None, keep_alive_timeout: str | None = None, unsafe: bool | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
         r"""Leader election among etcd clients, using leases (concurrency.Election or Mutex)
 
@@ -175,6 +134,23 @@ class EtcdElection(_Protocol):
             request_timeout: How long a contender waits for a reply before it treats the request as failed.
             keep_alive_time: Idle time after which a client pings a connection (DialKeepAliveTime). gRPC raises it to at least 10s, which is what etcdctl uses. 0 disables pings, as in clientv3.
             keep_alive_timeout: How long a client waits for the reply to a ping before it closes the connection (DialKeepAliveTimeout). etcdctl uses 6s.
+            unsafe: Allow parameters that fail the protocol's or workload's checks.
+            preset: Start from the defaults of this product; other keys in the block override them.
+        """
+
+class EtcdCluster(_Protocol):
+    def __init__(self, *, nodes: int | None = None, heartbeat_interval: str | None = None, election_timeout: str | None = None, pre_vote: bool | None = None, snapshot_count: int | None = None, membership: str | None = None, voters: int | None = None, learners: int | None = None, unsafe: bool | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
+        r"""Leader election among the members of etcd 3.4 to 3.6, with etcd's own settings
+
+        Args:
+            nodes: Number of servers. Typically 3 or 5, which tolerate 1 or 2 failures.
+            heartbeat_interval: etcd's --heartbeat-interval: the interval between the leader's heartbeats, in whole milliseconds.
+            election_timeout: etcd's --election-timeout: a follower starts an election after a silence of one to two times this. At least 5 heartbeat intervals and at most 50s. It is rounded down to whole heartbeat intervals.
+            pre_vote: A server starts an election only after a majority has confirmed that it would vote for it. This keeps a server that rejoins after a partition from disrupting the leader.
+            snapshot_count: etcd's --snapshot-count: the number of entries between snapshots.
+            membership: How the membership can change: fixed (not at all), single (one voter at a time) or joint (joint consensus).
+            voters: Number of initial voters, counted from the first server. 0 means all servers except the learners. Requires membership: single or joint.
+            learners: Number of initial learners (non-voting members), counted after the voters. Requires membership: single or joint.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
             preset: Start from the defaults of this product; other keys in the block override them.
         """
@@ -247,6 +223,30 @@ class Kubernetes(_Protocol):
             is_leader: How the application decides that it is the leader: between OnStartedLeading and OnStoppedLeading (callbacks), or by calling IsLeader(), which compares identities and ignores expiry (identity).
             unsafe: Allow parameters that fail the protocol's or workload's checks.
             preset: Start from the defaults of this product; other keys in the block override them.
+        """
+
+class Lease(_Protocol):
+    def __init__(self, *, nodes: int | None = None, ttl: str | None = None, renew_interval: str | None = None, poll_interval: str | None = None, request_timeout: str | None = None, rate_bound: float | str | None = None, pause_bound: str | None = None, clock_error: str | None = None, time: str | None = None, validity_from: str | None = None, method: str | None = None, replicas: int | None = None, synchronous: bool | None = None, replication_delay: str | None = None, promote_after: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None) -> None:
+        r"""A lease in a database row (UPDATE ... WHERE expires_at < now), with a fencing token
+
+        Args:
+            nodes: Number of contenders.
+            ttl: Lease duration: the row expires this long after each acquisition or renewal.
+            renew_interval: Interval between renewals. Must be shorter than ttl minus the safety margins; a third of ttl is typical.
+            poll_interval: Interval between a waiting contender's attempts to acquire the row.
+            request_timeout: How long a contender waits for a statement's result before it treats the statement as failed.
+            rate_bound: Largest clock rate error to tolerate, as a fraction below 1 (0.001 is 1,000 ppm). The holder shortens its lease by about twice this fraction.
+            pause_bound: Longest process pause to tolerate. The holder subtracts it from its lease.
+            clock_error: Largest error of the database's wall clock to tolerate. The holder subtracts twice this from its lease.
+            time: Which time the statements compare with expires_at: the database's at execution (statement, as clock_timestamp()), the database's at transaction start (transaction, as now()), or the client's wall clock (client, unsafe).
+            validity_from: When the holder starts counting its lease: when it sends the request (send), or when the reply arrives (reply, unsafe).
+            method: How the row is acquired: with one conditional UPDATE (update), or with a SELECT followed by an unconditional UPDATE (select-then-update, unsafe).
+            replicas: Number of standby databases, 0 or 1. The standby is promoted if it stops hearing from the primary.
+            synchronous: Use synchronous replication: the primary acknowledges a commit only after the connected standby has stored it. PostgreSQL does not by default, so a failover can lose the lease.
+            replication_delay: Delay before the primary sends a commit to the standby.
+            promote_after: How long the standby waits without hearing from the primary before it promotes itself.
+            release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
+            unsafe: Allow parameters that fail the protocol's or workload's checks.
         """
 
 class LockServer(_Protocol):
@@ -451,7 +451,7 @@ class ZkNaiveCreate(_Protocol):
             unsafe: Allow parameters that fail the protocol's or workload's checks.
         """
 
-class ZookeeperElection(_Protocol):
+class Zookeeper(_Protocol):
     def __init__(self, *, tick_time: str | None = None, init_limit: int | None = None, sync_limit: int | None = None, nodes: int | None = None, servers: int | None = None, recipe: str | None = None, session_timeout: str | None = None, min_session_timeout: str | None = None, max_session_timeout: str | None = None, close_on_stop: bool | None = None, unsafe: bool | None = None, preset: Literal['curator-5'] | None = None) -> None:
         r"""Leader election among ZooKeeper clients, using ephemeral sequential znodes
 
@@ -707,7 +707,7 @@ class Expect(dict[str, Any]):
         """
 
 class Scenario(_Scenario):
-    def __init__(self, *, schema: Literal[2] | None = None, name: str | None = None, title: str | None = None, description: str | None = None, start: str | None = None, duration: str, seed: int | None = None, protocol: Literal['bully', 'consul-cluster', 'consul-lock', 'database-row', 'etcd-cluster', 'etcd-election', 'etcd-naive-blind-put', 'etcd-naive-key-per-node', 'hashicorp-raft', 'kubernetes', 'lock-server', 'nomad-cluster', 'patroni', 'raft', 'redis-sentinel', 'redlock', 'ring', 'shedlock', 'vault-cluster', 'zk-create-watch', 'zk-naive-create', 'zookeeper-election', 'zookeeper-ensemble'] | str | _Protocol | Mapping[str, Any], workload: Literal['external-store', 'database-primary', 'job-scheduler', 'distributed-lock', 'config-updates', 'rate-limiter'] | str | _Workload | Mapping[str, Any] | None = None, names: Mapping[str, Any] | None = None, machines: Sequence[Sequence[str]] | None = None, network: Network | Mapping[str, Any] | None = None, clocks: Clocks | Mapping[str, Any] | None = None, disk: Disk | Mapping[str, Any] | None = None, initial: Initial | Mapping[str, Any] | None = None, nodes: Nodes | Mapping[str, Any] | None = None, liveness: Liveness | Mapping[str, Any] | None = None, faults: Sequence[_Fault | Mapping[str, Any]] | None = None, stop_when: Trigger | Mapping[str, Any] | None = None, stop_after_faults: str | None = None, client_timeout: str | None = None, tie_break: Literal['fifo', 'seeded'] | None = None, must_tolerate: MustTolerate | Mapping[str, Any] | None = None, preconditions: Sequence[str] | None = None, expect: Expect | Literal['safety'] | Mapping[str, Any] | None = None) -> None:
+    def __init__(self, *, schema: Literal[2] | None = None, name: str | None = None, title: str | None = None, description: str | None = None, start: str | None = None, duration: str, seed: int | None = None, protocol: Literal['bully', 'consul-cluster', 'consul-lock', 'lease', 'etcd-cluster', 'etcd', 'etcd-naive-blind-put', 'etcd-naive-key-per-node', 'hashicorp-raft', 'kubernetes', 'lock-server', 'nomad-cluster', 'patroni', 'raft', 'redis-sentinel', 'redlock', 'ring', 'shedlock', 'vault-cluster', 'zk-create-watch', 'zk-naive-create', 'zookeeper', 'zookeeper-ensemble'] | str | _Protocol | Mapping[str, Any], workload: Literal['external-store', 'database-primary', 'job-scheduler', 'distributed-lock', 'config-updates', 'rate-limiter'] | str | _Workload | Mapping[str, Any] | None = None, names: Mapping[str, Any] | None = None, machines: Sequence[Sequence[str]] | None = None, network: Network | Mapping[str, Any] | None = None, clocks: Clocks | Mapping[str, Any] | None = None, disk: Disk | Mapping[str, Any] | None = None, initial: Initial | Mapping[str, Any] | None = None, nodes: Nodes | Mapping[str, Any] | None = None, liveness: Liveness | Mapping[str, Any] | None = None, faults: Sequence[_Fault | Mapping[str, Any]] | None = None, stop_when: Trigger | Mapping[str, Any] | None = None, stop_after_faults: str | None = None, client_timeout: str | None = None, tie_break: Literal['fifo', 'seeded'] | None = None, must_tolerate: MustTolerate | Mapping[str, Any] | None = None, preconditions: Sequence[str] | None = None, expect: Expect | Literal['safety'] | Mapping[str, Any] | None = None) -> None:
         r"""A cluster, the faults injected into it, and the expected outcome.
 
         Args:

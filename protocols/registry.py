@@ -23,9 +23,9 @@ BUILT_IN = {
     "bully": ".classic.bully:SPEC",
     "consul-cluster": ".raft.hashicorp:CONSUL",
     "consul-lock": ".lease.consul:SPEC",
-    "database-row": ".lease.database_row:SPEC",
+    "lease": ".lease.database_row:SPEC",
     "etcd-cluster": ".etcd.cluster:SPEC",
-    "etcd-election": ".etcd:SPEC",
+    "etcd": ".etcd:SPEC",
     "etcd-naive-blind-put": ".etcd:BLIND_PUT",
     "etcd-naive-key-per-node": ".etcd:KEY_PER_NODE",
     "hashicorp-raft": ".raft.hashicorp:LIBRARY",
@@ -41,7 +41,7 @@ BUILT_IN = {
     "vault-cluster": ".raft.hashicorp:VAULT",
     "zk-create-watch": ".zookeeper:CREATE_WATCH",
     "zk-naive-create": ".zookeeper:NAIVE_CREATE",
-    "zookeeper-election": ".zookeeper:SPEC",
+    "zookeeper": ".zookeeper:SPEC",
     "zookeeper-ensemble": ".zookeeper:ENSEMBLE",
 }
 """The module below this package, and the specification in it, of each protocol.
@@ -51,8 +51,8 @@ entry is the only place where a lower layer loads a higher one, and the import c
 """
 
 AMBIGUOUS = {
-    "etcd": ("etcd-cluster", "etcd-election"),
-    "zookeeper": ("zookeeper-ensemble", "zookeeper-election"),
+    "etcd": ("etcd-cluster", "etcd"),
+    "zookeeper": ("zookeeper-ensemble", "zookeeper"),
 }
 """Products with two protocols: the election among the servers, and the election recipe of their clients."""
 
@@ -60,13 +60,13 @@ OTHER_NAMES = {
     ("kubernetes",): ("k8s", "k3s", "kube", "openshift", "clientgo", "controllerruntime"),
     ("zookeeper-ensemble",): ("zab",),
     AMBIGUOUS["zookeeper"]: ("zk",),
-    ("zookeeper-election",): ("curator", "kazoo"),
-    ("patroni", "database-row"): ("postgres", "postgresql", "pg", "pgsql", "psql"),
-    ("database-row", "shedlock"): ("database", "db", "sql", "jdbc"),
+    ("zookeeper",): ("curator", "kazoo"),
+    ("patroni", "lease"): ("postgres", "postgresql", "pg", "pgsql", "psql"),
+    ("lease", "shedlock"): ("database", "db", "sql", "jdbc"),
     ("redis-sentinel", "redlock"): ("redis", "valkey"),
     ("redis-sentinel",): ("sentinel",),
     ("vault-cluster",): ("openbao",),
-    ("kubernetes", "lock-server", "database-row"): ("lease", "leases"),
+    ("kubernetes", "lock-server", "lease"): ("lease", "leases"),
 }
 """Protocols, and what users call them or the products that they model, without punctuation."""
 

@@ -144,7 +144,7 @@ protocols:
         compared_with: [real code]
         agreement: etcd's Raft library was run with these settings. No server of this release was measured.
 
-  etcd-election:
+  etcd:
     compared_with: [real processes]
     agreement: With the mutex recipe, the median failover time after a kill is within 3 % of etcd 3.4.23, and the
       mean overlap of a holder that is cut off with its successor is within 0.05 s, except in a new session. Neither
@@ -191,7 +191,7 @@ protocols:
         agreement: The settings were read in source code.
 
   etcd-naive-blind-put etcd-naive-key-per-node:
-    agreement: These unsafe recipes run on the server model of etcd-election, but were not measured themselves.
+    agreement: These unsafe recipes run on the server model of etcd, but were not measured themselves.
     deviations:
       - *etcd-members
       - *etcd-disk
@@ -312,7 +312,7 @@ protocols:
         warning: Overlapping jobs may be missing. The simulated store keeps the lock when it restarts, whereas a real
           Redis can lose it.
       - text: Runs are due at fixed wall-clock times. `fixedDelay`, `KeepAliveLockProvider` and extending a lock are
-          not modelled; for a lock that is renewed, use `database-row` or `redlock`.
+          not modelled; for a lock that is renewed, use `lease` or `redlock`.
         no_warning: No scenario can ask for these.
       - text: A run that another node repeats after it has ended is not counted as an anomaly.
         name: repeated-run
@@ -409,7 +409,7 @@ protocols:
         no_warning: The figures are those of a small data set. Add your own time to load it.
       - *tcp
 
-  zookeeper-election:
+  zookeeper:
     compared_with: [real processes]
     agreement: With the kazoo recipe, the median failover time after a kill is within 2 % of kazoo 2.11.0. With the
       default recipe, the mean overlap of a leader that is cut off with its successor is within 0.1 s of ZooKeeper
@@ -431,13 +431,13 @@ protocols:
       curator-5: *read
 
   zk-create-watch zk-naive-create:
-    agreement: These recipes run on the server model of zookeeper-election, but were not measured themselves.
+    agreement: These recipes run on the server model of zookeeper, but were not measured themselves.
     deviations:
       - *zookeeper-servers
       - *zookeeper-disk
       - *tcp
 
-  database-row:
+  lease:
     compared_with: [real processes]
     agreement: The median failover time after a kill is within 4 % of a lease in PostgreSQL 15. A failover of the
       database was not measured.

@@ -76,7 +76,7 @@
 05-etcd-recipe:
   part: Electing a leader
   protocols:
-    library: [Recipe of the client library, {name: etcd-election, ttl: 5s}]
+    library: [Recipe of the client library, {name: etcd, ttl: 5s}]
     own: [Recipe of the tutorials, {}]
   before: {protocol: library}
   prompt: Nothing fails. How many nodes lead with the recipe of the tutorials?
@@ -144,7 +144,7 @@
   part: What goes wrong
   protocols:
     own: [Lease, {}]
-    etcd: [etcd, {name: etcd-election, ttl: 3s}]
+    etcd: [etcd, {name: etcd, ttl: 3s}]
   prompt: The leader freezes for 6 s while it prepares a write. What happens when it wakes up?
   choices:
     dropped: It sees that its lease has expired, and drops the write.
@@ -261,9 +261,9 @@
   part: Choosing
   protocols:
     raft: [Raft, {name: raft, nodes: 3, election_timeout: [1s, 2s], heartbeat_interval: 100ms}]
-    etcd: [etcd, {name: etcd-election, ttl: 4s}]
-    zookeeper: [ZooKeeper, {name: zookeeper-election, session_timeout: 4s}]
-    row: [Database row, {name: database-row, ttl: 4s, renew_interval: 1s, poll_interval: 250ms}]
+    etcd: [etcd, {name: etcd, ttl: 4s}]
+    zookeeper: [ZooKeeper, {name: zookeeper, session_timeout: 4s}]
+    row: [Database row, {name: lease, ttl: 4s, renew_interval: 1s, poll_interval: 250ms}]
     own: [Lease, {}]
   prompt: Without fencing tokens, which of them keep the data safe when the leader pauses?
   choices:

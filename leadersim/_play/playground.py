@@ -70,7 +70,7 @@ ALTERNATIVES: dict[str, tuple[str, dict[str, Any]]] = {
     "check-quorum": ("Raft + CheckQuorum", {"name": "raft", "pre_vote": True, "check_quorum": True}),
     "lease": ("Lease", {"name": "lock-server", "ttl": "10s", "rate_bound": "1%"}),
     "kubernetes": ("Kubernetes", {"name": "kubernetes"}),
-    "zookeeper": ("ZooKeeper", {"name": "zookeeper-election", "session_timeout": "10s"}),
+    "zookeeper": ("ZooKeeper", {"name": "zookeeper", "session_timeout": "10s"}),
 }
 """The protocols that the page offers in addition to the file's own."""
 

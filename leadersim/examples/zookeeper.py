@@ -10,7 +10,7 @@ when the owner's session expires.
 
 A session is a lease, and rests on the same assumptions about clocks and pauses. The watch only replaces
 polling. This model has one server and one znode. The protocol `zk-create-watch` adds the replicated ensemble
-and the connections, and `zookeeper-election` the recipe that wakes only one client.
+and the connections, and `zookeeper` the recipe that wakes only one client.
 
     leadersim run 02-zookeeper --protocol leadersim.examples.zookeeper:SPEC
 """

@@ -37,7 +37,7 @@ def _naive_rules(parameters: EtcdParameters, environment: Environment) -> Iterat
 
 
 def make_spec(
-    name: str = "etcd-election",
+    name: str = "etcd",
     summary: str = ("Leader election among etcd clients, using leases (concurrency.Election or Mutex)"),
     contender: Callable[..., Process] = Contender,
     naive: bool = False,

@@ -63,7 +63,7 @@ def with_clients(name: str, summary: str, contender: Callable[..., Process]) -> 
 
 SPEC = replace(
     with_clients(
-        "zookeeper-election",
+        "zookeeper",
         "Leader election among ZooKeeper clients, using ephemeral sequential znodes",
         Contender,
     ),

@@ -3,7 +3,7 @@ schema: 2
 name: etcd-leader-crash-keeps-leases
 description: etcd's leader crashes repeatedly. The leading client is unaffected, because its lease survives etcd's elections.
 duration: 40s
-protocol: {name: etcd-election, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s}
+protocol: {name: etcd, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 faults:

@@ -4,7 +4,7 @@ name: row-client-time
 description: Contenders compare the row's expiry time with their own wall clocks. One that is 10 s ahead takes over a valid lease.
 duration: 20s
 protocol:
-  {name: database-row, ttl: 3s, renew_interval: 1s, poll_interval: 250ms, time: client, unsafe: true}
+  {name: lease, ttl: 3s, renew_interval: 1s, poll_interval: 250ms, time: client, unsafe: true}
 network: {latency: {uniform: [1ms, 2ms]}}
 workload: {name: job-scheduler, interval: 500ms, late_after: 200ms}
 faults:

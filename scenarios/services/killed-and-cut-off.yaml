@@ -3,7 +3,7 @@ schema: 2
 name: killed-and-cut-off
 description: The leader is killed, and later the current leader is isolated. Another node must take over, and the old leader must stop.
 duration: 120s
-protocol: {name: zookeeper-election}
+protocol: {name: zookeeper}
 network: {latency: {uniform: [1ms, 5ms]}, loss: 0.1%}
 clocks: {drift: {uniform: [-100ppm, 100ppm]}}
 workload: {name: external-store, rate: 20/s, work: 10ms}

@@ -6,7 +6,7 @@ description: >-
   Three copies of a service elect a leader, which writes to a store. A partition cuts the leader off from everything
   but that store.
 duration: 25s
-protocol: {name: zookeeper-election, nodes: 3}
+protocol: {name: zookeeper, nodes: 3}
 network: {latency: 2ms}
 workload: {name: external-store, rate: 5/s}
 faults:

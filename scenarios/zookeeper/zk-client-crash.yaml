@@ -3,7 +3,7 @@ schema: 2
 name: zk-client-crash
 description: The leader of a ZooKeeper election is killed. The ensemble expires its session, and the next client in the queue takes over.
 duration: 30s
-protocol: {name: zookeeper-election, session_timeout: 4s}
+protocol: {name: zookeeper, session_timeout: 4s}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 workload: {name: external-store, rate: 20/s}

@@ -30,7 +30,7 @@ def scenario(**protocol: Any) -> dict[str, Any]:
 
 
 def test_etcd_election_lists_the_settings_of_etcd_and_its_client() -> None:
-    (described,) = json.loads(CliRunner().invoke(show, ["etcd-election", "--json"]).output)
+    (described,) = json.loads(CliRunner().invoke(show, ["etcd", "--json"]).output)
 
     assert {setting["name"] for setting in described["parameters"]} == {
         *("servers", "heartbeat_interval", "election_timeout", "pre_vote", "lease_checkpoint_interval"),
@@ -39,10 +39,7 @@ def test_etcd_election_lists_the_settings_of_etcd_and_its_client() -> None:
 
 
 def test_an_internal_setting_can_be_set() -> None:
-    assert (
-        from_dict(scenario(name="etcd-election", snapshot_entries=4)).protocol.parameters.snapshot_entries
-        == 4
-    )
+    assert from_dict(scenario(name="etcd", snapshot_entries=4)).protocol.parameters.snapshot_entries == 4
 
 
 @pytest.mark.parametrize("protocol", [name for name in registry.BUILT_IN if internal(name)])
@@ -61,7 +58,7 @@ def test_neither_show_nor_the_stubs_nor_explain_offer_it(protocol: str) -> None:
 
 def test_an_error_message_does_not_suggest_it() -> None:
     with pytest.raises(ScenarioError, match="unknown key 'snapshot_entry'; choose from nodes") as caught:
-        from_dict(scenario(name="etcd-election", snapshot_entry=4))
+        from_dict(scenario(name="etcd", snapshot_entry=4))
 
     assert "priorities" not in str(caught.value)
 
@@ -81,7 +78,7 @@ def test_it_is_not_taken_over_from_a_replaced_protocol() -> None:
     """`compare` must not simulate an etcd without CheckQuorum, which does not exist."""
     values = scenario(name="raft", nodes=3, check_quorum=False)
 
-    assert from_dict(values, protocol="etcd-election").dropped == ("check_quorum",)
+    assert from_dict(values, protocol="etcd").dropped == ("check_quorum",)
     assert from_dict(scenario(name="raft", snapshot_entries=4), protocol="raft").dropped == ()
 
 

@@ -46,7 +46,7 @@ PRODUCTS = {
     "zookeeper": (
         "session-too-short",
         "tickTime=2000\ninitLimit=10\nsyncLimit=5",
-        {"name": "zookeeper-election", "session_timeout": "10s"},
+        {"name": "zookeeper", "session_timeout": "10s"},
     ),
     "patroni": (
         "timers-adjusted",
@@ -106,7 +106,7 @@ def test_run_accepts_what_check_may_recommend(product: str, tmp_path: Path) -> N
 @pytest.mark.parametrize(
     ("protocol", "fix"),
     [
-        ("etcd-election", {"heartbeat_interval": 0.3, "election_timeout": 3}),
+        ("etcd", {"heartbeat_interval": 0.3, "election_timeout": 3}),
         ("hashicorp-raft", {"heartbeat_timeout": 3, "election_timeout": 3}),
         ("nomad-cluster", {"raft_multiplier": 3}),
         ({"name": "vault-cluster", "performance_multiplier": 1}, {"performance_multiplier": 3}),
@@ -132,7 +132,7 @@ def test_the_environment_has_the_longest_median_round_trips() -> None:
     }
     network = {"regions": regions, "links": [{"from": "n1", "to": "s1", "latency": "400ms"}]}
     disk = {"fsync": {"lognormal": {"median": "1ms", "p99": "8ms"}}}
-    scenario = from_dict({"duration": "1s", "protocol": "etcd-election", "network": network, "disk": disk})
+    scenario = from_dict({"duration": "1s", "protocol": "etcd", "network": network, "disk": disk})
 
     assert Topology(scenario).environment == Environment(150 * MS, 405 * MS, ((8 * MS, 0.01),))
 
@@ -211,7 +211,7 @@ def test_saved_advice_is_refused_without_its_settings_or_command(code: str, dama
     [
         ({"name": "redlock"}, "node_timeout"),
         ({"name": "lock-server", "request_timeout": "300ms"}, "request_timeout"),
-        ({"name": "database-row", "request_timeout": "300ms"}, "request_timeout"),
+        ({"name": "lease", "request_timeout": "300ms"}, "request_timeout"),
         ({"name": "shedlock", "request_timeout": "300ms"}, "request_timeout"),
     ],
 )

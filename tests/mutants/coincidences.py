@@ -23,7 +23,7 @@ COINCIDENCES = {
         "self.parameters.quorum",
     ),
     "T02": SourceMutant(
-        "etcd-election",
+        "etcd",
         "A session allows for a slow clock of its client, but not for a fast clock of the server.",
         vars(EtcdParameters)["validity"].fget,
         "shorten_for_drift(self.grant_ttl(self.ttl), self.rate_bound)",
@@ -37,7 +37,7 @@ COINCIDENCES = {
         "max(1, len(self.servers) // 2)",
     ),
     "T04": SourceMutant(
-        "zookeeper-election",
+        "zookeeper",
         "A client waits for seven eighths of its session timeout, which is too long if both clocks drift.",
         vars(ZooKeeperClient)["read_timeout"].fget,
         "* 2 // 3",

@@ -469,7 +469,7 @@ LOCK_SERVER: dict[str, Mutant] = {
 DATABASES: dict[str, Mutant] = {
     "L17": Mutant(
         "an asynchronous standby takes over without the lease (distlock documentation)",
-        "database-row",
+        "lease",
         two_leaders,
         {
             "faults": [{"when": {"event": "leader_elected"}, "delay": "10ms", "crash": "s1"}],
@@ -480,14 +480,14 @@ DATABASES: dict[str, Mutant] = {
     ),
     "L19": Mutant(
         "clients write their own time into the row, and compare with it",
-        "database-row",
+        "lease",
         two_leaders,
         {"faults": [{"at": "20s", "clock": {"of": "followers", "step": "31s"}}], "duration": "60s"},
         wrong_settings={"time": "client"},
     ),
     "L20": Mutant(
         "selects a free row, then updates it (READ COMMITTED)",
-        "database-row",
+        "lease",
         same_term,
         {"network": {"latency": "50ms"}, "duration": "30s"},
         wrong_settings={"method": "select-then-update"},

@@ -49,7 +49,7 @@ def count(result: Result, metric: str) -> float:
 def test_e01_and_e02_tutorials_elect_several(kind: str, file: str) -> None:
     """E01: a key per node; E02: a put without a condition. In the same scenario the recipe elects one."""
     scenario = scenario_file(file)
-    found = [run(load(scenario, protocol=name)) for name in ("etcd-election", f"etcd-naive-{kind}")]
+    found = [run(load(scenario, protocol=name)) for name in ("etcd", f"etcd-naive-{kind}")]
 
     assert [count(each, "detail.stale_leaders") for each in found] == [0, 1]
     assert [bool(each.verdict.violations) for each in found] == [False, True]
@@ -343,6 +343,6 @@ def test_e20_a_renewal_clears_the_checkpoint(mutated: bool) -> None:
         {"when": {"event": "session_renewed", "nth": 8}, "delay": "100ms", "crash": "service leader"},
         {"when": {"event": "service_leader_lost"}, "isolate": "leader", "for": "60s"},
     ]
-    case = {"duration": "100s", "protocol": {"name": "etcd-election", **settings}, "faults": faults}
+    case = {"duration": "100s", "protocol": {"name": "etcd", **settings}, "faults": faults}
 
     assert bool(run(case | {"network": {"latency": "1ms"}}).violations) == mutated

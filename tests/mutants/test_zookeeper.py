@@ -225,7 +225,7 @@ SESSIONS: dict[str, Any] = {
     "description": "The leading client dies and comes back.",
     "protocol": {
         **TROUBLE["protocol"],
-        "name": "zookeeper-election",
+        "name": "zookeeper",
         "nodes": 3,
         "servers": 3,
         "session_timeout": "1s",

@@ -44,9 +44,9 @@ SYSTEMS = {
     "bully": System(2, {}, {"failure_timeout": "1500ms"}),
     "consul-cluster": System(6, {"raft_multiplier": 1}, {"raft_multiplier": 3}),
     "consul-lock": System(55, {}, {"session_ttl": "45s", "suspicion_timeout": "12s"}),
-    "database-row": System(35, {}, {"ttl": "90s"}),
+    "lease": System(35, {}, {"ttl": "90s"}),
     "etcd-cluster": System(6, {}, {"election_timeout": "3s"}),
-    "etcd-election": System(10, {"ttl": "5s"}, {"ttl": "15s"}),
+    "etcd": System(10, {"ttl": "5s"}, {"ttl": "15s"}),
     "hashicorp-raft": System(6, {}, {"heartbeat_timeout": "3s", "election_timeout": "3s"}),
     "kubernetes": System(25, {}, {"lease_duration": "45s"}),
     "lock-server": System(35, {}, {"ttl": "90s"}),
@@ -62,12 +62,12 @@ SYSTEMS = {
     "vault-cluster": System(6, {"performance_multiplier": 1}, {"performance_multiplier": 3}),
     "zk-create-watch": _ZOOKEEPER_CLIENT,
     "zk-naive-create": _ZOOKEEPER_CLIENT,
-    "zookeeper-election": _ZOOKEEPER_CLIENT,
+    "zookeeper": _ZOOKEEPER_CLIENT,
     "zookeeper-ensemble": System(18, {}, {"tick_time": "6s"}),
 }
 SAMPLED = (
-    "bully", "consul-lock", "etcd-cluster", "etcd-election", "hashicorp-raft", "kubernetes", "lock-server",
-    "raft", "redis-sentinel", "redlock", "shedlock", "zookeeper-election", "zookeeper-ensemble",
+    "bully", "consul-lock", "etcd-cluster", "etcd", "hashicorp-raft", "kubernetes", "lock-server",
+    "raft", "redis-sentinel", "redlock", "shedlock", "zookeeper", "zookeeper-ensemble",
 )  # fmt: skip
 """The protocols of the sample. The others are slow, or share most of their code with one of these."""
 WITHOUT_A_SINGLE_LEADER = ("etcd-naive-blind-put", "etcd-naive-key-per-node")

@@ -49,7 +49,7 @@ SCENARIOS: dict[str, dict[str, Any]] = {
     # The second node's clock is further ahead than the lease is long, which a rule of the protocol forbids.
     "ruled-out": {
         "protocol": {
-            "name": "database-row",
+            "name": "lease",
             "ttl": "3s",
             "renew_interval": "1s",
             "time": "client",
@@ -67,7 +67,7 @@ ANSWERING = [
     "run pause.yaml --seeds 3",
     "run dead.yaml --seeds 2",
     f"run pause.yaml --seeds 2 --vary {FIVE_LEASES}",
-    "compare pause.yaml --protocol kubernetes,lock-server,database-row --seeds 3",
+    "compare pause.yaml --protocol kubernetes,lock-server,lease --seeds 3",
     "tune crash.yaml --vary protocol.lease_duration=30s,15s --seeds 100",
     "compare crash.yaml --protocol kubernetes,lock-server --seeds 2 --set faults=[]",
     "tune pause.yaml --vary protocol.lease_duration=30s,15s --seeds 3 --minimise failover_time.p90",
@@ -164,7 +164,7 @@ def reword_the_protocols(patch: pytest.MonkeyPatch) -> None:
     def reworded(messages: Callable[[Any], Any]) -> Callable[[Any], list[str]]:
         return lambda parameters: [type(message)(noise(message)) for message in messages(parameters)]
 
-    for name in ("kubernetes", "lock-server", "database-row"):
+    for name in ("kubernetes", "lock-server", "lease"):
         spec = registry.get(name)
         spec = replace(spec, check=reworded(spec.check), notices=reworded(spec.notices))
         patch.setitem(registry._registered, name, spec)
@@ -203,7 +203,7 @@ def test_the_catalogue_decides_nothing(line: str, monkeypatch: pytest.MonkeyPatc
     "line",
     [
         "run ruled-out.yaml",
-        "compare ruled-out.yaml --protocol database-row,lock-server --seeds 2",
+        "compare ruled-out.yaml --protocol lease,lock-server --seeds 2",
         "tune pause.yaml --vary protocol.lease_duration=5s,15s,30s --seeds 2",  # 5s is below renew_deadline
         "explain ruled-out.yaml",
         "year yearly.yaml --set protocol.lease_duration=5s --set protocol.unsafe=true",

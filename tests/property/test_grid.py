@@ -34,8 +34,8 @@ PROTOCOLS: dict[str, Entry] = {
         "voter_stickiness": True,
     },
     "lock-server": {"ttl": "4s", "poll_interval": "200ms"},
-    "zookeeper-election": {"session_timeout": "4s", "tick_time": "500ms"},
-    "etcd-election": {"ttl": "4s"},
+    "zookeeper": {"session_timeout": "4s", "tick_time": "500ms"},
+    "etcd": {"ttl": "4s"},
     "kubernetes": {"lease_duration": "4s", "renew_deadline": "2500ms", "retry_period": "500ms"},
 }
 USE_CASES: dict[str, Entry] = {
@@ -223,10 +223,10 @@ CHECKS = (
 
 GRID = [Cell(*names) for names in product(PROTOCOLS, USE_CASES, FAULTS)]
 SAMPLE = (
-    Cell("etcd-election", "rate-limiter", "none"),
+    Cell("etcd", "rate-limiter", "none"),
     Cell("lock-server", "database-primary", "latency"),
-    Cell("zookeeper-election", "distributed-lock", "partition"),
-    Cell("etcd-election", "config-updates", "crash"),
+    Cell("zookeeper", "distributed-lock", "partition"),
+    Cell("etcd", "config-updates", "crash"),
     Cell("kubernetes", "config-updates", "pause"),
     Cell("raft", "database-primary", "slow-clock"),
     Cell("lock-server", "rate-limiter", "fast-clock"),

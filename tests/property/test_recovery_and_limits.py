@@ -221,11 +221,11 @@ def test_healed_fault_is_not_blamed_for_the_crash_of_the_liveness_check() -> Non
 @pytest.mark.parametrize(
     ("protocol", "clocks", "is_risky"),
     [
-        ("database-row", "{offset: 1h}", False),
+        ("lease", "{offset: 1h}", False),
         ("redlock", "{offset: {uniform: [-5s, 5s]}}", False),
         ("redlock", "{drift: 0.4%}", False),  # which adds up to more than the limit of 26 ms
         ("redlock", "{offset: 5s, ntp: {every: 4s, mode: step}}", True),
-        ("{name: database-row, replicas: 1}", "{offset: {s2: 5s}}", True),
+        ("{name: lease, replicas: 1}", "{offset: {s2: 5s}}", True),
     ],
 )
 def test_wall_clock_is_a_risk_only_if_it_steps_or_is_compared_with_another(

@@ -66,7 +66,7 @@ def sample(always: int, soak: int) -> pytest.MarkDecorator:
 
 def cheap(number: int) -> tuple[str, ...]:
     """Return protocols for commands that make hundreds of runs. Raft and Bully are left to the soak."""
-    leases = ("database-row", "kubernetes", "lock-server")
+    leases = ("lease", "kubernetes", "lock-server")
     return leases if number < 3 else (*leases, "raft", "bully")
 
 

@@ -21,8 +21,8 @@ PROTOCOLS = [name for name in registry.BUILT_IN if not registry.get(name).summar
 WORKLOADS = [None, *workloads.BUILT_IN]
 NETWORKS: list[Entry] = [{}, {"latency": {"uniform": ["1ms", "3ms"]}}]
 LOCK_SERVICES = {
-    "consul-lock", "database-row", "etcd-election", "lock-server", "redlock", "shedlock", "zk-create-watch",
-    "zookeeper-election",
+    "consul-lock", "lease", "etcd", "lock-server", "redlock", "shedlock", "zk-create-watch",
+    "zookeeper",
 }  # fmt: skip
 
 

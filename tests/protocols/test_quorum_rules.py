@@ -116,7 +116,7 @@ def test_a_failover_of_sentinel_needs_both_its_quorum_and_a_majority(
 
 def test_only_the_primary_of_two_databases_grants_a_lease() -> None:
     """A contender is partitioned only if there is a primary that it could reach."""
-    rules = rules_of("database-row", replicas=1)
+    rules = rules_of("lease", replicas=1)
     not_promoted = view("x", "ab", down="a", primaries="a")
     cut_off = view("x", "ab", cut=apart("x", "a"), primaries="a")
 
@@ -128,7 +128,7 @@ def test_only_the_primary_of_two_databases_grants_a_lease() -> None:
 
 
 def test_a_primary_with_a_standby_promises_to_recover_only_if_both_run() -> None:
-    rules = rules_of("database-row", replicas=1)
+    rules = rules_of("lease", replicas=1)
     promised = [rules.must_recover(view("x", "ab", down)) for down in ("", "a", "b", "x")]
 
     assert promised == [True, False, False, False]

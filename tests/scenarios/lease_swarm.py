@@ -14,7 +14,7 @@ from sim.rng.streams import Seed, Stream
 
 Entry = dict[str, Any]
 
-ORDERED = ("lock-server", "database-row", "kubernetes")
+ORDERED = ("lock-server", "lease", "kubernetes")
 """Lease protocols whose tokens rise, so that a resource can fence by their order."""
 UNORDERED = ("redlock",)
 """Those whose tokens do not: a resource compares and sets its owner."""
@@ -113,7 +113,7 @@ def _redlock(draws: Stream) -> Entry:
 
 _SETTINGS: dict[str, Any] = {
     "lock-server": _lock_server,
-    "database-row": _row,
+    "lease": _row,
     "kubernetes": _kubernetes,
     "redlock": _redlock,
 }

@@ -140,7 +140,7 @@ def test_best_of_three_leases() -> None:
         assert np.median([each["downtime"] or 0 for each in runs]) == pytest.approx(20, abs=0.3), lease
 
 
-@pytest.mark.parametrize("protocol", ["raft", "zookeeper-election", "kubernetes"])
+@pytest.mark.parametrize("protocol", ["raft", "zookeeper", "kubernetes"])
 def test_the_failover_of_each_protocol_takes_the_calculated_time(protocol: str) -> None:
     """Raft is back first, then a recipe on ZooKeeper, then Kubernetes."""
     rng = np.random.default_rng(1)
@@ -151,7 +151,7 @@ def test_the_failover_of_each_protocol_takes_the_calculated_time(protocol: str) 
         "raft": rng.uniform(0.15, 0.30, (4, DRAWS)).min(axis=0) - heard,
         # A session of 10 s since the last ping, rounded up to ticks of 2 s. Clients ping after a third of the
         # session less 1 s (ClientCnxn.java, SendThread.run).
-        "zookeeper-election": 10 - pinged + rounded,
+        "zookeeper": 10 - pinged + rounded,
         "kubernetes": kubernetes(15),
     }
     scenario = {

@@ -28,7 +28,7 @@ faults:
 """
 SLOW_SESSION = """
 duration: 50s
-protocol: {name: zookeeper-election, tick_time: 200ms, max_session_timeout: 20s}
+protocol: {name: zookeeper, tick_time: 200ms, max_session_timeout: 20s}
 network: {latency: {uniform: [1ms, 3ms]}}
 faults:
   - {at: 10s, clock: {of: leader, rate: -50%}}
@@ -132,7 +132,7 @@ def test_liveness_is_not_demanded_where_it_is_waived() -> None:
 def test_drift_is_named_even_if_the_settings_waive_the_guarantee() -> None:
     result = run("""
         duration: 50s
-        protocol: zookeeper-election
+        protocol: zookeeper
         clocks: {drift: {contenders: -30%, servers: 30%}}
         faults: [{at: 20s..24s, partition: [[leader], [servers]], for: 20s}]
     """)
@@ -143,8 +143,8 @@ def test_drift_is_named_even_if_the_settings_waive_the_guarantee() -> None:
 @pytest.mark.parametrize(
     ("protocol", "fault", "concerned", "unconcerned"),
     [
-        ("{name: database-row, time: statement}", "clock: {of: NODE, step: -25s}", "s1", "n1"),
-        ("{name: database-row, time: client, unsafe: true}", "clock: {of: NODE, step: 1s}", "n1", "s1"),
+        ("{name: lease, time: statement}", "clock: {of: NODE, step: -25s}", "s1", "n1"),
+        ("{name: lease, time: client, unsafe: true}", "clock: {of: NODE, step: 1s}", "n1", "s1"),
         ("redlock", "clock: {of: NODE, step: -25s}", "s1", "n1"),
         ("kubernetes", "clock: {of: NODE, rate: 20%}", "n1", "s1"),
         ("kubernetes", "pause: NODE, for: 1s", "n1", "s1"),

@@ -140,14 +140,14 @@ def test_release_on_cancel_takes_the_margin_of_kubernetes_away() -> None:
 # A12: Jepsen's etcd locks ----------------------------------------------------------------------------
 
 PAUSES = [{"every": "10s", "pause": "leader", "for": "5s"}]
-LOCK_SERVICES = ("lock-server", "database-row")
+LOCK_SERVICES = ("lock-server", "lease")
 
 
 @cache
 def jepsen(protocol: str, fenced: bool) -> Topology:
     """Return locks of 2 s, sections of 0 to 2 s, and pauses of 5 s."""
     settings: dict[str, Any] = {"ttl": "2s", "poll_interval": "200ms"}
-    if protocol == "database-row":
+    if protocol == "lease":
         settings |= {"renew_interval": "700ms", "request_timeout": "500ms"}
     return world_of(
         protocol,
@@ -178,7 +178,7 @@ def test_a_lock_by_a_lease_is_no_mutex_and_needs_a_guard(protocol: str) -> None:
 def row_on_postgres() -> Topology:
     """Return the settings that were measured, on a machine of its own."""
     return world_of(
-        "database-row",
+        "lease",
         settings={"nodes": 3, "ttl": "3s", "renew_interval": "1s", "poll_interval": "250ms"},
         network={"latency": "100us"},
         disk={"fsync": "1ms"},

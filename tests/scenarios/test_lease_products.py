@@ -158,7 +158,7 @@ def test_derived_and_rounded_values_get_a_notice(settings: dict[str, Any], line:
 
 # The other protocols ------------------------------------------------------------------------------
 
-OVER_TCP = ("lock-server", "database-row")
+OVER_TCP = ("lock-server", "lease")
 
 
 @pytest.mark.parametrize("protocol", [*OVER_TCP, "redlock"])
@@ -207,5 +207,5 @@ def test_stock_redis_forgets_a_lock_when_it_crashes(
 
 def test_a_standby_database_is_asynchronous_unless_it_is_configured() -> None:
     """PostgreSQL's synchronous_standby_names is empty by default."""
-    assert "replication is asynchronous" in notices("database-row", replicas=1)
-    assert notices("database-row", replicas=1, synchronous=True) == notices("database-row") == ""
+    assert "replication is asynchronous" in notices("lease", replicas=1)
+    assert notices("lease", replicas=1, synchronous=True) == notices("lease") == ""

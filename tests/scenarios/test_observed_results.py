@@ -73,7 +73,7 @@ def test_a_crash_of_the_liveness_phase_is_the_onset() -> None:
 
 
 def test_a_leader_that_resumes_its_term_is_not_credited_with_the_answer_of_its_successor() -> None:
-    protocol = {"name": "zookeeper-election", "session_timeout": "6s"}
+    protocol = {"name": "zookeeper", "session_timeout": "6s"}
     faults = {"at": "10s", "power_off": "service leader"}, {"at": "40s", "crash": "leader"}
     resumed, _ = run(protocol, "50s", *faults, workload=CLIENTS).metrics.facts.leader_changes
 
@@ -105,6 +105,6 @@ def test_a_year_counts_a_change_whose_last_contact_precedes_the_fault() -> None:
     """Each stall outlasts the lease of 30 s."""
     stall = {"rate": "12/year", "disk": {"of": "servers", "stall": True}, "for": "70s"}
     with first_round_only():
-        year = leadersim.year({"protocol": "database-row", "duration": "1h", "faults": [stall]}, jobs=1)
+        year = leadersim.year({"protocol": "lease", "duration": "1h", "faults": [stall]}, jobs=1)
 
     assert year.figures["leader_changes"].mean == pytest.approx(12, rel=0.1)

@@ -177,13 +177,13 @@ ISOLATED = {
 
 def test_compare_ranks_an_isolated_holder_by_the_wait_for_its_successor() -> None:
     """A node that reaches nobody cannot serve, so a long lease is not an advantage."""
-    protocols = ["kubernetes", "zookeeper-election", "database-row", "lock-server"]
+    protocols = ["kubernetes", "zookeeper", "lease", "lock-server"]
     sweep = leadersim.compare(scenario(ISOLATED), protocols, seeds=10, jobs=1)
     by_protocol = {summary.protocol: summary for summary in sweep.summaries}
 
     assert isinstance(sweep.summary, Comparison)
     # ZooKeeper's session lasts 10 s, Kubernetes' lease 15 s, and the others 30 s.
-    assert [summary.protocol for summary in sweep.summary.best] == ["zookeeper-election"]
+    assert [summary.protocol for summary in sweep.summary.best] == ["zookeeper"]
     assert round(fmean(by_protocol["lock-server"].values("downtime").values()), 1) == 26.2
     assert p50(swept(ISOLATED, 20).values("failover_time").values()) == 17.1
 

@@ -125,7 +125,7 @@ def test_a_released_lock_that_nobody_can_acquire_is_down_whatever_its_ttl(ttl: s
 
 
 def test_a_standby_database_grants_no_lease_before_it_is_promoted() -> None:
-    protocol = {"name": "database-row", "replicas": 1}
+    protocol = {"name": "lease", "replicas": 1}
     cut = {"at": "55s", "partition": [["contenders"], ["s1"]], "for": "60s"}
 
     (change,) = run(protocol, "130s", cut).leader_changes.itertuples()
@@ -157,7 +157,7 @@ def test_a_membership_change_is_a_handover_only_if_it_removes_the_leader(removed
     assert changes.planned[0] == planned
 
 
-@pytest.mark.parametrize("protocol", ["etcd-election", "consul-lock"])
+@pytest.mark.parametrize("protocol", ["etcd", "consul-lock"])
 def test_ordinary_acquisitions_over_a_slow_network_are_not_downtime(protocol: str) -> None:
     workload, network = {"name": "distributed-lock", "retry": "1s"}, {"latency": "110ms"}
     harmless = {"at": "20s", "pause": "a follower", "for": "10ms"}

@@ -21,11 +21,11 @@ from tests.scenarios.test_workloads import QUICK, WORK
 PROTOCOLS = (
     "raft",
     "lock-server",
-    "database-row",
+    "lease",
     "kubernetes",
     "redlock",
-    "zookeeper-election",
-    "etcd-election",
+    "zookeeper",
+    "etcd",
 )
 
 SPLIT_BRAIN_ANOMALIES = {

@@ -13,7 +13,7 @@ from sim.workloads import registry as workloads
 
 QUICK: dict[str, dict[str, Any]] = {
     "consul-cluster": {"raft_multiplier": 1},
-    "database-row": {"ttl": "2s", "renew_interval": "500ms", "poll_interval": "100ms"},
+    "lease": {"ttl": "2s", "renew_interval": "500ms", "poll_interval": "100ms"},
     "kubernetes": {"lease_duration": "2s", "renew_deadline": "1s", "retry_period": "200ms"},
     "lock-server": {"ttl": "2s", "poll_interval": "100ms"},
     "redlock": {"ttl": "2s"},
@@ -99,7 +99,7 @@ def test_paused_leader_causes_anomalies_unless_it_is_fenced(protocol: str, workl
     assert fenced_accepted > 0.8 * accepted
 
 
-RESIGNING = ("database-row", "etcd-election", "lock-server", "redlock", "zookeeper-election")
+RESIGNING = ("lease", "etcd", "lock-server", "redlock", "zookeeper")
 
 
 @pytest.mark.slow

@@ -31,7 +31,7 @@ def change(recipe: str, contenders: int) -> tuple[int, int]:
         "description": "The leader is killed when all have entered.",
         "duration": "25s",
         "protocol": {
-            "name": "zookeeper-election",
+            "name": "zookeeper",
             "nodes": contenders,
             "recipe": recipe,
         },
@@ -53,7 +53,7 @@ def split_brain(recipe: str, seed: int) -> Any:
         "name": "news",
         "description": "The news of the one who joins is the last thing that the leader hears.",
         "duration": "40s",
-        "protocol": {"name": "zookeeper-election", "recipe": recipe},
+        "protocol": {"name": "zookeeper", "recipe": recipe},
         "network": {"latency": "1ms"},
         "faults": [
             {"at": "5s", "crash": "a follower", "restart_after": "19s"},

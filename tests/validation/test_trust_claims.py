@@ -119,7 +119,7 @@ def test_readme_quotes_bugs_that_were_found() -> None:
 def test_readme_quotes_the_default_timeouts() -> None:
     raft, lease, zookeeper = (
         leadersim.from_dict({"schema": 2, "duration": "1s", "protocol": name}).protocol.parameters
-        for name in ("raft", "database-row", "zookeeper-election")
+        for name in ("raft", "lease", "zookeeper")
     )
     low, high = raft.election_timeout
 

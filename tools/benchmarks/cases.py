@@ -252,8 +252,8 @@ def services(rounds: int) -> Iterator[Measurement]:
     """Ten minutes without traffic: three servers and three clients of each service, against three of Raft."""
     protocols: dict[str, dict[str, Any]] = {
         "Raft": {"name": "raft", "heartbeat_interval": "100ms", "election_timeout": ["1s", "2s"]},
-        "etcd": {"name": "etcd-election", "preset": "etcd-3.5", "servers": 3},
-        "ZooKeeper": {"name": "zookeeper-election", "servers": 3},
+        "etcd": {"name": "etcd", "preset": "etcd-3.5", "servers": 3},
+        "ZooKeeper": {"name": "zookeeper", "servers": 3},
     }
     network = {"latency": {"uniform": ["1ms", "5ms"]}}
     layouts = {

@@ -21,8 +21,8 @@ import leadersim
 from protocols.api import SECOND
 from sim.trace.records import Followed, Led
 
-ZOOKEEPER = {"name": "zookeeper-election", "session_timeout": "10s", "tick_time": "2s"}
-ETCD = {"name": "etcd-election", "preset": "etcd-3.4", "recipe": "mutex", "ttl": "10s"}
+ZOOKEEPER = {"name": "zookeeper", "session_timeout": "10s", "tick_time": "2s"}
+ETCD = {"name": "etcd", "preset": "etcd-3.4", "recipe": "mutex", "ttl": "10s"}
 
 
 @dataclass(frozen=True)

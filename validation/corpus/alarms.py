@@ -1,6 +1,6 @@
 """Fuzz the correct protocols further, and add the time to tests/mutants/alarms.md.
 
-python -m validation.corpus.alarms raft etcd-election --for 60  # one turn of 60 CPU seconds for each
+python -m validation.corpus.alarms raft etcd --for 60  # one turn of 60 CPU seconds for each
 python -m validation.corpus.alarms --minutes 20                 # turns for 20 minutes of elapsed time
 
 The table is written after every turn, so an interruption loses only the current one.

@@ -69,7 +69,7 @@ class CorpusEntry:
     def original(self) -> str:
         """The name of the protocol without the mutation."""
         name = self.protocol.partition(f"-{self.number}")[0]
-        return "zookeeper-election" if name == "zookeeper" else name
+        return "zookeeper" if name == "zookeeper" else name
 
 
 def _description(wrong: Any) -> str:
@@ -109,7 +109,7 @@ def _patched() -> Iterator[CorpusEntry]:
             (_description(value) for value in wrong.values() if callable(value) and _description(value)),
             f"Breaks the rule that {rule}",
         )
-        protocol = CLASSIC.get(number, "etcd-election")
+        protocol = CLASSIC.get(number, "etcd")
         yield CorpusEntry(number, protocol, description, patch.multiple(target, **wrong))
 
 
@@ -130,7 +130,7 @@ def _zookeeper() -> Iterator[CorpusEntry]:
         "Z24": (server, "FastLeaderElection", test_zookeeper.DeadLeader),
     }
     for number, (module, name, mutant) in wrong.items():
-        served = "zookeeper-election" if module is service or name == "DataTree" else "zookeeper-ensemble"
+        served = "zookeeper" if module is service or name == "DataTree" else "zookeeper-ensemble"
         yield CorpusEntry(number, served, _description(mutant), patch.object(module, name, mutant))
     for number, scripted in test_zookeeper.SCRIPTED.items():
         description = _description(scripted.wrong)

@@ -83,7 +83,7 @@ class ZooKeeper(ConsensusSystem):
 class ZooKeeperClients(LeaseSystem):
     """An ensemble, and clients that use Curator's LeaderLatch. The members are the servers."""
 
-    title, protocol, coordinator = "ZooKeeper client", "zookeeper-election", "ZooKeeper"
+    title, protocol, coordinator = "ZooKeeper client", "zookeeper", "ZooKeeper"
     member_noun = "server"
     timers = ("session_timeout", "max_session_timeout", "tick_time")
     concerns = (FigureName("survives", "pause"), FigureName("survives", "coordinator_outage"))

@@ -19,7 +19,7 @@ def compare(**flags: Any) -> Exit:
     \b
     leadersim compare answer-leader-crash --protocol raft,etcd-cluster,kubernetes
     leadersim compare leader-crash --protocol raft,mine:SPEC --seeds 1000
-    leadersim compare drift-and-latency --protocol ZooKeeper=zookeeper-election \\
+    leadersim compare drift-and-latency --protocol ZooKeeper=zookeeper \\
         --protocol 'Lease={name: lock-server, ttl: 10s}' \\
         --vary faults.0.clock.rate=0%,-10%,-50% -o plot.svg
 

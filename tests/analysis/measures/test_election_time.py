@@ -415,7 +415,7 @@ def test_a_fault_of_the_store_or_a_standby_does_not_hide_that_cause(harmless: di
     stall = {"at": "15s", "disk": {"of": "servers", "stall": True}, "for": "50s"}
     scenario = {
         "duration": "80s",
-        "protocol": "database-row",
+        "protocol": "lease",
         "workload": {"name": "external-store", "rate": "2/min"},
         "faults": [{"at": "1s", "for": "70s", **harmless}, stall],
     }

@@ -76,7 +76,7 @@ def test_the_nodes_show_the_crash_and_the_outcome_of_the_election() -> None:
 
 
 def test_only_the_messages_within_a_lock_service_and_those_of_tcp_are_minor() -> None:
-    shown = whole(leadersim.run({"duration": "3s", "protocol": {"name": "zookeeper-election"}}, trace="full"))
+    shown = whole(leadersim.run({"duration": "3s", "protocol": {"name": "zookeeper"}}, trace="full"))
     minor: dict[bool, set[bool]] = {True: set(), False: set()}
     for source, target, kind, *_ in shown["messages"]:
         is_internal = shown["nodes"][source].startswith("s") and shown["nodes"][target].startswith("s")
@@ -103,8 +103,8 @@ def test_a_slow_holder_still_counts_on_a_lease_that_the_server_has_given_away() 
     [
         ({"name": "lock-server", "ttl": "7s"}, "lease", 7),
         ({"name": "kubernetes"}, "lease", 15),
-        ({"name": "zookeeper-election", "session_timeout": "8s"}, "session", 8),
-        ({"name": "etcd-election", "ttl": "9s"}, "session", 9),
+        ({"name": "zookeeper", "session_timeout": "8s"}, "session", 8),
+        ({"name": "etcd", "ttl": "9s"}, "session", 9),
         ({"name": "consul-lock", "session_ttl": "10s"}, "lease", 20),  # Consul doubles the TTL
     ],
     ids=lambda value: value["name"] if isinstance(value, dict) else None,
@@ -126,7 +126,7 @@ def test_another_node_times_the_dead_leader(protocol: dict[str, str], name: str,
     [
         {"name": "lock-server"},
         {"name": "consul-lock"},
-        {"name": "zookeeper-election", "close_on_stop": True},
+        {"name": "zookeeper", "close_on_stop": True},
         {"name": "kubernetes", "release_on_cancel": True},
     ],
     ids=itemgetter("name"),
@@ -151,7 +151,7 @@ def test_a_session_whose_id_is_a_list_can_expire() -> None:
 
 def test_the_old_session_of_a_restarted_client_runs_out_beside_its_new_one() -> None:
     faults = [{"at": "5s", "crash": "leader", "restart_after": "1s"}]
-    protocol = {"name": "zookeeper-election", "session_timeout": "8s"}
+    protocol = {"name": "zookeeper", "session_timeout": "8s"}
     result = leadersim.run({"duration": "20s", "protocol": protocol, "faults": faults}, trace="full")
     old = result.metrics.facts.leaderships[0].node
 

@@ -157,7 +157,7 @@ def test_repeated_harm_does_not_crowd_out_its_faults() -> None:
 def test_an_effect_is_not_told_before_its_cause() -> None:
     """The leader's last contact precedes the jump of the database's clock, which ends its lease."""
     fault = {"at": "12s", "clock": {"of": "s1", "step": "5min"}}
-    run = leadersim.run({"duration": "30s", "protocol": "database-row", "faults": [fault]})
+    run = leadersim.run({"duration": "30s", "protocol": "lease", "faults": [fault]})
     first = events(run.metrics.facts, brief=True)[0]
 
     assert run.leader_changes["last_contact_s"].iloc[0] < 12
@@ -165,7 +165,7 @@ def test_an_effect_is_not_told_before_its_cause() -> None:
 
 
 def test_a_warning_about_what_did_not_happen_is_folded_away() -> None:
-    protocol = {"name": "zookeeper-election", "session_timeout": "10s"}
+    protocol = {"name": "zookeeper", "session_timeout": "10s"}
     run = leadersim.run({"duration": "10s", "protocol": protocol})
 
     assert [finding.code for finding in run._answer().listed if finding.is_serious] == ["session-too-short"]

@@ -140,7 +140,7 @@ def test_the_cuts_of_a_fault_without_its_own_words_are_told() -> None:
 
 def test_a_leader_is_not_said_to_be_replaced_while_its_lease_lasts() -> None:
     late = {"at": "40s", "name": f"{__name__}:LateIsolation", "nodes": "leader"}
-    result = leadersim.run({"duration": "90s", "protocol": "database-row", "faults": [late]})
+    result = leadersim.run({"duration": "90s", "protocol": "lease", "faults": [late]})
     (change,) = result.metrics.facts.leader_changes
 
     told = [event.what for event in events(result.metrics.facts) if event.at_ns == 42 * SECOND]

@@ -1,7 +1,7 @@
 # The holder's clock is slow and the servers' are fast, so its session expires before it gives up.
 schema: 2
 duration: 50s
-protocol: zookeeper-election
+protocol: zookeeper
 network: {latency: {uniform: [1ms, 3ms]}}
 clocks: {drift: {contenders: -30%, servers: 30%}}
 workload: {name: external-store, rate: 2/s}

@@ -3,7 +3,7 @@ title: INC-2291 duplicate invoices
 description: etcd disk stall, then a switch reboot and a GC pause overlap; two billing workers wrote invoices.
 start: 14:00:00
 duration: 6min
-protocol: {name: etcd-election, nodes: 3, servers: 3, ttl: 15s}
+protocol: {name: etcd, nodes: 3, servers: 3, ttl: 15s}
 network: {latency: {uniform: [1ms, 3ms]}}
 workload: {name: job-scheduler, interval: 2s, work: 1500ms, fenced: true}
 faults:

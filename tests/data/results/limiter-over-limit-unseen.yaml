@@ -1,6 +1,6 @@
 schema: 2
 duration: 50s
-protocol: {name: etcd-election, ttl: 10s}
+protocol: {name: etcd, ttl: 10s}
 network: {latency: {uniform: [1ms, 3ms]}}
 workload: rate-limiter
 faults:

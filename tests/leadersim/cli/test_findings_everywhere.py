@@ -22,12 +22,12 @@ CASES = {
         "asynchronous-replication",
     ),
     "kubernetes": ("duration: 50s\nfaults: [{at: 5s, pause: leader, for: 30s}]\n" + WRITES, "stale-write"),
-    "etcd-election": (
+    "etcd": (
         "duration: 10s\nnetwork: {loss: 5%}\nfaults: [{at: 5s, slow: leader, factor: 2x, for: 1s}]\n",
         "model-limit",
     ),
 }
-LOSSY = {"duration": "5s", "protocol": "etcd-election", "network": {"loss": "5%"}}
+LOSSY = {"duration": "5s", "protocol": "etcd", "network": {"loss": "5%"}}
 
 
 def identities(findings: list[dict[str, Any]]) -> set[str]:

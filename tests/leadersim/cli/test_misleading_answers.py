@@ -19,7 +19,7 @@ from tests.support.years import first_round_only
 pytestmark = pytest.mark.slow
 
 FOLDER = ROOT / "tests" / "data" / "results"
-THREE = ("raft", "kubernetes", "zookeeper-election")
+THREE = ("raft", "kubernetes", "zookeeper")
 
 
 def case(name: str) -> Path:

@@ -277,8 +277,8 @@ def test_dry_run_names_good_and_bad_files(monkeypatch: pytest.MonkeyPatch, capsy
 
 def test_main_settings_start_with_the_lease_and_omit_what_has_no_effect(capsys: Capture) -> None:
     """etcd's client inherits Raft's parameters. `synchronous` needs `replicas`, of which there are none."""
-    etcd = [line.partition(":")[0] for line in shown("etcd-election", capsys)]
-    main, _, others = " ".join(shown("database-row", capsys)).partition("Other settings")
+    etcd = [line.partition(":")[0] for line in shown("etcd", capsys)]
+    main, _, others = " ".join(shown("lease", capsys)).partition("Other settings")
 
     assert etcd.index("ttl") < etcd.index("election_timeout")
     assert "synchronous:" not in main

@@ -161,7 +161,7 @@ def test_explain_is_not_misled_by_the_phase_of_a_fixed_time() -> None:
     """A pause of 2 s cannot end a lease of 10 s. It only moves the leader's later writes in time."""
     scenario = {
         "duration": "90s",
-        "protocol": {"name": "etcd-election", "nodes": 2, "ttl": "10s"},
+        "protocol": {"name": "etcd", "nodes": 2, "ttl": "10s"},
         "workload": {"name": "external-store", "rate": "2/s", "work": "300ms"},
         "faults": [
             {"at": "20s", "pause": "leader", "for": "2s"},

@@ -28,7 +28,7 @@ from tests.support.scenarios import scenario_file
 
 NO_QUORUM = """
 duration: 100s
-protocol: {name: etcd-election, nodes: 3, servers: 3, ttl: 15s}
+protocol: {name: etcd, nodes: 3, servers: 3, ttl: 15s}
 faults:
   - {at: 10s, crash: s2, description: on-call stops the wrong etcd}
   - {at: 20s, isolate: s3, for: 45s}
@@ -40,7 +40,7 @@ faults: [{at: 60s, isolate: a follower, for: 70s}]
 """
 LATE_RELEASE = """
 duration: 12s
-protocol: {name: database-row, nodes: 2, hold_for: 5s}
+protocol: {name: lease, nodes: 2, hold_for: 5s}
 network: {latency: 1ms}
 faults:
   - {at: 0s, crash: n2, restart_after: 8s}
@@ -50,7 +50,7 @@ faults:
 WAITER_DIES = """
 seed: 3  # the queue is n1, n2, n3
 duration: 20s
-protocol: {name: etcd-election, nodes: 3, ttl: 10s, deadline: request}
+protocol: {name: etcd, nodes: 3, ttl: 10s, deadline: request}
 network: {latency: 1ms}
 faults: [{at: 5s, crash: n2}]
 """
@@ -150,17 +150,17 @@ SERVER_TOO = "crash: leader}, {at: 8s, crash: service leader"
 STORIES = {
     ("{name: raft, nodes: 3}", "crash: [leader, a follower]"): ("heard nothing", "timed out with 1 vote"),
     ("etcd-cluster", ISOLATE): ("no reply from a majority", "had the votes"),
-    ("{name: etcd-election, ttl: 10s}", SERVER_TOO): (
+    ("{name: etcd, ttl: 10s}", SERVER_TOO): (
         "restarted the countdown",
         "had expired",
         "no key ahead",
     ),
-    ("zookeeper-election", ISOLATE): ("heard nothing", "expired the session of n", "no znode ahead"),
+    ("zookeeper", ISOLATE): ("heard nothing", "expired the session of n", "no znode ahead"),
     ("zookeeper-ensemble", PAUSE): ("10.0 s of silence", "settled on"),
     ("consul-lock", CRASH): ("30.0 s without a renewal", "lock-delay had 15.0 s", "acquired"),
     ("kubernetes", ISOLATE): ("had to wait", "renew deadline", "exited", "no renewal"),
     ("lock-server", ISOLATE): ("refused", "by its own clock", "had expired", "was granted"),
-    ("database-row", PAUSE): ("left", "had expired", "claimed"),
+    ("lease", PAUSE): ("left", "had expired", "claimed"),
     ("redlock", CRASH): ("refused", "no majority", "locked 5 of 5"),
     ("{name: shedlock, interval: 10s, lock_at_most_for: 30s}", CRASH): ("refused", "found the lock free"),
     ("redis-sentinel", "crash: [n1, s1, s2]"): ("SDOWN", "counted only 1 sentinel"),
@@ -320,7 +320,7 @@ def test_the_fault_of_the_liveness_check_is_told(action: str, key: str, text: st
 
 def test_nodes_have_the_names_of_the_scenario() -> None:
     names = "names: {n1: api-a, n2: api-b, n3: api-c}\nfaults: [{at: 3s, crash: leader}]"
-    chain = chain_of(f"duration: 12s\nprotocol: {{name: etcd-election, nodes: 3, ttl: 5s}}\n{names}")
+    chain = chain_of(f"duration: 12s\nprotocol: {{name: etcd, nodes: 3, ttl: 5s}}\n{names}")
 
     assert saying(chain, "expired")[0].fields["client"].startswith("api-")
     assert not any(re.search(r"\bn\d\b", step.text) for step in chain)

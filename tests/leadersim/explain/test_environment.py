@@ -57,7 +57,7 @@ def test_a_setting_is_named_although_a_fault_can_take_its_place() -> None:
 def test_the_chain_has_the_offsets_of_the_clocks() -> None:
     """A lease of 20 s that is renewed every 10 s seems expired only to a clock that is 10 s further ahead."""
     timers = {"ttl": "20s", "renew_interval": "10s", "poll_interval": "10s"}
-    protocol = {"name": "database-row", "time": "client", "unsafe": True, **timers}
+    protocol = {"name": "lease", "time": "client", "unsafe": True, **timers}
     clocks = {"offset": {"uniform": ["-30s", "30s"]}}
     explanation = leadersim.explain({"duration": "30s", "protocol": protocol, "clocks": clocks})
     errors = read_chain(explanation, "chain-clock-offset", "error")

@@ -193,7 +193,7 @@ def test_the_harm_that_a_mitigation_leaves_is_observed() -> None:
 @pytest.mark.parametrize(
     ("protocol", "shorter"),
     [
-        ({"name": "etcd-election", "ttl": "15s"}, "protocol.ttl=8s"),  # etcd accepts only whole seconds
+        ({"name": "etcd", "ttl": "15s"}, "protocol.ttl=8s"),  # etcd accepts only whole seconds
         ({"name": "zookeeper-ensemble"}, "protocol.sync_limit=2"),
     ],
 )

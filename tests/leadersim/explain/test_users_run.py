@@ -170,7 +170,7 @@ def test_fencing_is_advised_against_split_brain_unless_the_scenario_forbids_any_
     explanation = leadersim.explain(
         {
             "duration": "25s",
-            "protocol": "database-row",
+            "protocol": "lease",
             "workload": {"name": "database-primary", "rate": "1/s"},
             "faults": [{"at": "12s", "clock": {"of": "s1", "step": "45s"}}],
             "expect": expect,

@@ -169,7 +169,7 @@ def test_a_cluster_that_misses_one_server_is_found_at_once(monkeypatch: pytest.M
     assert not leadersim.fuzz("raft", cases=3)
 
 
-@pytest.mark.parametrize("protocol", ["raft", "kubernetes", "etcd-election", "zookeeper-election", "bully"])
+@pytest.mark.parametrize("protocol", ["raft", "kubernetes", "etcd", "zookeeper", "bully"])
 def test_cases_are_valid_and_follow_from_their_number(protocol: str) -> None:
     """Cases have plain values, and do not depend on those that a worker has drawn before."""
     cases = json.loads(json.dumps(list(map(CaseGenerator(protocol).case, range(12)))))
@@ -199,7 +199,7 @@ def test_a_search_has_split_cases_among_its_first() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("protocol", ["redlock", "database-row"])
+@pytest.mark.parametrize("protocol", ["redlock", "lease"])
 def test_drift_leaves_most_cases_within_a_bound_on_the_error_of_wall_clocks(protocol: str) -> None:
     """A case that has left the fault model can show no bug."""
     cases = map(CaseGenerator(protocol).split_case, range(20))
@@ -300,8 +300,8 @@ def test_a_property_to_ignore_must_exist() -> None:
 
 
 def test_a_node_that_is_there_once_or_not_at_all_is_tried() -> None:
-    """The database of `database-row` has one standby at most, and by default none."""
-    cases = CaseGenerator("database-row")
+    """The database of `lease` has one standby at most, and by default none."""
+    cases = CaseGenerator("lease")
     drawn = {cases.case(number)["protocol"].get("replicas", 0) for number in range(20)}
 
     assert drawn == {0, 1}
@@ -369,7 +369,7 @@ def test_many_needless_faults_are_removed_in_few_runs() -> None:
 
 def test_a_duration_that_is_off_by_default_is_tried_on_all_time_scales() -> None:
     """The timeouts of etcd range from a heartbeat of 100 ms to a lease of many seconds."""
-    sampler, rng = CaseGenerator("etcd-election").sampler, Seed(1).stream("test")
+    sampler, rng = CaseGenerator("etcd").sampler, Seed(1).stream("test")
 
     assert any(sampler.draw(rng).lease_checkpoint_interval > 2 * 10**9 for _ in range(300))
 
@@ -548,7 +548,7 @@ def test_a_client_that_waits_on_a_half_open_connection_is_no_counterexample() ->
     watched = {"when": {"event": "received", "message": "watch_create"}, "delay": "100ms"}
     case = {
         "seed": 1, "duration": "17s", "liveness": {"heal_at": "8s", "within": "9s", "crash": "leader"},
-        "protocol": {"name": "etcd-election", "nodes": 2, "servers": 4, "ttl": "3s"},
+        "protocol": {"name": "etcd", "nodes": 2, "servers": 4, "ttl": "3s"},
         "faults": [watched | {"power_off": "that node", "restart_after": "1ms"}],
     }  # fmt: skip
 

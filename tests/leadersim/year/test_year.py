@@ -345,7 +345,7 @@ def test_a_histogram_without_fsyncs_or_faults_is_refused() -> None:
 
 def test_incidents_do_not_strike_the_first_leader_of_a_queue() -> None:
     """Only the first leader's timers are in step with those of its session."""
-    incidents = Incidents.of(scenario(protocol={"name": "etcd-election", "ttl": "10s", "servers": 1}))
+    incidents = Incidents.of(scenario(protocol={"name": "etcd", "ttl": "10s", "servers": 1}))
     values, first_ns = incidents.scenario(1)
     run = simulate(from_dict(values), 1)
 

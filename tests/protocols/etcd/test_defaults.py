@@ -1,4 +1,4 @@
-"""`etcd-election` behaves as clientv3 does unless it is configured, and says what that means."""
+"""`etcd` behaves as clientv3 does unless it is configured, and says what that means."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from tests.support.raft import measured
 
 
 def scenario(*faults: dict[str, Any], duration: str = "20s", **settings: Any) -> Scenario:
-    protocol = {"name": "etcd-election", **settings}
+    protocol = {"name": "etcd", **settings}
     return from_dict(
         {"duration": duration, "protocol": protocol, "network": {"latency": "2ms"}, "faults": faults}
     )

@@ -71,7 +71,7 @@ def test_new_primary_goes_on_from_a_checkpoint() -> None:
 
 def test_leader_becomes_primary_after_its_first_commit() -> None:
     """A commit takes one round trip, and only then has the leader applied all earlier checkpoints."""
-    protocol = {"name": "etcd-election", "nodes": 1}
+    protocol = {"name": "etcd", "nodes": 1}
     faults = [{"at": "5s", "crash": "service leader"}]
     case = {"duration": "10s", "protocol": protocol, "network": {"latency": "20ms"}, "faults": faults}
     result = run(case, trace="full")

@@ -25,7 +25,7 @@ CAPPED = Path(__file__).parents[2] / "data" / "scenarios" / "regressions" / "zk-
 
 
 def zookeeper(**settings: Any) -> dict[str, Any]:
-    return {"name": "zookeeper-election", **settings}
+    return {"name": "zookeeper", **settings}
 
 
 def test_a_capped_session_is_reported_and_the_cap_can_be_raised() -> None:
@@ -102,7 +102,7 @@ def test_kazoo_backs_off_exponentially() -> None:
     assert all(1.19 < later / earlier <= 2.8 for earlier, later in pairwise(gaps))
 
 
-@pytest.mark.parametrize("name", ["zookeeper-election", "zk-create-watch"])
+@pytest.mark.parametrize("name", ["zookeeper", "zk-create-watch"])
 def test_a_leader_that_resigns_deletes_its_znode(name: str) -> None:
     cluster = at(world(protocol=zookeeper(name=name)), 8000)
     leader: Any = cluster.nodes[of(cluster, Led)[0].node].process

@@ -35,7 +35,7 @@ STALL = "disk: {of: leader, stall: true}, for: 1s"
 ROLLING = (
     CLIENTS + ", duration: 20s, faults: [{at: 4s, crash: a follower, restart_after: 1s}, {at: %s, stop: n1}]"
 )
-ZOOKEEPER = "{name: zookeeper-election, session_timeout: 4s, recipe: %s}"
+ZOOKEEPER = "{name: zookeeper, session_timeout: 4s, recipe: %s}"
 
 
 @pytest.mark.parametrize(
@@ -66,7 +66,7 @@ ZOOKEEPER = "{name: zookeeper-election, session_timeout: 4s, recipe: %s}"
         ("{name: kubernetes, release_on_cancel: true}", fault("stop: leader"), ["instant-stop"]),
         ("kubernetes", fault("stop: leader"), []),
         (
-            "{name: etcd-election, ttl: 5s}",
+            "{name: etcd, ttl: 5s}",
             fault("power_off: servers, restart_after: 8s", "60s"),
             ["half-open-connection"],
         ),

@@ -35,7 +35,7 @@ def test_a_late_answer_lets_a_zookeeper_client_lead_too_long(
         {"at": "35s", "degrade": {"from": "s1", "to": "n1", "latency": latency}, "for": "75s"},
         {"at": "45s", "cut": {"from": "n1", "to": "s1"}},
     ]
-    protocol = {"name": "zookeeper-election", "nodes": 2, "servers": 1, "session_timeout": "60s"}
+    protocol = {"name": "zookeeper", "nodes": 2, "servers": 1, "session_timeout": "60s"}
     protocol["tick_time"] = "3s"  # servers grant at most 20 ticks
     cluster = at(
         world(faults, protocol=protocol, duration="110s", must_tolerate={"delay": tolerated}), 107_000
@@ -67,9 +67,7 @@ def test_a_guarantee_without_a_condition_cannot_be_taken_back() -> None:
     assert cluster.fault_model.is_guaranteed("log_matching")
 
 
-@pytest.mark.parametrize(
-    ("name", "size"), [("zookeeper-election", "servers"), ("zookeeper-ensemble", "nodes")]
-)
+@pytest.mark.parametrize(("name", "size"), [("zookeeper", "servers"), ("zookeeper-ensemble", "nodes")])
 def test_repeated_votes_must_leave_a_silence(name: str, size: str) -> None:
     """In 600 ms the votes of two others leave a gap of 300 ms. Those of four may leave 150 ms, not 200."""
     assert guarantees_a_leader(name, notification_max=600 * MS, **{size: 3})
@@ -95,7 +93,7 @@ def test_a_standby_that_asks_often_does_not_put_its_commits_off() -> None:
         "promote_after": "400ms",
         "poll_interval": "10ms",
     }
-    cluster = at(world(protocol={"name": "database-row", "nodes": 1, **settings}), 1000)
+    cluster = at(world(protocol={"name": "lease", "nodes": 1, **settings}), 1000)
 
     (led,) = of(cluster, Led)
     assert 306 * MS <= led.at_ns <= 316 * MS

@@ -338,7 +338,7 @@ def test_a_leader_that_comes_back_in_its_term_has_converged() -> None:
         leader.start_leading(term)
         leader.stop_leading("disconnected")
 
-    assert converged("8s", flicker, protocol={"name": "zookeeper-election"}) == []
+    assert converged("8s", flicker, protocol={"name": "zookeeper"}) == []
 
 
 def test_a_ring_guarantees_no_leader_where_elections_overtake_each_other() -> None:
@@ -371,7 +371,7 @@ def test_zookeeper_guarantees_no_leader_where_followers_connect_only_once() -> N
 
 def test_a_lock_guarantees_no_holder_where_its_servers_guarantee_no_leader() -> None:
     """Connections are idle at once, and lose the requests for votes."""
-    idle = {"name": "etcd-election", "idle_timeout": "1us"}
+    idle = {"name": "etcd", "idle_timeout": "1us"}
 
     assert violations([{"at": "1s", "crash": "servers"}], idle) == []
 

@@ -45,7 +45,7 @@ def test_a_transfer_whose_target_matches_no_node_has_no_effect() -> None:
         ({"name": "raft"}, {"transfer": "leader"}, " (Raft: leadership_transfer)"),
         ({"name": "raft"}, {"members": {"remove": "n3"}}, " (Raft: membership)"),
         ({"name": "kubernetes"}, {"campaign": "a contender"}, ""),
-        ({"name": "etcd-election"}, {"campaign": ["s1", "n1"]}, ""),
+        ({"name": "etcd"}, {"campaign": ["s1", "n1"]}, ""),
     ],
 )
 def test_a_command_that_the_processes_do_not_support_is_an_error(
@@ -64,7 +64,7 @@ def test_a_command_that_the_processes_do_not_support_is_an_error(
 
 def test_a_command_to_a_server_that_supports_it() -> None:
     """etcd's contenders support no admin command, but its servers run Raft."""
-    assert loads(HEAD + "protocol: {name: etcd-election}\nfaults: [{at: 1s, campaign: s1}]\n").faults
+    assert loads(HEAD + "protocol: {name: etcd}\nfaults: [{at: 1s, campaign: s1}]\n").faults
 
 
 def test_stop_of_a_leader_is_a_transfer_and_then_the_end() -> None:

@@ -12,7 +12,7 @@ from sim.faults import FAULTS
 def test_the_example_of_a_fault_is_a_valid_entry_of_that_fault(name: str) -> None:
     """The example can be pasted into a scenario. The crash before it gives `restart` a node to start."""
     protocol = "{name: raft, nodes: 5, leadership_transfer: true, membership: joint}"
-    protocol = "zookeeper-election" if name == "reset_connections" else protocol  # it needs TCP
+    protocol = "zookeeper" if name == "reset_connections" else protocol  # it needs TCP
     protocol = "'tests.leadersim.hosted.hosting:SPEC'" if name == "lose" else protocol  # it needs a program
     faults = f"[{{at: 1s, crash: n1}}, {FAULTS[name].example}]"
     scenario = loads(f"duration: 20s\nprotocol: {protocol}\nfaults: {faults}")

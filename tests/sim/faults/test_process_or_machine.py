@@ -18,7 +18,7 @@ class Ends:
     """An extra program on each of n1 and n2, beside ZooKeeper servers that are never addressed."""
 
     def __init__(self, faults: list[dict[str, Any]]) -> None:
-        self.cluster = cluster = world(faults, protocol="zookeeper-election")
+        self.cluster = cluster = world(faults, protocol="zookeeper")
         self.seen: list[tuple[int, str, Any]] = []
         self.first, self.second = cluster.contenders[:2]
         self.stacks = {name: self._stack(name) for name in (self.first, self.second)}
@@ -43,7 +43,7 @@ class Ends:
         return self.stacks[self.first].open(self.second)
 
 
-FIRST, SECOND = world(protocol="zookeeper-election").contenders[:2]
+FIRST, SECOND = world(protocol="zookeeper").contenders[:2]
 
 
 @pytest.mark.parametrize(("fault", "answers"), [("pause", True), ("freeze", False)])

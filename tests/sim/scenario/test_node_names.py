@@ -37,9 +37,7 @@ def with_names(values: dict[str, Any]) -> dict[str, Any]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    "protocol", ["raft", "kubernetes", "zookeeper-election", "redis-sentinel", "patroni"]
-)
+@pytest.mark.parametrize("protocol", ["raft", "kubernetes", "zookeeper", "redis-sentinel", "patroni"])
 def test_names_change_nothing_in_a_run(protocol: str) -> None:
     """Names are inserted after the run, so the protocols differ only in the texts that their records have."""
     if protocol == "patroni" and not patroni.is_installed():
@@ -155,7 +153,7 @@ def test_errors_have_the_names() -> None:
 
 
 def test_an_override_that_removes_a_node_drops_its_name() -> None:
-    text = "protocol: etcd-election\nduration: 2s\nnames: {n1: a, s2: b}"
+    text = "protocol: etcd\nduration: 2s\nnames: {n1: a, s2: b}"
 
     scenario = leadersim.loads(text, protocol="raft")
 

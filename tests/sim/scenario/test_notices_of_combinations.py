@@ -38,7 +38,7 @@ def test_a_notice_appears_only_where_it_is_true(
     ("name", "key", "phrase"),
     [
         ("kubernetes", "servers", "one API server"),
-        ("database-row", "servers", "lists its settings"),
+        ("lease", "servers", "lists its settings"),
         ("raft", "servers", "did you mean 'nodes'"),
         ("nomad-cluster", "leave_on_terminate", "is not modelled"),
     ],

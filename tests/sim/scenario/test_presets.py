@@ -105,13 +105,13 @@ def test_the_preset_of_a_replaced_protocol_is_dropped() -> None:
     values = {"duration": "1min", "protocol": {"name": "etcd-cluster", "preset": "etcd-3.5"}}
 
     assert from_dict(values, protocol="kubernetes").dropped == ("preset",)
-    assert from_dict(values, protocol="etcd-election").dropped == ()
+    assert from_dict(values, protocol="etcd").dropped == ()
 
 
 @pytest.mark.parametrize(
     ("preset", "advice"),
     [
-        ("etcd-3.5", "use the protocol etcd-cluster or etcd-election"),
+        ("etcd-3.5", "use the protocol etcd-cluster or etcd"),
         ("hashicorp-raft-1.7", "use the protocol hashicorp-raft"),
         ("pysyncobj", "did you mean 'pysyncobj-0.3'?"),
     ],

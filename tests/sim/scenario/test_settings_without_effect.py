@@ -34,8 +34,8 @@ TICKS = {"name": "raft", "tick": "100ms"}
         ({"name": "raft"}, "election_ticks", 20, "without tick; set election_timeout instead"),
         ({"name": "raft"}, "leader_lease_timeout", "120ms", "without check_quorum"),
         ({"name": "raft"}, "clock_drift_bound", 1.5, "without reads: lease"),
-        ({"name": "etcd-election"}, "pause_bound", "1s", "without deadline: request"),
-        ({"name": "etcd-election"}, "keep_alive_timeout", "6s", "without keep_alive_time"),
+        ({"name": "etcd"}, "pause_bound", "1s", "without deadline: request"),
+        ({"name": "etcd"}, "keep_alive_timeout", "6s", "without keep_alive_time"),
     ],
 )
 def test_a_setting_without_effect_is_refused(

@@ -21,7 +21,7 @@ from sim.scenario import ScenarioError
         ("nodes: 5", "", "protocol.nodes"),
         ("", "nodes=5", "protocol.nodes"),
         ("", "protocol.members=5", "nodes"),
-        ("", "protocol={name: etcd-election, members: 5}", "servers"),
+        ("", "protocol={name: etcd, members: 5}", "servers"),
         ("", "heartbeat_interval=10ms", "protocol.heartbeat_interval"),
         ("", "latency=5ms", "network.latency"),
         ("", "packet_loss=5%", "network.loss"),
@@ -45,14 +45,14 @@ def test_a_guess_gets_the_right_suggestion(text: str, override: str, suggestion:
         ("k3s", "'kubernetes'"),
         ("k8s-lease", "'kubernetes'"),
         ("Raft", "'raft'"),
-        ("zk", "'zookeeper-ensemble' or 'zookeeper-election'"),
-        ("ZooKeeper", "'zookeeper-ensemble' or 'zookeeper-election'"),
-        ("pg", "'patroni' or 'database-row'"),
+        ("zk", "'zookeeper-ensemble' or 'zookeeper'"),
+        ("ZooKeeper", "'zookeeper-ensemble' or 'zookeeper'"),
+        ("pg", "'patroni' or 'lease'"),
         ("redis", "'redis-sentinel' or 'redlock'"),
         ("sentinel", "'redis-sentinel'"),
         ("consul", "'consul-cluster' or 'consul-lock'"),
         ("vault", "'vault-cluster'"),
-        ("etcd-elction", "'etcd-election'"),
+        ("etcd-elction", "'etcd'"),
     ],
 )
 def test_another_name_of_a_product_suggests_its_protocols(name: str, suggestion: str) -> None:
@@ -63,7 +63,7 @@ def test_another_name_of_a_product_suggests_its_protocols(name: str, suggestion:
 @pytest.mark.parametrize(
     ("protocol", "advice"),
     [
-        ("{name: database-row, ttl: 6s}", "lower renew_interval or raise ttl"),
+        ("{name: lease, ttl: 6s}", "lower renew_interval or raise ttl"),
         ("{name: lock-server, renew_fraction: 1}", "lower renew_fraction or raise ttl"),
         (
             "{name: etcd-cluster, heartbeat_interval: 500ms}",

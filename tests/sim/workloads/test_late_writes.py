@@ -141,7 +141,7 @@ def test_explanation_tells_that_the_write_was_sent_in_time_and_arrived_late(prot
 
 
 @pytest.mark.parametrize(
-    ("protocol", "status"), [("zookeeper-election", "unsafe_as_expected"), ("lock-server", "fail")]
+    ("protocol", "status"), [("zookeeper", "unsafe_as_expected"), ("lock-server", "fail")]
 )
 def test_another_protocol_does_not_inherit_the_allowances_of_an_example(protocol: str, status: str) -> None:
     assert run(load("killed-and-cut-off", protocol=protocol)).verdict.status == status

@@ -1,7 +1,7 @@
 # Right: 0.65 s in both, from the server's crash until the client leads again; PASSED.
 schema: 2
 duration: 40s
-protocol: zookeeper-election
+protocol: zookeeper
 network: {latency: {uniform: [1ms, 3ms]}}
 workload: job-scheduler
 faults:

@@ -3,7 +3,7 @@ schema: 2
 name: etcd-lock
 description: The holder of an etcd lock is killed. Its lease expires at the lessor's first scan after the TTL has passed.
 duration: 40s
-protocol: {name: etcd-election, preset: etcd-3.4, recipe: mutex, nodes: 3, servers: 3, ttl: 5s,
+protocol: {name: etcd, preset: etcd-3.4, recipe: mutex, nodes: 3, servers: 3, ttl: 5s,
            keep_alive_time: 10s, keep_alive_timeout: 6s}  # etcdctl's pings
 network: {latency: {uniform: [50us, 250us]}}
 disk: {fsync: {uniform: [200us, 800us]}}

@@ -3,7 +3,7 @@ schema: 2
 name: row-lease-kill
 description: The holder of a lease in a database row is killed. The first contender to poll after the lease expires acquires it.
 duration: 30s
-protocol: {name: database-row, nodes: 3, ttl: 3s, renew_interval: 1s, poll_interval: 250ms}
+protocol: {name: lease, nodes: 3, ttl: 3s, renew_interval: 1s, poll_interval: 250ms}
 network: {latency: {uniform: [50us, 250us]}}
 disk: {fsync: {uniform: [200us, 800us]}}
 faults:

@@ -3,7 +3,7 @@ schema: 2
 name: zk-kazoo
 description: The leading client of a kazoo election is killed. The ensemble expires its session at a tick boundary.
 duration: 120s
-protocol: {name: zookeeper-election, recipe: kazoo, nodes: 3, servers: 3, session_timeout: 4s}
+protocol: {name: zookeeper, recipe: kazoo, nodes: 3, servers: 3, session_timeout: 4s}
 # Loopback and a local disk.
 network: {latency: {uniform: [50us, 250us]}}
 disk: {fsync: {uniform: [200us, 800us]}}

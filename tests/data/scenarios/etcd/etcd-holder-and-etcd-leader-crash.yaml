@@ -3,7 +3,7 @@ schema: 2
 name: etcd-holder-and-etcd-leader-crash
 description: The leading client and etcd's leader crash together. The new etcd leader resets every lease to its full TTL.
 duration: 35s
-protocol: {name: etcd-election, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s}
+protocol: {name: etcd, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 faults:

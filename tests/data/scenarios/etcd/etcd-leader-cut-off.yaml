@@ -3,7 +3,7 @@ schema: 2
 name: etcd-leader-cut-off
 description: etcd's leader and the leading client are partitioned from the rest. The other clients continue with the other members.
 duration: 45s
-protocol: {name: etcd-election, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s, keep_alive_time: 10s, keep_alive_timeout: 6s}
+protocol: {name: etcd, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s, keep_alive_time: 10s, keep_alive_timeout: 6s}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 workload: {name: external-store, rate: 10/s, fenced: false}

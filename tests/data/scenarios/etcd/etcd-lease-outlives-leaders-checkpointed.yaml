@@ -3,7 +3,7 @@ schema: 2
 name: etcd-lease-outlives-leaders-checkpointed
 description: etcd changes its leader faster than the TTL, but checkpoints the remaining TTLs every 2 s. A crashed client's lease eventually expires.
 duration: 150s
-protocol: {name: etcd-election, preset: etcd-3.5, nodes: 2, servers: 3, ttl: 20s, lease_checkpoint_interval: 2s}
+protocol: {name: etcd, preset: etcd-3.5, nodes: 2, servers: 3, ttl: 20s, lease_checkpoint_interval: 2s}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 faults:

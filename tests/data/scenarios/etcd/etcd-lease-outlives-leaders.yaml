@@ -3,7 +3,7 @@ schema: 2
 name: etcd-lease-outlives-leaders
 description: Every new etcd leader resets all leases to their full TTL. While leaders change faster than that, a crashed client's lock is never released.
 duration: 150s
-protocol: {name: etcd-election, preset: etcd-3.5, nodes: 2, servers: 3, ttl: 20s}
+protocol: {name: etcd, preset: etcd-3.5, nodes: 2, servers: 3, ttl: 20s}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 faults:

@@ -3,7 +3,7 @@ schema: 2
 name: etcd-lock-unfenced
 description: Jepsen's etcd lock test, with a TTL of 2 s and pauses of 5 s. The holder resumes and completes a stale write.
 duration: 45s
-protocol: {name: etcd-election, preset: etcd-3.4, recipe: mutex, nodes: 3, servers: 3, ttl: 2s}
+protocol: {name: etcd, preset: etcd-3.4, recipe: mutex, nodes: 3, servers: 3, ttl: 2s}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 workload: {name: external-store, rate: 10/s, work: 80ms, fenced: false}

@@ -3,7 +3,7 @@ schema: 2
 name: etcd-observe
 description: Contenders that call Observe learn of the next leader at once. Those that only call Campaign never do.
 duration: 30s
-protocol: {name: etcd-election, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s, observe: true}
+protocol: {name: etcd, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s, observe: true}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 faults:

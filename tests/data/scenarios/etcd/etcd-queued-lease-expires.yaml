@@ -5,7 +5,7 @@ description: A candidate's lease expires while it waits. When the leader resigns
 duration: 20s
 seed: 5  # partitions the second in the queue, whose watch and keep-alives use different members, and which gives up late
 # The leader resigns 15.7 s after it was elected.
-protocol: {name: etcd-election, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s, hold_for: 15700ms}
+protocol: {name: etcd, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s, hold_for: 15700ms}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 faults:

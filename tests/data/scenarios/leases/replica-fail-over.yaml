@@ -4,7 +4,7 @@ name: replica-fail-over
 description: The primary database crashes before the lease reaches its asynchronous replica. Two contenders hold the lease.
 duration: 20s
 protocol:
-  {name: database-row, nodes: 3, ttl: 6s, renew_interval: 2s, poll_interval: 250ms, replicas: 1, synchronous: false,
+  {name: lease, nodes: 3, ttl: 6s, renew_interval: 2s, poll_interval: 250ms, replicas: 1, synchronous: false,
    replication_delay: 6s, promote_after: 500ms}
 network: {latency: {uniform: [1ms, 2ms]}}
 workload: {name: database-primary, rate: 40/s, work: 10ms}

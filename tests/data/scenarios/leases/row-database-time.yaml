@@ -3,7 +3,7 @@ schema: 2
 name: row-database-time
 description: The standbys' clocks are 10 s ahead, but the database checks expiry with its own clock. The leader is unaffected.
 duration: 20s
-protocol: {name: database-row, ttl: 3s, renew_interval: 1s, poll_interval: 250ms}
+protocol: {name: lease, ttl: 3s, renew_interval: 1s, poll_interval: 250ms}
 network: {latency: {uniform: [1ms, 2ms]}}
 workload: {name: external-store, rate: 10/s}
 faults:

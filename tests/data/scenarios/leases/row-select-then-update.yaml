@@ -4,7 +4,7 @@ name: row-select-then-update
 description: Contenders read the row and overwrite it if it is free. Two that read it concurrently both acquire the lease.
 duration: 30s
 protocol:
-  {name: database-row, nodes: 5, ttl: 2s, renew_interval: 500ms, poll_interval: 20ms, method: select-then-update, unsafe: true}
+  {name: lease, nodes: 5, ttl: 2s, renew_interval: 500ms, poll_interval: 20ms, method: select-then-update, unsafe: true}
 network: {latency: {uniform: [10ms, 20ms]}}
 workload: {name: external-store, rate: 20/s}
 faults:

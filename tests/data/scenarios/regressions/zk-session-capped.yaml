@@ -4,7 +4,7 @@ name: zk-session-capped
 description: >-
   Clients ask for a session of 90 s, but the servers grant only 20 ticks, which is 40 s. A pause of 60 s therefore ends the leader's session.
 duration: 4min
-protocol: {name: zookeeper-election, recipe: curator, session_timeout: 90s}
+protocol: {name: zookeeper, recipe: curator, session_timeout: 90s}
 faults:
   - {at: 60s..70s, pause: leader, for: 60s}
 preconditions: [leader_changes >= 1]

@@ -3,7 +3,7 @@ schema: 2
 name: zk-connection-loss-after-create
 description: A server crashes after creating a candidate's znode but before replying. The candidate must find that znode again.
 duration: 60s
-protocol: {name: zookeeper-election, nodes: 5, session_timeout: 4s}
+protocol: {name: zookeeper, nodes: 5, session_timeout: 4s}
 network: {latency: {uniform: [200us, 1ms]}}
 faults:
   # The ensemble's leader is the first to apply a transaction.

@@ -3,7 +3,7 @@ schema: 2
 name: zk-crash-during-hand-over
 description: The ensemble's leader crashes before a dead client's session expires. Its successor resets every session to the full timeout.
 duration: 40s
-protocol: {name: zookeeper-election, session_timeout: 4s}
+protocol: {name: zookeeper, session_timeout: 4s}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 faults:

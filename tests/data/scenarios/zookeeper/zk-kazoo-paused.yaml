@@ -3,7 +3,7 @@ schema: 2
 name: zk-kazoo-paused
 description: The leader of a kazoo election is paused for longer than its session. Nothing interrupts its function when it resumes.
 duration: 40s
-protocol: {name: zookeeper-election, recipe: kazoo, session_timeout: 4s}
+protocol: {name: zookeeper, recipe: kazoo, session_timeout: 4s}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 workload: {name: external-store, rate: 20/s, fenced: true}

@@ -3,7 +3,7 @@ schema: 2
 name: zk-lagging-server
 description: A server falls behind, and all clients connect to it. It refuses clients that have seen a newer state than its own.
 duration: 60s
-protocol: {name: zookeeper-election, nodes: 4, session_timeout: 20s}
+protocol: {name: zookeeper, nodes: 4, session_timeout: 20s}
 network: {latency: {uniform: [200us, 1ms]}}
 faults:
   # n1 reaches only s1. s1 is partitioned for 8 s, less than syncLimit ticks. n1 moves to s2, where it sees a newer

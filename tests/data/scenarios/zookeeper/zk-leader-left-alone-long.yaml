@@ -4,7 +4,7 @@ name: zk-leader-left-alone-long
 description: The ensemble's leader loses all followers but serves clients for initLimit ticks. With a longer session than that, stopping on Disconnected is safe.
 duration: 60s
 # 26 s is more than initLimit plus two ticks (24 s).
-protocol: {name: zookeeper-election, nodes: 2, sync_limit: 2, session_timeout: 26s, reconnect_delay: [0s, 100ms]}
+protocol: {name: zookeeper, nodes: 2, sync_limit: 2, session_timeout: 26s, reconnect_delay: [0s, 100ms]}
 network: {latency: {uniform: [200us, 1ms]}}
 faults:
   # n1 is the first candidate. It reaches only s3, the ensemble's leader.

@@ -4,7 +4,7 @@ name: zk-leader-left-alone
 description: The ensemble's leader loses all followers, but counts one that it was synchronising for initLimit ticks. It serves clients for that long.
 duration: 60s
 # 12 s is more than twice syncLimit, and less than initLimit (ten ticks).
-protocol: {name: zookeeper-election, nodes: 2, sync_limit: 2, session_timeout: 12s, reconnect_delay: [0s, 100ms]}
+protocol: {name: zookeeper, nodes: 2, sync_limit: 2, session_timeout: 12s, reconnect_delay: [0s, 100ms]}
 network: {latency: {uniform: [200us, 1ms]}}
 faults:
   # n1 is the first candidate. It reaches only s3, the ensemble's leader.

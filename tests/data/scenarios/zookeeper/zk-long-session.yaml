@@ -4,7 +4,7 @@ name: zk-long-session
 description: The session is longer than a server takes to detect a partition, so stopping on Disconnected is safe.
 duration: 90s
 # The session is more than twice syncLimit: s3 drops s1 after five ticks, and s1 gives up on s3 after as many.
-protocol: {name: zookeeper-election, session_timeout: 26s}
+protocol: {name: zookeeper, session_timeout: 26s}
 network: {latency: {uniform: [200us, 1ms]}}
 faults:
   # n1 is the first candidate and reaches only s1. s3 has the highest server id, so it leads the ensemble.

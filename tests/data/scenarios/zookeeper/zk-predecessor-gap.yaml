@@ -5,7 +5,7 @@ description: Predecessors crash while their successors are setting watches. A cl
 duration: 60s
 # The clients are distant, so a second passes between getChildren and the arrival of exists. The sessions of the two
 # crashed clients expire one tick apart, the later one within that second.
-protocol: {name: zookeeper-election, nodes: 4, session_timeout: 8s}
+protocol: {name: zookeeper, nodes: 4, session_timeout: 8s}
 network:
   latency: {uniform: [200us, 1ms]}
   links:

@@ -3,7 +3,7 @@ schema: 2
 name: zk-rolling-restart
 description: The servers are restarted one at a time. Sessions move between servers, and the leading client stays the same.
 duration: 60s
-protocol: {name: zookeeper-election, session_timeout: 10s}
+protocol: {name: zookeeper, session_timeout: 10s}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 faults:

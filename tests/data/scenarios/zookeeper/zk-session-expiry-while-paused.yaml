@@ -3,7 +3,7 @@ schema: 2
 name: zk-session-expiry-while-paused
 description: The leading client is paused for longer than its session. It resumes as a leader, and only fencing stops its writes.
 duration: 40s
-protocol: {name: zookeeper-election, session_timeout: 4s}
+protocol: {name: zookeeper, session_timeout: 4s}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 workload: {name: external-store, rate: 20/s, fenced: true}

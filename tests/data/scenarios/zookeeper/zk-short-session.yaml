@@ -4,7 +4,7 @@ name: zk-short-session
 description: A client that stops on Disconnected still overlaps with its successor, because its server has not yet detected the partition.
 duration: 40s
 # The session of 4 s is two ticks. A follower gives up on its leader only after syncLimit (five ticks).
-protocol: {name: zookeeper-election, session_timeout: 4s}
+protocol: {name: zookeeper, session_timeout: 4s}
 network: {latency: {uniform: [200us, 1ms]}}
 faults:
   # n1 is the first candidate and reaches only s1. s3 has the highest server id, so it leads the ensemble.
