@@ -60,6 +60,14 @@ class SelectorContext:
         return () if leader is None else (leader,)
 
     @property
+    def service_leader(self) -> Nodes:
+        """The leader of the servers, if there is one. A service's only server needs no election."""
+        servers, leader = self.world.servers, self.world.service_leader()
+        if len(servers) == 1 and servers != self.world.contenders:
+            return servers
+        return () if leader is None else (leader,)
+
+    @property
     def followers(self) -> Nodes:
         """The contenders without the leader."""
         return tuple(node for node in self.world.contenders if node not in self.leader)
@@ -95,7 +103,7 @@ WORDS: dict[str, Callable[[SelectorContext], Nodes]] = {
     # The node that believes it is the leader; of several, the one with the highest term.
     "leader": lambda context: context.leader,
     # The leader of the coordination service's own servers. In Raft it is the same as `leader`.
-    "service leader": lambda context: tuple(filter(None, (context.world.service_leader(),))),
+    "service leader": lambda context: context.service_leader,
     "followers": lambda context: context.followers,
     "a follower": lambda context: context.one_of(context.followers),
     # A follower that nothing else in this fault names.
