@@ -71,6 +71,8 @@ def findings_of(
         yield Finding("same-leader-again")
     if facts.start.adverse_settings and _may_be_due_to_settings(metrics):
         yield Finding("adverse-settings", {"settings": list(facts.start.adverse_settings)})
+    if facts.start.drift_bound_ppb:
+        yield Finding("worst-case-drift" if _has_cut_off_leader(facts) else "drift-untested")
     yield from _caveats(facts)
 
 
@@ -287,6 +289,14 @@ def _find_untested(metrics: Metrics) -> Iterator[Finding]:
         yield Finding("liveness-not-checked", {"properties": ", ".join(facts.end.skipped)})
     if count := metrics["detail.at_end.pending_writes"]:
         yield Finding("stale-writes-pending", {"count": count})
+
+
+def _has_cut_off_leader(facts: Facts) -> bool:
+    """Return whether a leader outlived the start of its replacement, so that its clock could matter."""
+    unplanned = (change for change in facts.leader_changes if not change.planned)
+    ends_ns = {(each.node, each.term): each.to_ns for each in facts.leaderships}
+    has_outlived = any(ends_ns[change.old.node, change.old.term] > change.onset_ns for change in unplanned)
+    return has_outlived or bool(facts.split_brain)
 
 
 def _caveats(facts: Facts) -> Iterator[Finding]:

@@ -582,7 +582,7 @@ class Clocks(_Clocks):
         r"""The nodes' clocks. A rate error affects timers and the wall clock; an offset only the wall clock.
 
         Args:
-            drift: rate error of all nodes, or {n1: 100ppm, clients: ...}
+            drift: a bound such as 1%, by which a leader's clock is slow and those of the other contenders and the servers are fast; or a distribution of rate errors; or {n1: -100ppm, clients: ...}
             offset: initial offset of all wall clocks, or {n1: -2s, ...}
             drift_model: how the rate error changes over time (default: constant)
             ntp: correction of the wall clocks (default: none)

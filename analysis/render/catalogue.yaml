@@ -649,6 +649,25 @@ failover-impossible:
   many: "In {runs:,} of {total:,} runs: {reason}"
   about: >-
     Too few sentinels were left to agree on a failover, or no remaining node was allowed or fit to take over.
+worst-case-drift:
+  severity: note
+  title: the worst case of clock drift
+  one: >-
+    The drift is the worst case for split brain: a leader's clock runs slow by that much, and those of the other
+    contenders and the servers run fast.
+  about: >-
+    One number for `clocks.drift` is a bound, like the `rate_bound` of a lease. A leader then gives up as late, and is
+    replaced as early, as that bound allows. Clients and stores keep true time. Fast clocks also shorten a failover, which is
+    no gain. For typical clocks, give a distribution or a value for each node.
+drift-untested:
+  severity: note
+  title: clock drift without a leader that is cut off
+  one: >-
+    The drift slows a leader's clock and speeds up the others, but no leader was cut off for long enough to show the
+    harm. Try the fault `partition: [leader, others]`.
+  about: >-
+    One number for `clocks.drift` is the worst case for split brain, which needs a leader that keeps running while it is
+    replaced. After a crash or a handover, the fast clocks of the others only shorten the failover.
 adverse-settings:
   severity: note
   title: the network, clocks or disks as a cause

@@ -104,6 +104,8 @@ def _is_redundant(finding: Finding, found: Sequence[Finding], runs: Runs) -> boo
     """Return whether a finding adds nothing to what the rest of a summary shows."""
     if finding.code == "same-term":
         return any(other.metric == VIOLATION_PREFIX + "election_safety" for other in found)
+    if finding.code == "drift-untested":
+        return any(other.code == "worst-case-drift" for other in found)
     if finding.code == "failover-impossible":  # only the most common reason is shown
         reasons = (other for other in found if other.code == finding.code)
         return finding is not max(reasons, key=lambda other: other.fields.get("runs", 1))

@@ -22,6 +22,7 @@ from leadersim._explain.injected import InjectedFault
 from leadersim._explain.step import ChainStep, chain_step
 from leadersim._explain.traffic import between
 from protocols.api import SECOND
+from sim.cluster.fault_model import ratio
 from sim.trace.cluster_state import State
 from sim.trace.records import ClockRead, Crashed, FaultStarted, Paused, Resumed, Started
 from sim.trace.wording import join_words
@@ -114,7 +115,11 @@ def tell_environment(
     latest = {record.node: record for record in details if isinstance(record, ClockRead)}
     readings = [reading for node, reading in latest.items() if node in nodes]
     for cause in causes:
-        if cause.setting in ("clocks.drift", "clocks.drift_model"):
+        if cause.setting == "clocks.drift" and (bound_ppb := facts.start.drift_bound_ppb):
+            # A reading would show the successor's clock as slow, although it was fast while it waited.
+            sentence = "a clock ran {bound} slow while its node was the leader, and otherwise {bound} fast"
+            steps = [chain_step(0, "chain-worst-case-drift", sentence, bound=ratio(bound_ppb))]
+        elif cause.setting in ("clocks.drift", "clocks.drift_model"):
             steps = [_tell_drift(reading) for reading in readings if reading.rate_ppm]
         elif cause.setting in ("clocks.offset", "clocks.ntp"):
             steps = [_tell_offset(reading) for reading in readings if reading.error_ns]

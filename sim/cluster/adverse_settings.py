@@ -48,12 +48,13 @@ def describe_adverse_settings(
 def _find_largest_drift_ppb(clocks: Clocks) -> int:
     model = clocks.drift_model
     rates_ppb = [
-        *map(_find_extreme, clocks.drift.values()),
+        clocks.drift.bound_ppb,
+        *map(_find_extreme, clocks.drift.by_node.values()),
         *(abs(piece.rate_ppb) for piece in model.piecewise),
     ]
     if model.random_walk is not None:
         rates_ppb.append(model.random_walk.limit_ppb)
-    return max(rates_ppb, default=0)
+    return max(rates_ppb)
 
 
 def _find_extreme(distribution: Distribution | None) -> int:

@@ -10,13 +10,15 @@ from sim.rng.sampling import Sampler
 from sim.rng.streams import Stream
 from sim.scenario.hardware import Ntp, RandomWalk
 from sim.scenario.model import Scenario
-from sim.trace.records import ClockRead
+from sim.trace.records import ClockChanged, ClockRead
 
 
 def start_background(world: World, scenario: Scenario) -> None:
     """Start the scenario's clock processes on all nodes, and its disk stalls on protocol nodes."""
     env, seed, clocks, stalling = world.kernel, world.seed, scenario.clocks, scenario.disk.stalls
     drift, ntp = clocks.drift_model, clocks.ntp
+    if clocks.drift.bound_ppb:
+        _apply_worst_drift(world, clocks.drift.bound_ppb)
     for name, node in world.nodes.items():
         if drift.random_walk is not None:
             env.task(walk(env, node.clock, seed.stream(f"{name} clock walk"), drift.random_walk))
@@ -35,6 +37,24 @@ def start_background(world: World, scenario: Scenario) -> None:
             gaps = Sampler(stalling.every, seed.key(f"{name} disk stall gaps"))
             durations = Sampler(stalling.length, seed.key(f"{name} disk stalls"))
             env.task(stalls(env, world.nodes[name].disk, gaps, durations))
+
+
+def _apply_worst_drift(world: World, bound_ppb: int) -> None:
+    """Slow a contender's clock while it considers itself leader, and speed up all others of the protocol.
+
+    A leader then gives up as late, and is replaced as early, as the bound allows. That is the case for which
+    `shorten_for_drift` computes its margin, and random rates would need many seeds to come near it.
+    """
+
+    def set_rate(name: str, rate_ppb: int) -> None:
+        clock = world.nodes[name].clock
+        clock.set_rate(rate_ppb)
+        world.trace.add_observation(ClockChanged(world.now, name, 0, clock.rate_ppb / 1000))
+
+    for name in world.roles:
+        set_rate(name, bound_ppb)
+    world.trace.listen("led", lambda name, term: set_rate(name, -bound_ppb))
+    world.trace.listen("followed", lambda name, reason: set_rate(name, bound_ppb))
 
 
 def _read_clocks(world: World, names: list[str]) -> None:

@@ -27,7 +27,7 @@ class Clock:
     """The monotonic clock and wall clock of one node. They survive its crashes."""
 
     __slots__ = (
-        "_frozen", "_kernel", "_local_base", "_slew_ppb", "_true_base", "_worst_error_ns",
+        "_frozen", "_kernel", "_local_base", "_override_ppb", "_slew_ppb", "_true_base", "_worst_error_ns",
         "has_stepped", "own_ppb", "rate_ppb", "timers", "wall_offset_ns", "worst_ppb",
     )  # fmt: skip
 
@@ -36,7 +36,8 @@ class Clock:
         self._true_base = 0
         self._local_base = 0
         self.rate_ppb = rate_ppb  # the effective rate error
-        self.own_ppb = rate_ppb  # the rate error without slewing or freezing
+        self.own_ppb = rate_ppb  # the rate error without slewing or faults
+        self._override_ppb: int | None = None
         self._slew_ppb = 0
         self._frozen = False
         self.wall_offset_ns = wall_offset_ns
@@ -67,12 +68,17 @@ class Clock:
         self.has_stepped = True
 
     def worst_error_ns(self) -> int:
-        """Return the largest absolute wall-clock error, sampled now and before each step."""
+        """Return the largest absolute wall-clock error, sampled now and before each step or new rate."""
         return max(self._worst_error_ns, abs(self.error_ns()))
 
     def set_rate(self, rate_ppb: int) -> None:
         """Set the oscillator's rate error. Running timers then fire earlier or later."""
         self.own_ppb = rate_ppb
+        self._change_rate()
+
+    def override_rate(self, rate_ppb: int | None) -> None:
+        """Use this rate error in place of the oscillator's, however that changes. None ends the override."""
+        self._override_ppb = rate_ppb
         self._change_rate()
 
     def slew(self, by_ppb: int) -> None:
@@ -91,9 +97,11 @@ class Clock:
         self._change_rate()
 
     def _change_rate(self) -> None:
-        rate_ppb = STOPPED_PPB if self._frozen else max(STOPPED_PPB, self.own_ppb + self._slew_ppb)
+        base_ppb = self.own_ppb if self._override_ppb is None else self._override_ppb
+        rate_ppb = STOPPED_PPB if self._frozen else max(STOPPED_PPB, base_ppb + self._slew_ppb)
         if rate_ppb == self.rate_ppb:
             return
+        self._worst_error_ns = self.worst_error_ns()
         left = [timer.local_left() for timer in self.timers]
         self._local_base = self.now()
         self._true_base = self._kernel._now

@@ -215,15 +215,15 @@ class ClockFault(Fault):
                 self._record(on, node, self.clock.step)
             elif self.clock.rate is not None:
                 set_rate = partial(self._set_rate, on, node)
-                on.replace(("rate", name), self.clock.rate, set_rate, default=clock.own_ppb)
+                on.replace(("rate", name), self.clock.rate, set_rate)
                 set_rate(self.clock.rate)
             else:
                 clock.freeze()
                 self._record(on, node)
                 on.hold(("frozen", name), partial(self._thaw, on, node))
 
-    def _set_rate(self, on: ActiveFault, node: Node, rate_ppb: int) -> None:
-        node.clock.set_rate(rate_ppb)
+    def _set_rate(self, on: ActiveFault, node: Node, rate_ppb: int | None) -> None:
+        node.clock.override_rate(rate_ppb)
         self._record(on, node)
 
     def _thaw(self, on: ActiveFault, node: Node) -> None:

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import dataclass, field
 from typing import Annotated, Final, Literal, Self
 
 from pydantic import Field, model_validator
 
 from protocols.api import RestartPolicy
-from sim.rng.distributions import Distribution
+from sim.rng.distributions import Constant, Distribution
 from sim.syntax import distributions, quantities
 from sim.syntax.base import (
     SHARED,
@@ -53,7 +54,36 @@ def _make_per_node_syntax(quantity: Quantity[int], schema_name: str) -> Syntax:
     return Syntax(read, build_schema)
 
 
-_Drifts = Annotated[Mapping[str, Distribution], _make_per_node_syntax(quantities.rate_error, "rateErrors")]
+_RATE_ERRORS = _make_per_node_syntax(quantities.rate_error, "rateErrors")
+
+
+@dataclass(frozen=True, slots=True)
+class Drift:
+    """Either a bound that is applied in the worst way for split brain, or the rate error of each node."""
+
+    bound_ppb: int = 0
+    by_node: Mapping[str, Distribution] = field(default_factory=dict)
+
+
+def _read_drift(written: object, context: Context) -> Drift:
+    """Read one number as a bound, since clocks that all drift alike would test nothing."""
+    rate = (
+        None if isinstance(written, Mapping) else distributions.read(written, quantities.rate_error, context)
+    )
+    if not isinstance(rate, Constant):
+        return Drift(by_node=_RATE_ERRORS.read(written, context))
+    if rate.value < 0:
+        raise ValueError(
+            f"found {written}, but one number is a bound in both directions; write "
+            f"`drift: {str(written).replace('-', '', 1)}`, which slows the leader's clock"
+        )
+    if -rate.value < quantities.rate_error.minimum:
+        raise ValueError(
+            f"found {written}, expected at most 99%, since the leader's clock is slow by this much"
+        )
+    return Drift(bound_ppb=rate.value)
+
+
 _Offsets = Annotated[Mapping[str, Distribution], _make_per_node_syntax(quantities.signed_duration, "offsets")]
 
 
@@ -113,8 +143,11 @@ class Ntp(Model):
 class Clocks(Model):
     """The nodes' clocks. A rate error affects timers and the wall clock; an offset only the wall clock."""
 
-    drift: _Drifts = Field(
-        "0ppm", validate_default=True, description="rate error of all nodes, or {n1: 100ppm, clients: ...}"
+    drift: Annotated[Drift, Syntax(_read_drift, _RATE_ERRORS.schema)] = Field(
+        "0ppm",
+        validate_default=True,
+        description="a bound such as 1%, by which a leader's clock is slow and those of the other contenders "
+        "and the servers are fast; or a distribution of rate errors; or {n1: -100ppm, clients: ...}",
     )
     offset: _Offsets = Field(
         "0s", validate_default=True, description="initial offset of all wall clocks, or {n1: -2s, ...}"
@@ -127,6 +160,16 @@ class Clocks(Model):
         )
     )
     ntp: Ntp | None = Field(None, description="correction of the wall clocks (default: none)")
+
+    @model_validator(mode="after")
+    def _check_drift_model(self) -> Self:
+        if self.drift.bound_ppb and (self.drift_model.random_walk or self.drift_model.piecewise):
+            text = (
+                "one number sets the rates for the whole run, and so does drift_model; remove drift_model, "
+                f"or give it a rate to start from with `drift: {{all: {self._as_written()['drift']}}}`"
+            )
+            raise validation_error([(("drift",), text)])
+        return self
 
 
 class Stalls(Model):

@@ -62,21 +62,21 @@ class Syntax:
     def __init__(
         self, read: Callable[[object, Any], object], schema: Callable[[], dict[str, object]], name: str = ""
     ) -> None:
-        self._read = read
-        self._schema = schema
+        self.read = read
+        self.schema = schema
         self._name = name
 
     def __get_pydantic_core_schema__(self, source: object, handler: GetCoreSchemaHandler) -> CoreSchema:
         """Return a core schema that calls the parser."""
         return core_schema.with_info_plain_validator_function(
-            lambda value, info: self._read(value, info.context)
+            lambda value, info: self.read(value, info.context)
         )
 
     def __get_pydantic_json_schema__(
         self, schema: CoreSchema, handler: GetJsonSchemaHandler
     ) -> dict[str, object]:
         """Return the JSON Schema, marked as shared if it has a name."""
-        return {SHARED: [self._name, self._schema()]} if self._name else self._schema()
+        return {SHARED: [self._name, self.schema()]} if self._name else self.schema()
 
 
 _WHOLE, _FLOAT = int.__floordiv__, int.__truediv__

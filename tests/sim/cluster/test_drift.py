@@ -9,7 +9,7 @@ import pytest
 
 from protocols.api import MS
 from sim.rng.distributions import Constant, Uniform
-from sim.scenario.hardware import DriftModel, Ntp, Piece, RandomWalk
+from sim.scenario.hardware import Drift, DriftModel, Ntp, Piece, RandomWalk
 from tests.support.world import S, World
 
 PPM = 1_000
@@ -31,7 +31,7 @@ def _ntp(mode: str, error: int = 0, every_ns: int = S) -> Ntp:
 def test_drift_and_offset_are_drawn_per_node_and_reported() -> None:
     """`drawn` says what the seed chose; another seed chooses otherwise."""
     drawn: dict[str, Any] = {
-        "drift": {"n1": Uniform(-100 * PPM, 100 * PPM)},
+        "drift": Drift(by_node={"n1": Uniform(-100 * PPM, 100 * PPM)}),
         "offset": dict.fromkeys(("n1", "n2"), Uniform(-5 * MS, 5 * MS)),
     }
     world, other = _world(**drawn), _world(2, **drawn)
@@ -90,7 +90,7 @@ def test_a_random_walk_goes_on_beneath_a_freeze() -> None:
 
 def _corrected(ntp: Ntp) -> World:
     """Return a world whose first clock drifts by 50 ppm and begins 100 ms ahead."""
-    return _world(drift={"n1": Constant(50 * PPM)}, offset={"n1": Constant(100 * MS)}, ntp=ntp)
+    return _world(drift=Drift(by_node={"n1": Constant(50 * PPM)}), offset={"n1": Constant(100 * MS)}, ntp=ntp)
 
 
 def test_ntp_steps_the_measured_error_away() -> None:

@@ -209,7 +209,7 @@ def test_frozen_clock_stops_and_resumes() -> None:
 
 def clock_rates(faults: list[dict[str, Any]], times_ms: tuple[int, ...]) -> list[int]:
     """Return the rate error of n1's clock at these times, in percent."""
-    cluster = world([{"every": "1h", **fault} for fault in faults], clocks={"drift": "1%"})
+    cluster = world([{"every": "1h", **fault} for fault in faults], clocks={"drift": {"all": "1%"}})
     return [at(cluster, time).nodes["n1"].clock.rate_ppb // 10_000_000 for time in times_ms]
 
 

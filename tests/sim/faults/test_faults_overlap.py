@@ -57,7 +57,7 @@ def state(cluster: Cluster) -> dict[str, Any]:
 @settings(max_examples=60)
 @given(overlapping(), st.integers(0, 1000))
 def test_world_is_whole_again_when_all_faults_are_over(faults: list[dict[str, Any]], seed: int) -> None:
-    parts: dict[str, Any] = {"clocks": {"drift": "1%"}, "disk": {"fsync": "1ms"}}
+    parts: dict[str, Any] = {"clocks": {"drift": {"all": "1%"}}, "disk": {"fsync": "1ms"}}
     cluster = world([*faults, {"at": "6500ms", "restart": "all"}, CRASH_OF_NOBODY], seed, **parts)
     before = state(at(cluster, 999))
     at(cluster, 6600)

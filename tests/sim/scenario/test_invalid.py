@@ -85,6 +85,9 @@ def test_bad_expectations(extra: str, expected: str) -> None:
         ),
         ("clocks: {drift: {n9: 5ppm}}", "clocks.drift.n9: found 'n9', expected one of the nodes n1..n5"),
         ("clocks: {drift: {n1: 5}}", "x.yaml:6:22: clocks.drift.n1: found 5 without a unit"),
+        ("clocks: {drift: -30%}", "write `drift: 30%`"),
+        ("clocks: {drift: 100%}", "clocks.drift: found 100%, expected at most 99%"),
+        ("clocks: {drift: 1%, drift_model: {piecewise: [{at: 1s, rate: 2%}]}}", "`drift: {all: 1%}`"),
         ("clocks: {drift_model: wander}", "clocks.drift_model: found 'wander', expected 'constant'"),
         ("clocks: {drift_model: {}}", "clocks.drift_model: expected either random_walk or piecewise"),
         (

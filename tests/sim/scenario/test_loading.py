@@ -50,7 +50,7 @@ def test_defaults() -> None:
     assert (small.schema_version, small.name, small.duration_ns, small.seed) == (2, "small", 30 * S, 1)
     assert small.network.changes() == {}
     assert LinkSpec() == LinkSpec(Constant(MS), Loss(0.0, 1.0), 0.0, 0.0, Constant(0), False, None, None)
-    assert small.clocks.drift == {f"n{i}": Constant(0) for i in range(1, 6)}
+    assert (small.clocks.drift.bound_ppb, small.clocks.drift.by_node) == (0, {})
     assert (small.clocks.drift_model.random_walk, small.clocks.drift_model.piecewise) == (None, ())
     assert (small.disk.write, small.disk.fsync, small.nodes.service_time) == (Constant(0),) * 3
     assert (small.workload, small.liveness, small.stop_when) == (None,) * 3
@@ -155,7 +155,7 @@ def test_clocks() -> None:
         "  ntp: {every: 64s}\n"
     ).clocks
 
-    assert clocks.drift == {
+    assert clocks.drift.by_node == {
         "n1": Uniform(-100_000, 100_000),
         **{f"n{i}": Constant(2000) for i in range(2, 6)},
     }
@@ -170,7 +170,7 @@ def test_clocks() -> None:
 
 def test_the_more_special_name_wins() -> None:
     """A node beats its role, and a role beats `all`, in whatever order they are written."""
-    drift = scenario("clocks: {drift: {n1: 3ppm, servers: 2ppm, all: 1ppm}}").clocks.drift
+    drift = scenario("clocks: {drift: {n1: 3ppm, servers: 2ppm, all: 1ppm}}").clocks.drift.by_node
 
     assert drift == {"n1": Constant(3000), **{f"n{i}": Constant(2000) for i in range(2, 6)}}
 

@@ -57,7 +57,7 @@ def test_names_change_nothing_in_a_run(protocol: str) -> None:
 
 
 def test_no_record_of_a_full_trace_has_a_default_name() -> None:
-    result = leadersim.run(with_names(STALE_WRITES | {"clocks": {"drift": "1ppm"}}), trace="full")
+    result = leadersim.run(with_names(STALE_WRITES | {"clocks": {"drift": {"all": "1ppm"}}}), trace="full")
     everything = [*map(as_dict, [*result.records, *result.details]), result.drawn]
 
     assert "host_" in result.violations[0].evidence

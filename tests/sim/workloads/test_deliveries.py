@@ -239,7 +239,9 @@ def test_a_clock_step_after_the_last_job_decides_no_limit() -> None:
 
 def test_configurations_at_a_slightly_slower_pace_are_no_outage() -> None:
     result = simulate(
-        {"name": "config-updates", "interval": "2min"}, duration="7min", clocks={"drift": "-1%"}
+        {"name": "config-updates", "interval": "2min"},
+        duration="7min",
+        clocks={"drift": {"all": "-1%", "clients": "-1%"}},
     )
 
     assert result.metrics["downtime"] == 0
