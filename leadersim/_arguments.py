@@ -260,6 +260,9 @@ def labelled(protocols: Sequence[tuple[str, Any]]) -> list[Choice]:
     An empty label stands for the name. If a name occurs twice, the settings that differ are added to it.
     """
     blocks = [_block(protocol) for _, protocol in protocols]
+    for _, protocol in protocols:
+        if isinstance(protocol, ProtocolSpec) and registry.get(protocol.name) is not protocol:
+            raise UserError(f"two different specs are named {protocol.name!r}; rename one of them")
     found = []
     for (label, _), block in zip(protocols, blocks, strict=True):
         if isinstance(block, str):

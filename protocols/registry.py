@@ -8,6 +8,7 @@ imported. A protocol's module is imported only when the protocol is requested.
 from __future__ import annotations
 
 import re
+import sys
 from collections.abc import Callable
 from difflib import get_close_matches
 from functools import cache
@@ -115,8 +116,8 @@ class UnknownProtocol(KeyError):
 def register(spec: ProtocolSpec, name: str = "") -> None:
     """Make a protocol available by name in this process. Registering the same spec again has no effect.
 
-    A protocol whose parameters are defined in a notebook or in the running script can be replaced, so that
-    a cell can be edited and run again.
+    A protocol can be replaced unless an imported module defines it, so that the cell of a notebook can be
+    edited and run again.
 
     Args:
         spec: The protocol.
@@ -133,7 +134,7 @@ def register(spec: ProtocolSpec, name: str = "") -> None:
     """
     name = name or spec.name
     earlier = _registered.get(name, spec)
-    if name in BUILT_IN or (earlier is not spec and earlier.parameters.__module__ != "__main__"):
+    if name in BUILT_IN or (earlier is not spec and find_target(name)):
         raise ValueError(f"a protocol named {name!r} is already registered")
     _registered[name] = spec
 
@@ -178,6 +179,16 @@ def names() -> list[str]:
         True
     """
     return sorted({*_registered, *BUILT_IN, *_entry_points()})
+
+
+def find_target(name: str) -> str:
+    """Return a `module:Attribute` from which another process can import a protocol, or "" if it has none."""
+    spec = get(name)
+    for module in sorted(sys.modules.keys() - {"__main__", "__mp_main__", "builtins"}):
+        for attribute, value in [*getattr(sys.modules[module], "__dict__", {}).items()]:
+            if value is spec:
+                return f"{module}:{attribute}"
+    return ""
 
 
 def is_hosted(name: str) -> bool:

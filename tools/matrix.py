@@ -28,6 +28,7 @@ from tests.support.paths import ROOT
 
 MINORS = ("3.11", "3.12", "3.13", "3.14")
 NOT_FOR_A_RUN = {
+    "cloudpickle",
     "filelock",
     "matplotlib",
     "pandas",

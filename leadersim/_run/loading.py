@@ -6,6 +6,7 @@ The scenario format belongs to a lower layer than the metrics, so this module is
 from __future__ import annotations
 
 import os
+import sys
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
@@ -58,7 +59,8 @@ def load(
     if isinstance(scenario, Mapping):
         return from_dict(scenario, overrides=changes, protocol=protocol, trusted=trusted)
     if isinstance(scenario, model.Scenario):
-        if isinstance(scenario, Scenario) and not changes and protocol is None and trusted is True:
+        is_unchanged = not changes and protocol is None and trusted is True
+        if isinstance(scenario, Scenario) and is_unchanged and _is_current(scenario):
             return scenario
         changed = from_dict(scenario.as_dict(), scenario.source, changes, protocol, trusted=trusted)
         if scenario._file is not None and protocol is None:  # `--protocol` would apply before the overrides
@@ -69,6 +71,15 @@ def load(
     loaded = build(Scenario, read_document(path, trust), trust, changes, protocol, METRICS)
     loaded._file = model.File(str(scenario), protocol, tuple(changes))
     return loaded
+
+
+def _is_current(scenario: Scenario) -> bool:
+    """Return False if a class that the scenario uses has been defined again, as by an edited cell."""
+    blocks = [block for block in (scenario.protocol, scenario.workload) if block]
+    if any(type(block.parameters) is not block.spec.parameters for block in blocks):
+        return False
+    kinds = [type(fault) for fault in scenario.faults]
+    return all(getattr(sys.modules.get(kind.__module__), kind.__name__, kind) is kind for kind in kinds)
 
 
 def notices_of(scenario: model.Scenario) -> tuple[Finding, ...]:

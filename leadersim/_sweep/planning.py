@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import pickle
 from collections.abc import Callable, Collection, Generator, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
@@ -36,7 +35,15 @@ from leadersim._sweep.pools import pool_for
 from leadersim._sweep.store import SweepStore, gaps
 from leadersim._sweep.tuning import as_candidate, fault_to_add
 from leadersim._sweep.user_code import UserCode, file_digest
-from leadersim._sweep.worker import ALL_METRICS, CODE, ChunkResult, Work, rows_of_seed, run_chunk
+from leadersim._sweep.worker import (
+    ALL_METRICS,
+    CODE,
+    ChunkResult,
+    Work,
+    make_payload,
+    rows_of_seed,
+    run_chunk,
+)
 from protocols.api import SECOND
 from sim.errors import UserError
 from sim.scenario import Scenario
@@ -250,7 +257,7 @@ def run_sweep(
         metrics: The metrics to compute. With a store, or by default, all metrics and tables are computed.
     """
     rows = partial(rows_of_seed, metrics=metrics if store is None else ALL_METRICS)
-    payloads = [pickle.dumps(configuration.scenario) for configuration in plan.configurations]
+    payloads = [make_payload(configuration.scenario) for configuration in plan.configurations]
 
     def work(span: Span) -> Work:
         return Work(payloads[span.configuration], plan.seeds[span.start : span.stop], rows)

@@ -22,7 +22,7 @@ import signal
 import sys
 import traceback
 from collections import deque
-from collections.abc import Callable, Generator, Iterable, Iterator
+from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from concurrent.futures import BrokenExecutor, CancelledError, Future, ProcessPoolExecutor, wait
 from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
@@ -34,6 +34,7 @@ from threading import Lock, Thread, local
 from types import ModuleType
 from typing import Any, Self, TypeVar
 
+from leadersim._sweep import definitions
 from leadersim._sweep.user_code import Bundle, UserCode
 from leadersim._sweep.worker import CODE, code_version
 from leadersim.errors import SweepLost
@@ -67,10 +68,14 @@ def pool_for(scheduler: str | None, jobs: int | None, work_s: float = math.inf, 
     workers = cores() if jobs is None else jobs
     if workers == 1 or work_s < SERIAL_S:
         return Pool()
-    if not (code := UserCode.of(uses)).is_importable:
-        logging.getLogger("leadersim").warning("using one core, because workers cannot import %s", _MOVE_IT)
+    code = UserCode.of(uses)
+    try:
+        packed = definitions.pack(code.defined)
+    except Exception as error:  # pickling may raise anything
+        message = "using one core, because your code uses a value that cannot be sent to other processes: %s"
+        logging.getLogger("leadersim").warning(message, one_line(error))
         return Pool()
-    return LocalPool(workers, code=code)
+    return LocalPool(workers, setup=[code.register, partial(definitions.unpack, packed)])
 
 
 class Pool:
@@ -186,25 +191,27 @@ class LocalPool(_Workers):
     Args:
         workers: The number of processes.
         low_priority: Whether they yield the processor to other processes, where the system allows that.
-        code: The user's code that the calls need.
+        setup: What each process calls first, to load the user's code.
     """
 
-    def __init__(self, workers: int, low_priority: bool = False, code: UserCode | None = None) -> None:
+    def __init__(
+        self, workers: int, low_priority: bool = False, setup: Sequence[Callable[[], None]] = ()
+    ) -> None:
         self.workers = min(workers, WINDOWS_WORKERS_MAX) if sys.platform == "win32" else workers
-        self._low_priority, self._code = low_priority, code or UserCode()
+        self._low_priority, self._setup = low_priority, setup
         self._executor = self._new()
 
     def _new(self) -> ProcessPoolExecutor:
         context = multiprocessing.get_context("spawn")
         with _starting_processes():  # the executor's queues start the resource tracker of multiprocessing
             return ProcessPoolExecutor(
-                self.workers, context, _prepare_worker, (self._low_priority, self._code)
+                self.workers, context, _prepare_worker, (self._low_priority, self._setup)
             )
 
     def call(self, function: Callable[[A], B], argument: A) -> Future[B]:
         """Call a picklable function in a worker process. This may start one."""
         try:
-            with _starting_processes(self._code.needs_main):
+            with _starting_processes():
                 return self._executor.submit(function, argument)
         except (OSError, EOFError) as error:  # the process was killed while it started
             raise BrokenExecutor(one_line(error)) from error
@@ -244,14 +251,10 @@ _starting = Lock()
 
 
 @contextmanager
-def _starting_processes(needs_main: bool = False) -> Iterator[None]:
+def _starting_processes() -> Iterator[None]:
     """Make the processes that `multiprocessing` starts in this block safe; then restore the caller's state.
 
     `multiprocessing` has no arguments for any of this: it reads process-wide state when it starts a child.
-
-    Args:
-        needs_main: Whether the children must import the caller's main module. Otherwise they do not,
-            because a script that starts a sweep at its top level would start it again in every worker.
     """
     util: Any = multiprocessing.util
     with _starting, ExitStack() as restore:
@@ -261,9 +264,12 @@ def _starting_processes(needs_main: bool = False) -> Iterator[None]:
         restore.callback(setattr, util, "_args_from_interpreter_flags", flags)
         util._args_from_interpreter_flags = lambda: [*flags(), "-P"]
 
-        if not needs_main:
-            restore.callback(sys.modules.__setitem__, "__main__", sys.modules["__main__"])
-            sys.modules["__main__"] = ModuleType("__main__")
+        # Children import the main module, so a script would start its sweep again in every worker.
+        # The stand-in has its classes, because the executor's threads meanwhile pickle calls that name them.
+        main, stand_in = sys.modules["__main__"], ModuleType("__main__")
+        vars(stand_in).update(vars(main), __spec__=None, __file__=None)
+        restore.callback(sys.modules.__setitem__, "__main__", main)
+        sys.modules["__main__"] = stand_in
 
         # Starting a child fixes the default start method, after which `set_start_method` would raise.
         if multiprocessing.get_start_method(allow_none=True) is None:
@@ -281,7 +287,7 @@ def _starting_processes(needs_main: bool = False) -> Iterator[None]:
         yield
 
 
-def _prepare_worker(low_priority: bool, code: UserCode) -> None:
+def _prepare_worker(low_priority: bool, setup: Sequence[Callable[[], None]]) -> None:
     """Leave Ctrl-C to the parent, and exit with it: a worker would wait for ever for one that was killed."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     gc.freeze()  # the imported modules live as long as the worker, so the collector need not visit them
@@ -295,7 +301,8 @@ def _prepare_worker(low_priority: bool, code: UserCode) -> None:
             os._exit(1)
 
     Thread(target=exit_with_parent, daemon=True).start()
-    code.register()
+    for step in setup:
+        step()
 
 
 def cores() -> int:
@@ -322,7 +329,7 @@ class DaskPool(_Workers):
 
     def __init__(self, scheduler: str, code: UserCode) -> None:
         self._option = f"--scheduler {scheduler}"
-        if code.needs_main or not code.is_importable:
+        if code.defined:
             raise UserError(f"{self._option}: the workers cannot be sent {_MOVE_IT}")
         with ExitStack() as stack:
             self._client = _connect(scheduler, stack)

@@ -9,7 +9,7 @@ from __future__ import annotations
 import ast
 import sys
 import sysconfig
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache, cached_property
@@ -19,7 +19,10 @@ from importlib.machinery import ModuleSpec, PathFinder
 from importlib.util import find_spec, resolve_name
 from pathlib import Path
 from typing import Any
+from uuid import uuid4  # noqa: TID251  it never affects a run
 
+from leadersim._sweep import definitions
+from leadersim._sweep.definitions import MAIN
 from protocols import registry
 from sim.errors import OURS, UserError, one_line
 from sim.syntax.trust import find_modules
@@ -27,7 +30,6 @@ from sim.untrusted.files import open_file
 
 DATA_BYTES_MAX = 1_000_000
 """Data files in the directory of a package are sent with it, up to this size each."""
-MAIN = "__main__"
 
 
 @dataclass(frozen=True)
@@ -36,37 +38,30 @@ class UserCode:
 
     Attributes:
         modules: The modules that it names, as in `mine:SPEC`.
-        registered: The `module:Attribute` of each protocol that it knows by a registered name, or "" if no
-            module has that protocol as an attribute.
+        registered: The `module:Attribute` of each protocol that it knows by a registered name.
         files: The data files that its runs read.
+        defined: The names of what no module has, because a notebook or the running script defines it.
     """
 
     modules: tuple[str, ...] = ()
     registered: tuple[tuple[str, str], ...] = ()
     files: tuple[Path, ...] = ()
+    defined: tuple[str, ...] = ()
 
     @classmethod
     def of(cls, uses: Any) -> UserCode:
         """Find the code of protocol names and scenario mappings. A `Path` among them is a data file."""
         values = [*leaves(uses)]
         words = {value for value in values if isinstance(value, str)}
-        registered = tuple(
-            (name, _target(name)) for name in _protocols(uses) if name not in registry.BUILT_IN
-        )
-        named = find_modules({*words, *(target for _, target in registered)}) & sys.modules.keys()
+        targets = {
+            name: registry.find_target(name) for name in _protocols(uses) if name not in registry.BUILT_IN
+        }
+        registered = tuple((name, target) for name, target in targets.items() if target)
+        defined = [name for name, target in targets.items() if not target]
+        defined += sorted(words & {f"{MAIN}:{name}" for name in vars(sys.modules[MAIN])})
+        named = find_modules({*words, *targets.values()}) & sys.modules.keys()
         files = sorted({value for value in values if isinstance(value, Path)})
-        return cls(tuple(sorted(named)), registered, tuple(files))
-
-    @property
-    def needs_main(self) -> bool:
-        """Whether some of it is defined in the running script or notebook."""
-        return MAIN in self.modules
-
-    @property
-    def is_importable(self) -> bool:
-        """Whether another process of this machine can import it, which it cannot from a notebook."""
-        has_main = not self.needs_main or hasattr(sys.modules[MAIN], "__file__")
-        return has_main and all(target for _, target in self.registered)
+        return cls(tuple(sorted(named)), registered, tuple(files), tuple(defined))
 
     def register(self) -> None:
         """Give the protocols their registered names in this process."""
@@ -76,10 +71,13 @@ class UserCode:
     @cached_property
     def bundle(self) -> Bundle:
         """The files of the modules, and of all modules that they import and that are not installed."""
+        return self._collect(self.modules)
+
+    def _collect(self, modules: Iterable[str]) -> Bundle:
         sources: dict[str, bytes] = {}
         libraries: set[str] = set()
         named = {module.partition(".")[0] for module in self.modules}
-        waiting, seen = [*self.modules], {"", MAIN}
+        waiting, seen = [*modules], {"", MAIN}
         while waiting:
             name = waiting.pop()
             top = name.partition(".")[0]
@@ -99,8 +97,15 @@ class UserCode:
 
     def fingerprints(self) -> dict[str, str]:
         """Return a hash of each source file and data file. They must not change before work is resumed."""
-        sources = sorted(self.bundle.sources.items())
-        return {name: _digest(text) for name, text in sources if name.endswith(".py")} | self.bundle.data
+        try:
+            description, used = definitions.describe(self.defined)
+        except Exception:  # pickling may raise anything; what cannot be compared counts as changed
+            description, used = uuid4().bytes, set()
+        bundle = self._collect([*self.modules, *sorted(used)])
+        texts = {name: text for name, text in sorted(bundle.sources.items()) if name.endswith(".py")}
+        if self.defined:
+            texts[f"the code of {', '.join(self.defined)}"] = description
+        return {name: _digest(text) for name, text in texts.items()} | bundle.data
 
 
 @dataclass(frozen=True)
@@ -157,16 +162,6 @@ def _protocols(uses: Any) -> list[str]:
 
 def _listed(uses: Any) -> list[Any]:
     return [*uses] if isinstance(uses, list | tuple) else [uses]
-
-
-def _target(name: str) -> str:
-    """Return a `module:Attribute` of a registered protocol, or "". The main module is the last resort."""
-    spec = registry.get(name)
-    for module in sorted(sys.modules, key=lambda module: (module.startswith("__"), module)):
-        for attribute, value in [*getattr(sys.modules[module], "__dict__", {}).items()]:
-            if value is spec:
-                return f"{module}:{attribute}"
-    return ""
 
 
 def _find(name: str) -> ModuleSpec | None:

@@ -90,6 +90,12 @@ def run_chunk(work: Work) -> ChunkResult:
     return ChunkResult(rows, ran, (now - first) / (ran - 1) if ran > 1 else first - begun)
 
 
+def make_payload(value: object) -> bytes:
+    """Pickle the payload of new work."""
+    _scenario.cache_clear()  # the same bytes may name a class that a notebook has since defined again
+    return pickle.dumps(value)
+
+
 @lru_cache(maxsize=8)
 def _scenario(payload: bytes) -> Scenario:
     """Unpickle a scenario. The cache returns the same object each time, so the engine's own caches hit."""

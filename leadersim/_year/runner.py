@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import json
 import os
-import pickle
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import asdict, replace
@@ -26,7 +25,7 @@ from leadersim._sweep.dispatch import Dispatch
 from leadersim._sweep.pools import Pool, pool_for
 from leadersim._sweep.store import LOCK, check_resumable, gaps
 from leadersim._sweep.user_code import UserCode
-from leadersim._sweep.worker import CODE, ChunkResult, Work
+from leadersim._sweep.worker import CODE, ChunkResult, Work, make_payload
 from leadersim._year.strata import Incidents, measure
 from sim.errors import UserError, one_line
 from sim.scenario import Scenario
@@ -88,7 +87,7 @@ class IncidentRunner:
         if type(self._pool) is Pool:
             work_s = self._seconds_per_run * sum(span.length for span in spans)
             self._pool = pool_for(self._scheduler, self._jobs, work_s, self._uses)
-        payload = pickle.dumps(incidents)
+        payload = make_payload(incidents)
 
         def work(span: Span) -> Work:
             numbers = [incidents.number(span.configuration, at) for at in range(span.start, span.stop)]

@@ -1,4 +1,4 @@
-"""Sweeps started from scripts, and which parts of the script their workers import."""
+"""Sweeps of a protocol, a workload and a fault that a script defines, as a notebook would."""
 
 from __future__ import annotations
 
@@ -11,57 +11,84 @@ import pytest
 
 from tests.support.paths import ROOT
 
-SCRIPT = """\
-import leadersim._sweep
-from protocols.raft import make_spec
-from protocols.raft.server import Raft
-from leadersim._sweep import sweep
+pytestmark = pytest.mark.slow
 
-print("imported", flush=True)
+CELL = """
+import dataclasses, os
+import leadersim, leadersim._sweep
+from leadersim.examples import lease
+from leadersim.faults import Fault, Targets
+from sim.workloads import external_store
+
 leadersim._sweep.pools.SERIAL_S = leadersim._sweep.planning.PROBE_S = 0  # so that workers start
-SCENARIO = {
-    "schema": 2, "name": "toy", "description": "The leader is killed.", "duration": "1s",
-    "protocol": {"name": "raft", "nodes": 3}, "faults": [{"at": "500ms", "crash": "leader"}],
-}
 
+def mark():
+    if "a" in {"a", "b", "c"}:  # the order of a set differs between processes
+        open(f"{os.getpid()}.pid", "w").close()
 
-class Mine(Raft):
+class Mine(lease.Contender):
+    def start(self):
+        mark()
+        super().start()
+
+@dataclasses.dataclass(frozen=True)
+class Settings(lease.SPEC.parameters):
     pass
 
+class Kill(Fault):
+    nodes: Targets
 
-SPEC = make_spec("mine", process=Mine)
+    def begin(self, on):
+        on.nodes[0].crash("killed")
+        yield on.env.timeout(1)
+
+roles = dataclasses.replace(lease.SPEC.roles[0], create=Mine), lease.SPEC.roles[1]
+leadersim.protocol.register(dataclasses.replace(lease.SPEC, name="mine", roles=roles, parameters=Settings))
+WORK = dataclasses.replace(external_store.SPEC, check=lambda parameters: ())
 """
-UNGUARDED = "print(len(sweep(SCENARIO, seeds=range(4), jobs=2).runs))\n"
-GUARDED = """\
-if __name__ == "__main__":
-    found = sweep(SCENARIO, seeds=range(4), jobs=2, protocols=["raft", "__main__:SPEC"])
-    print(len(found.runs), (found.runs.error == "").all())
+SCENARIO = """
+scenario = leadersim.Scenario(
+    duration="30s", protocol="mine", workload="__main__:WORK", faults=[Kill("leader", at="5s")]
+)
+def sweep(**arguments):
+    return leadersim.sweep(scenario, seeds=3, **arguments).runs
 """
+HARMLESS = CELL.replace('on.nodes[0].crash("killed")', "pass")
 
 
-def run(tmp_path: Path, end: str) -> subprocess.CompletedProcess[str]:
-    """Run the script with that end."""
-    path = tmp_path / "script.py"
-    path.write_text(SCRIPT + end)
+def run(folder: Path, script: str, name: str = "-") -> list[str]:
+    """Run a script from standard input or from a file, and return the lines that it prints."""
+    (folder / name).write_text(script, "utf-8")
     environment = {**os.environ, "PYTHONPATH": os.pathsep.join([str(ROOT), *sys.path])}
-    return subprocess.run(
-        [sys.executable, str(path)], env=environment, capture_output=True, text=True, timeout=120, check=False
+    done = subprocess.run(
+        [sys.executable, name], input=script, cwd=folder, env=environment, capture_output=True, text=True
     )
-
-
-@pytest.mark.slow
-def test_a_script_need_not_be_guarded(tmp_path: Path) -> None:
-    """A sweep at its top level does not begin anew in each worker, as multiprocessing would have it."""
-    done = run(tmp_path, UNGUARDED)
-
     assert (done.returncode, done.stderr) == (0, "")
-    assert done.stdout.split() == ["imported", "4"]
+    return done.stdout.splitlines()
 
 
-@pytest.mark.slow
-def test_a_script_may_define_the_protocol(tmp_path: Path) -> None:
-    """The workers import such a script under another name, so it needs the guard."""
-    done = run(tmp_path, GUARDED)
+def test_workers_run_the_code_of_a_script_without_running_the_script(tmp_path: Path) -> None:
+    end = "print('once'); runs = sweep(jobs=2); print(runs.equals(sweep(jobs=1)), *runs.leader_changes)"
 
-    assert (done.returncode, done.stderr) == (0, "")
-    assert done.stdout.splitlines()[-1].split() == ["8", "True"]
+    assert run(tmp_path, CELL + SCENARIO + end, "script.py") == ["once", "True 1 1 1"]
+    assert len([*tmp_path.glob("*.pid")]) > 1
+
+
+def test_an_existing_scenario_runs_the_edited_cell(tmp_path: Path) -> None:
+    """The first seed runs in the script's process, and the others in workers."""
+    before, after = (f"print(*sweep(jobs={jobs}).leader_changes)" for jobs in (1, 2))
+
+    assert run(tmp_path, CELL + SCENARIO + before + HARMLESS + after) == ["1 1 1", "0 0 0"]
+
+
+def test_a_sweep_is_resumed_after_a_restart_but_not_after_an_edit(tmp_path: Path) -> None:
+    resume = """
+try:
+    print(len(sweep(jobs=1, out="out", resume=True)))
+except leadersim.errors.UserError as error:
+    print(str(error).split()[-1])
+"""
+    run(tmp_path, CELL + SCENARIO + resume)
+    cells = ["\n" + CELL + SCENARIO, "", HARMLESS, CELL, "def mark(): pass", ""]
+
+    assert run(tmp_path, resume.join(cells)) == ["3", "3", "changed", "3", "changed"]

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import subprocess
 import sys
-from dataclasses import make_dataclass, replace
 from importlib.metadata import EntryPoint
 from typing import Any
 
@@ -58,7 +57,7 @@ def test_a_registered_protocol_is_found_and_listed_in_order() -> None:
 def test_a_name_belongs_to_one_protocol(name: str) -> None:
     """Registering a protocol under a built-in or registered name is an error."""
     if name == "mine":
-        register(make_spec(name))
+        register(SPEC, name)
 
     with pytest.raises(ValueError, match=f"a protocol named '{name}' is already registered"):
         register(make_spec(name))
@@ -66,9 +65,7 @@ def test_a_name_belongs_to_one_protocol(name: str) -> None:
 
 def test_a_protocol_of_a_notebook_can_be_replaced() -> None:
     """The cell that registers it is run again after each edit."""
-    parameters = make_dataclass("Settings", [], frozen=True)
-    parameters.__module__ = "__main__"
-    first, second = (replace(make_spec("mine"), parameters=parameters) for _ in range(2))
+    first, second = make_spec("mine"), make_spec("mine")
     register(first)
     register(second)
 

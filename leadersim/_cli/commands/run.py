@@ -408,7 +408,7 @@ class SingleRuns:
         with progress.hidden():
             if divergence is not None:
                 theirs = UserCode.of(scenario.written)
-                self.codes.append(Exit.FAIL if theirs.modules or theirs.registered else Exit.OUR_BUG)
+                self.codes.append(Exit.FAIL if theirs.modules or theirs.defined else Exit.OUR_BUG)
                 say(f"NOT DETERMINISTIC: {runs} diverge at record {divergence.index}")
                 say(f"  first:  {divergence.first or 'had ended'}")
                 say(f"  second: {divergence.second or 'had ended'}")

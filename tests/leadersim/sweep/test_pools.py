@@ -73,7 +73,7 @@ def test_map_gives_the_same_results_and_work_although_a_worker_dies(own: Path) -
             results = [*islice(pool.map(digest, ((seed, own / "died") for seed in count())), 4)]
         return results, run_limits.events() - before
 
-    assert first_four(LocalPool(1, code=UserCode.of("own"))) == first_four(Pool())
+    assert first_four(LocalPool(1, setup=[UserCode.of("own").register])) == first_four(Pool())
     assert (own / "died").exists()
 
 
@@ -129,13 +129,25 @@ def test_a_machine_without_a_library_or_a_data_file_is_refused(own: Path) -> Non
         bundle.install(own / "there")
 
 
-def test_a_protocol_that_no_module_has_stays_in_this_process(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Workers cannot import a protocol that is defined in a notebook."""
-    monkeypatch.setitem(registry._registered, "inline", replace(registry.get("bully"), name="inline"))
+def test_a_protocol_that_cannot_be_pickled_stays_in_this_process(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Nor can an edit be ruled out, so its fingerprint never matches."""
+    generator = (text for text in "ab")
+    spec = replace(registry.get("bully"), name="inline", check=lambda parameters: generator)
+    monkeypatch.setitem(registry._registered, "inline", spec)
 
+    assert UserCode.of("inline").fingerprints() != UserCode.of("inline").fingerprints()
     assert type(pool_for(None, 2, uses="inline")) is Pool
     with pytest.raises(UserError, match="a module of its own"):
         pool_for("tcp://127.0.0.1:9", None, uses="inline")
+
+
+def test_two_versions_of_a_protocol_cannot_share_a_name(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Both rows would run the second."""
+    monkeypatch.setattr(registry, "_registered", {})
+    versions = {name: replace(registry.get(name), name="mine") for name in ("raft", "bully")}
+
+    with pytest.raises(UserError, match="two different specs"):
+        leadersim.compare("leader-crash", versions)
 
 
 def test_a_sweep_is_not_resumed_after_the_protocol_was_edited(own: Path) -> None:

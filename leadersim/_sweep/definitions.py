@@ -1,0 +1,114 @@
+"""Code that no other process can import, because a notebook or the running script defines it.
+
+cloudpickle sends it by value, once, when a worker starts. The worker gives it the same names in its own
+`__main__`, so calls and results can refer to it by name. They must not carry it by value: loading a class
+in the process that defined it replaces its methods with copies, which no longer see an edited cell.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import pickle
+import sys
+from collections.abc import Iterable, Iterator
+from io import BytesIO
+from types import CodeType, FunctionType, ModuleType
+
+import cloudpickle
+
+from protocols import registry
+
+MAIN = "__main__"
+
+
+def pack(names: Iterable[str]) -> bytes:
+    """Return definitions and all that they use, for `unpack`.
+
+    Args:
+        names: Each is `__main__:Attribute`, or the name of a registered protocol.
+
+    Raises:
+        Exception: They use something that cannot be pickled, such as an open file.
+    """
+    definitions = _look_up(names)
+    scout = _Packer()
+    scout.pack(definitions)
+    return _Packer().pack(scout.used | definitions)
+
+
+def unpack(packed: bytes) -> None:
+    """Give the definitions their names in this process."""
+    for name, value in pickle.loads(packed).items():
+        if name.startswith(f"{MAIN}:"):
+            setattr(sys.modules[MAIN], name.removeprefix(f"{MAIN}:"), value)
+        else:
+            registry.register(value, name)
+
+
+def describe(names: Iterable[str]) -> tuple[bytes, set[str]]:
+    """Return bytes that change if the definitions are edited, and the names of the modules that they use."""
+    describer = _Describer()
+    return describer.pack(_look_up(names)), describer.modules
+
+
+def _look_up(names: Iterable[str]) -> dict[str, object]:
+    in_main = {f"{MAIN}:{name}": value for name, value in vars(sys.modules[MAIN]).items()}
+    return {name: in_main[name] if name in in_main else registry.get(name) for name in names}
+
+
+class _Packer(cloudpickle.Pickler):  # type: ignore[misc]
+    """A pickler that collects the classes and functions of `__main__` that it meets, in `used`."""
+
+    def __init__(self) -> None:
+        self._file = BytesIO()
+        super().__init__(self._file)
+        self.used: dict[str, object] = {}
+
+    def pack(self, value: object) -> bytes:
+        self.dump(value)
+        return self._file.getvalue()
+
+    def reducer_override(self, value: object) -> object:
+        if value is dataclasses.MISSING:  # a copy would look like the default of a field
+            return getattr, (dataclasses, "MISSING")
+        if isinstance(value, type | FunctionType) and vars(sys.modules[MAIN]).get(value.__name__) is value:
+            self.used[f"{MAIN}:{value.__name__}"] = value
+        return super().reducer_override(value)
+
+
+class _Describer(_Packer):
+    """A pickler that leaves out what differs between two executions of the same code, such as file names.
+
+    Its output cannot be loaded.
+    """
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.modules: set[str] = set()
+
+    def persistent_id(self, value: object) -> object:
+        if type(value) is str:  # whether two equal strings are one object is chance
+            return int.from_bytes(ascii(value).encode())
+        if isinstance(value, set | frozenset):
+            return sorted(value, key=repr)
+        if isinstance(value, CodeType):
+            return [value.co_code, value.co_exceptiontable, *value.co_consts, *value.co_names]
+        return None
+
+    def reducer_override(self, value: object) -> object:
+        if isinstance(value, ModuleType):
+            self.modules.add(value.__name__)
+        elif isinstance(value, type | FunctionType) and value.__module__:
+            self.modules.add(value.__module__)
+        reduced = super().reducer_override(value)
+        if isinstance(value, type) and reduced is not NotImplemented:
+            return str, (value.__name__,), [*value.__bases__, *_list_members(value)]
+        return reduced
+
+
+def _list_members(cls: type) -> Iterator[object]:
+    """Yield what the body of a class defines, without the caches that Python and pydantic add to it."""
+    for name, member in vars(cls).items():
+        has_fields = name in ("__dataclass_fields__", "__pydantic_fields__")
+        if has_fields or isinstance(member, FunctionType) or not name.startswith(("__", "_abc_")):
+            yield name, member
