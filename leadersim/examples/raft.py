@@ -155,9 +155,15 @@ class Server:
             self.host.follow("saw a higher term")
             self.heartbeat_timer.cancel()
             self.reset_election_timer()
-        self.state = "follower"
+        self.become_follower()
 
     # Followers ----------------------------------------------------------------------------------
+
+    def become_follower(self) -> None:
+        """Follow. A candidate gives up the votes that it has."""
+        if self.state == "candidate":
+            self.host.note("votes_counted", 0, len(self.servers))
+        self.state = "follower"
 
     def on_request_vote(self, candidate: NodeId, request: RequestVote) -> None:
         """Vote for the first candidate that asks in a term."""
@@ -172,7 +178,7 @@ class Server:
         """Follow the leader of the current term, and tell an old leader of the new term."""
         self.observe(heartbeat.term)
         if heartbeat.term == self.current_term:
-            self.state = "follower"
+            self.become_follower()
             self.reset_election_timer()
         else:
             self.host.send(leader, HeartbeatRejected(self.current_term))
@@ -195,6 +201,7 @@ class Server:
         self.observe(vote.term)
         if self.state == "candidate" and vote.term == self.current_term and vote.granted:
             self.votes.add(voter)
+            self.host.note("votes_counted", len(self.votes), len(self.servers))
             if len(self.votes) > len(self.servers) / 2:
                 self.become_leader()
 

@@ -14,8 +14,8 @@ export type Message = [
 ];
 /** A timeout, lease or session that counted down from `length` on the node's own clock. `holder` is '' for the node's own timer. */
 export type Countdown = [node: string, name: string, holder: string, from: number, to: number, length: number, hasFired: boolean];
-/** A new value of a node: its term as text, its condition, the rate of its clock, its commit index, or its vote in an open election. */
-export type Change = [node: string, what: 'term' | 'condition' | 'rate' | 'committed' | 'vote', at: number, value: string | number];
+/** A new value of a node: its term as text, its condition, the rate of its clock, its commit index, its vote in an open election, or the votes that it has counted. */
+export type Change = [node: string, what: 'term' | 'condition' | 'rate' | 'committed' | 'vote' | 'tally', at: number, value: string | number];
 export type Write = [resource: string, node: string, at: number, term: number, isAccepted: boolean, isStale: boolean];
 /** The contents of an excerpt (leadersim/_play/close_up.py). Static pages have only the messages. */
 export interface CloseUp { from?: number; messages: Message[]; terms?: Change[]; timers?: Countdown[] }
@@ -29,7 +29,7 @@ export interface Animation {
   /** Indices in `nodes` and `kinds`, in the order of sending. */
   messages: [source: number, target: number, kind: number, sent: number, arrived: number][];
   countdowns: Countdown[]; terms: Change[]; writes: Write[];
-  /** The votes and commit indices. */
+  /** The votes, tallies and commit indices. */
   changes: Change[];
 }
 

@@ -224,6 +224,9 @@ NOTES: dict[str, tuple[str, ...]] = {
     "campaigned": ("term",),  # became a candidate in that term
     "vote_granted": ("candidate", "term"),
     "vote_refused": ("candidate", "term", "reason"),
+    # A candidate now has this many votes, of that many voters. It reports 0 votes when it stops campaigning.
+    "votes_counted": ("votes", "voters"),
+    "pre_votes_counted": ("votes", "voters"),
     # An attempt to acquire the leadership under this token begins. Only without `ordered_terms`.
     "acquiring": ("token",),
     "leader_known": ("leader", "term"),  # first heard of that leader in that term

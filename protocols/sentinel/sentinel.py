@@ -290,11 +290,14 @@ class Sentinel:
         self._vote(favourite, self._failover_epoch, now)
         if self.leader and self.leader_epoch == self._failover_epoch:
             votes[self.leader] += 1
+        self.host.note("votes_counted", votes[self.host.id], self.parameters.sentinels)
         return votes[self.host.id] >= max(self.parameters.quorum, self.parameters.sentinels // 2 + 1)
 
     # The failover -------------------------------------------------------------------------------
 
     def _enter(self, state: FailoverState, now: int) -> None:
+        if self.state == "wait start":
+            self.host.note("votes_counted", 0, self.parameters.sentinels)
         self.state, self._state_changed = state, now
         if not state:
             self.promoted = None

@@ -74,6 +74,7 @@ class FastLeaderElection:
         send: Callable[[int, Notification], None],
         elected: Callable[[Vote], None],
     ) -> None:
+        self._host = host
         self.me = me
         self._voters = voters
         self._parameters = parameters
@@ -166,6 +167,7 @@ class FastLeaderElection:
 
     def _wait_or_finish(self) -> None:
         """Wait finalize_wait for a better vote if there is a quorum; otherwise wait for more votes."""
+        self._note_votes(self.proposal)
         if self._has_quorum(self.received, self.proposal):
             self._poll.cancel()
             self._final.set(self._parameters.finalize_wait)
@@ -183,4 +185,10 @@ class FastLeaderElection:
         self.looking = False
         self._poll.cancel()
         self._final.cancel()
+        self._note_votes(vote)
         self._elected(vote)
+
+    def _note_votes(self, vote: Vote) -> None:
+        """Report the votes for this server. It stops campaigning when it votes for another."""
+        votes = supporters(self.received.values(), vote) if vote.leader == self.me else 0
+        self._host.note("votes_counted", votes, self._voters)

@@ -93,10 +93,12 @@ def test_a_teacher_steps_through_an_election_with_the_keyboard(browser: Any, ser
     cluster.step_to("runs out")
     (candidate,) = cluster.nodes("candidate, term 2")
     cluster.step_to("“vote granted” from")
+    assert cluster.nodes("2 of 5 votes") == [candidate]  # with its own
     assert len(cluster.nodes(f"voted for {candidate}")) >= 1
     assert "vote granted" in page.locator(".cluster .label").all_text_contents()
-    cluster.step_to("becomes the leader")
+    cluster.step_to("becomes the leader with 3 of 5 votes")
     assert cluster.nodes("leader, term 2") == [candidate]
+    assert cluster.nodes("votes") == []
     page.get_by_role("button", name="Previous event").press("Enter")
     assert cluster.nodes("leader, term 2") == []
 

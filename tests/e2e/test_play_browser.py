@@ -144,6 +144,7 @@ def test_a_student_predicts_and_reads_the_code_with_the_keyboard(browser: Any, s
     press("Escape", "Tab", "ArrowDown", "Tab", "Enter")
     press("Tab", "Enter")  # Show the answer
     assert "You predicted: Collecting the votes" in feedback.inner_text()
+    assert page.get_by_role("heading", name="What takes most of the time").is_visible()
     press("Tab", "Tab", "Enter")  # Start over
     assert page.locator(".choices :checked").count() == 0
     press("Tab", "Space", "Tab", "Enter", "Tab", "Enter")

@@ -1,7 +1,8 @@
 """The data behind the moving view of the cluster: messages, countdowns, and what each node shows over time.
 
-It is all read from a full trace, so it needs nothing of a protocol but the names of its timers. The roles of
-the nodes are those of the lanes. `Animation` in page/src/drawing.ts describes the format; times are in µs.
+It is all read from a full trace, so it needs nothing of a protocol but its notes and the names of its timers.
+The roles of the nodes are those of the lanes. `Animation` in page/src/drawing.ts describes the format; times
+are in µs.
 """
 
 from __future__ import annotations
@@ -24,6 +25,7 @@ from sim.trace.records import (
     RunStarted,
     ServiceFollowed,
     ServiceLed,
+    Started,
     TimerFired,
     TimerSet,
     WriteJudged,
@@ -110,7 +112,7 @@ def animation(
         "messages": messages,
         "countdowns": countdowns(trace, from_us, to_us),
         "terms": terms(trace, from_us),
-        "changes": _since(from_us, _changes(trace)),
+        "changes": [*_since(from_us, _changes(trace)), *_since(from_us, _tallies(trace))],
         "writes": [
             [write.resource, write.node, write.at_ns // 1000, write.term, write.accepted, write.is_stale]
             for write in _writes(trace, from_us)
@@ -214,7 +216,7 @@ def _settings(trace: Sequence[Record]) -> Iterator[tuple[Record, _Key, int]]:
 
 
 class Change(NamedTuple):
-    """From `at_us` on, a node shows `value` as its "term", its "vote", or what it has "committed"."""
+    """From `at_us` on, `value` is a node's "term", "vote" or "tally", or what it has "committed"."""
 
     node: str
     what: str
@@ -268,6 +270,19 @@ def _changes(trace: Sequence[Record]) -> Iterator[Change]:
                 yield Change(record.node, "vote", at_us, record.values["candidate"])
             case Noted(note="leader_known" | "term_seen"):  # that election is over
                 yield Change(record.node, "vote", at_us, "")
+
+
+def _tallies(trace: Sequence[Record]) -> Iterator[Change]:
+    """Yield the votes that each candidate has counted. The winner keeps them for as long as it leads."""
+    for record in trace:
+        at_us = record.at_ns // 1000
+        match record:
+            case Noted(note="votes_counted", values={"votes": votes, "voters": voters}):
+                yield Change(record.node, "tally", at_us, f"{votes} of {voters} votes" if votes else "")
+            case Noted(note="pre_votes_counted", values={"votes": votes, "voters": voters}):
+                yield Change(record.node, "tally", at_us, f"{votes} of {voters} pre-votes" if votes else "")
+            case Noted(note="campaigned") | Started() | Followed() | ServiceFollowed():
+                yield Change(record.node, "tally", at_us, "")
 
 
 def _since(from_us: int, changes: Iterator[Change]) -> list[Change]:

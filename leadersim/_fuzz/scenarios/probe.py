@@ -119,15 +119,10 @@ def can_be_fenced(protocol: str, duration_ns: int) -> bool:
 
 Event = tuple[str, str]
 """A `when:` event and the name of its record or message class, or "" if it has none."""
-TRIGGERS = {
-    kind: event
-    for event, kind in EVENTS.items()
-    if event not in ("saved", "session_granted", "lease_observed", REQUEST_SENT)
-}
-"""The `when:` event for each kind of event of a run.
-
-"saving" also stands for "saved", and "received" for "session_granted" and "lease_observed".
-"""
+_REDUNDANT = ("saved", "session_granted", "lease_observed", "votes_counted", "pre_votes_counted")
+"""The events that need no trigger: "saving" stands for the first, and "received" for the others."""
+TRIGGERS = {kind: event for event, kind in EVENTS.items() if event not in (*_REDUNDANT, REQUEST_SENT)}
+"""The `when:` event for each kind of event of a run."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,4 +1,4 @@
-// One node at one time: its role, its term, its running timeout or lease, and for a store the writes that it took.
+// One node at one time: its role, its term, its votes, its running timeout or lease, and for a store the writes that it took.
 import { type Countdown, type Drawing, type Part, type Write, counted, hue, onHue } from '../drawing';
 import { fitting, shortened, textWidth } from '../layout';
 import type { Box } from './geometry';
@@ -34,6 +34,12 @@ export function stateOf(recording: Recording, node: string, at: number, showsLog
   if (known('vote') && state.role === 'follows' && condition !== 'paused') {
     state.lines[0] = known('vote') === node ? ['candidate'] : [`voted for ${known('vote')}`, 'has voted'];
     state.leadership = -1;
+  }
+  const tally = String(known('tally') ?? '');
+  if (tally && state.role !== 'leads' && state.role !== 'serves' && condition !== 'paused') {
+    // The lanes show no candidates among servers, nor during a pre-vote. If the timer's line no longer fits, its bar remains.
+    state.role = 'campaigns';
+    state.lines.splice(0, 1, ['candidate'], [tally, tally.replace(' of ', '/')]);
   }
   if (showsLog && committed) state.lines.push([`${committed} committed`]);
   if (countdown) state.left = left! / longest(recording, countdown);

@@ -158,7 +158,7 @@ export function countdownAt({ drawing, countdowns }: Recording, node: string, at
 /** Return what a step stops at, in order of time. Within one instant, causes come before their effects. */
 function eventsOf(recording: Recording): RunEvent[] {
   const { drawing, animation, flights } = recording;
-  const effects = [...faultEvents(drawing), ...roleEvents(drawing)], told = new Set(effects.map(({ at }) => at));
+  const effects = [...faultEvents(drawing), ...roleEvents(recording)], told = new Set(effects.map(({ at }) => at));
   const events: RunEvent[] = [
     ...flights.filter(({ isNew }) => isNew).map(({ source, target, label, outcome, arrived }) =>
       ({ at: arrived, text: outcome in LOSSES ? `“${label}” from ${source} to ${nameOf(target)} ${LOSSES[outcome]}` : `“${label}” from ${nameOf(source)} reaches ${nameOf(target)}` })),
@@ -208,7 +208,8 @@ function faultEvents({ links, changes }: Drawing): RunEvent[] {
   ];
 }
 
-function roleEvents({ parts, nodes, exits }: Drawing): RunEvent[] {
+function roleEvents(recording: Recording): RunEvent[] {
+  const { drawing: { parts, nodes, exits }, animation } = recording;
   return parts.flatMap(([lane, role, condition, leadership, at], i) => {
     const [, before, was, led] = parts[i - 1]?.[0] === lane ? parts[i - 1] : [lane, 'follows', '', -1];
     const texts: string[] = [];
@@ -217,8 +218,9 @@ function roleEvents({ parts, nodes, exits }: Drawing): RunEvent[] {
     if (was === 'down' && condition !== 'down') texts.push('restarts');
     if (condition === 'paused' && was !== 'paused') texts.push('is paused');
     if (was === 'paused' && condition !== 'paused' && condition !== 'down') texts.push('resumes');
-    if (role === 'leads' && (before !== 'leads' || led !== leadership)) texts.push('becomes the leader');
-    if (role === 'serves' && before !== 'serves') texts.push('becomes the leader of the servers');
+    const tally = at <= animation.to && valueAt(recording, nodes[lane], 'tally', at), withVotes = tally ? ` with ${tally}` : '';
+    if (role === 'leads' && (before !== 'leads' || led !== leadership)) texts.push(`becomes the leader${withVotes}`);
+    if (role === 'serves' && before !== 'serves') texts.push(`becomes the leader of the servers${withVotes}`);
     if (before === 'leads' && role !== 'leads' && role !== 'none') texts.push('stops leading');
     if (role === 'campaigns' && before !== 'campaigns') texts.push('becomes a candidate');
     return texts.length ? [{ at, text: `${nodes[lane]} ${texts.join(' and ')}` }] : [];

@@ -32,7 +32,7 @@ interface LessonProps {
   reveal: () => void;
 }
 
-/** The student predicts, watches, and reads the answer. The steps share one place, as high as the highest, so that the lanes do not shift. */
+/** The student predicts, watches, and reads the answer. The steps share one place below the question, as high as the highest, so that the lanes do not shift. */
 export function LessonText({ state: { start, setup, acted }, lesson, watching, reveal }: LessonProps) {
   const [prediction, predict] = useState(''), steps = useRef<HTMLDivElement>(null);
   const next = start.menu[start.menu.findIndex(({ name }) => name === start.name) + 1];
@@ -52,8 +52,8 @@ export function LessonText({ state: { start, setup, acted }, lesson, watching, r
         <div class="code">How to implement it: {lesson.code.map((file) => <Source key={file.path} {...file} />)}</div>
       </div>
       <div class="steps" ref={steps} aria-live="polite">
+        <h2 id="prompt">{lesson.prompt}</h2>
         <div {...shownIn('predict')}>
-          <h2 id="prompt">{lesson.prompt}</h2>
           <div class="choices" role="radiogroup" aria-labelledby="prompt">
             {Object.entries(lesson.choices).map(([key, text]) => (
               <label key={key}><input type="radio" name="prediction" checked={key === prediction} onChange={() => predict(key)} />{text}</label>
@@ -62,13 +62,12 @@ export function LessonText({ state: { start, setup, acted }, lesson, watching, r
           <p class="buttons"><button class="primary" onClick={act}>{lesson.action}</button><small>{!prediction && 'Predict first, if you like.'}</small></p>
         </div>
         <div {...shownIn('watch')}>
-          <h2>{lesson.prompt}</h2>
           {prediction && <p class="prediction">Your prediction: {lesson.choices[prediction]}</p>}
           <p>{lesson.watch}</p>
           <p class="buttons"><button class="primary" onClick={reveal}>Show the answer</button></p>
         </div>
         <div {...shownIn('answer')}>
-          <h2><span>Answer:</span> {lesson.choices[lesson.answer]}</h2>
+          <h3><span>Answer:</span> {lesson.choices[lesson.answer]}</h3>
           <p class="notice">{isChanged && <b>Before your own changes: </b>}{lesson.notice}</p>
           <p class="buttons">
             <button class="primary" onClick={() => visit(next?.name ?? start.free_play)}>{next ? 'Continue' : 'Go on to free play'}</button>

@@ -61,6 +61,42 @@ def test_every_follower_counts_down_and_one_timeout_starts_the_election() -> Non
     assert len(votes) == 4  # all but the crashed node
 
 
+def tallies(shown: dict[str, Any], at_us: int) -> list[str]:
+    """Return the votes that the nodes have at a time."""
+    latest = {node: value for node, what, at, value in shown["changes"] if what == "tally" and at <= at_us}
+    return [value for value in latest.values() if value]
+
+
+@pytest.mark.parametrize(
+    ("protocol", "in_the_minority"),
+    [
+        ({"name": "raft"}, "2 of 5 votes"),
+        ({"name": "raft", "pre_vote": True}, "2 of 5 pre-votes"),
+        ({"name": "leadersim.examples.raft:SPEC"}, "2 of 5 votes"),
+        ({"name": "zookeeper-ensemble"}, "2 of 5 votes"),
+    ],
+)
+def test_a_candidate_has_the_votes_of_its_side_until_it_follows(
+    protocol: dict[str, object], in_the_minority: str
+) -> None:
+    faults = [{"at": "0s", "partition": [["n1", "n2"], ["others"]], "for": "2s"}]
+    scenario = {"duration": "10s", "protocol": protocol | {"nodes": 5}, "faults": faults}
+    shown = whole(leadersim.run(scenario, trace="full"))
+
+    assert set(tallies(shown, 2 * S)) == {in_the_minority, "3 of 5 votes"}
+    assert tallies(shown, 10 * S) == ["3 of 5 votes"]
+
+
+def test_a_lone_sentinel_has_its_own_vote_until_it_gives_up() -> None:
+    """It misses the master after at most 2 s, and Redis ends an election after 10 s."""
+    protocol = {"name": "redis-sentinel", "quorum": 1, "down_after_milliseconds": "1s"}
+    faults = [{"at": "5s", "crash": ["leader", "s1", "s2"]}]
+    shown = whole(leadersim.run({"duration": "20s", "protocol": protocol, "faults": faults}, trace="full"))
+
+    assert tallies(shown, 10 * S) == ["1 of 3 votes"]
+    assert tallies(shown, 20 * S) == []
+
+
 def test_the_nodes_show_the_crash_and_the_outcome_of_the_election() -> None:
     result = leadersim.run("03-raft", trace="full", overrides={"faults": [{"at": "5s", "crash": "leader"}]})
     shown = whole(result)

@@ -192,7 +192,11 @@ def test_leaders_1_an_election_is_announced_at_once_and_again_when_idle() -> Non
         Sent("n1", AppendEntriesReply(1, True, 1, 0, 0)),
         TimerSet("heartbeat", 50 * MS),
     ]
-    assert notes(effects) == [("leader_known", "n1", 1), ("appended", 0, 0, (entry(1),))]
+    assert notes(effects) == [
+        ("votes_counted", 3, 5),
+        ("leader_known", "n1", 1),
+        ("appended", 0, 0, (entry(1),)),
+    ]
 
     for follower in ("n1", *PEERS):
         tell(raft, follower, AppendEntriesReply(1, True, 1, 0, 0))
