@@ -227,6 +227,8 @@ def _recovery(metrics: Metrics) -> Iterator[Finding]:
         yield Finding("recovery-overdue", fields, metric="recovery_timeouts", detail=_describe_waits(facts))
     first_ns, last = facts.first_leader_ns, facts.timeline.moments[-1]
     was_late = first_ns is not None and first_ns > facts.start.duration_ns
+    if facts.start.warm_up_ns and first_ns is not None and first_ns > 0:
+        yield Finding("warm-up-too-short", {"duration": first_ns / SECOND})
     if was_late or (is_down and first_ns is None):
         yield Finding("no-leader", metric="not_recovered" if is_down else "", detail=_describe_waits(facts))
         if facts.leaderships and not was_late:

@@ -502,12 +502,17 @@ def _level(details: Sequence[Record]) -> str:
 def tally_of(records: Sequence[Record], details: Sequence[Record]) -> OperationTally:
     """Compute the totals over the client commands in a trace, as the run itself would."""
     start, first_ns = get_start(records), next((r.at_ns for r in records if type(r) is Served), inf)
-    tally = OperationTally(start.client_timeout_ns, from_ns=first_ns, until_ns=start.duration_ns)
+    tally = OperationTally(
+        start.client_timeout_ns,
+        from_ns=first_ns,
+        until_ns=start.duration_ns,
+        has_warm_up=start.warm_up_ns > 0,
+    )
     operations = sorted((r for r in details if type(r) is Operation), key=attrgetter("at_ns"))
     for operation in operations:
         tally.on_invoked(operation.at_ns)
-        tally.attempts += operation.attempts
-        if operation.completed_at_ns >= 0:
+        tally.count_attempts(operation.at_ns, operation.attempts)
+        if not operation.is_pending:
             tally.on_completed(operation.at_ns, operation.completed_at_ns, operation.outcome)
     tally.finish(records[-1].at_ns)
     return tally

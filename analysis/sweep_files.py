@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     import pyarrow as pa
 
 FORMAT = "leadersim-sweep"
-VERSION = 11
+VERSION = 12
 DESCRIPTION = "sweep.json"
 DESCRIPTION_MAX = 1 << 28
 ROWS_MAX = 10_000_000

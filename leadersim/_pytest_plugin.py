@@ -33,7 +33,8 @@ if TYPE_CHECKING:
 SNIFFED = 1 << 20
 """The number of characters that are searched for scenario keys. No valid scenario is longer."""
 SCENARIO_KEYS = frozenset((
-    "schema", "name", "description", "duration", "seed", "protocol", "workload", "network", "clocks", "disk",
+    "schema", "name", "description", "warm_up", "duration", "seed", "protocol", "workload",
+    "network", "clocks", "disk",
     "initial", "nodes", "liveness", "faults", "stop_when", "stop_after_faults", "client_timeout", "tie_break",
     "title", "start", "names", "machines", "must_tolerate",
     "preconditions", "expect",

@@ -654,7 +654,7 @@ class Nodes(_Nodes):
 
         Args:
             service_time: time to handle one message
-            start: time at which each process of the protocol starts
+            start: delay before each process of the protocol starts
             restart: how a process that exits by itself is restarted: kubelet (after 1s, then with a back-off from 10s to 5min), systemd (after 100ms, at most 5 starts in 10s), never, or after a fixed delay (default: as the protocol is usually deployed)
         """
 
@@ -682,7 +682,7 @@ class Expect(dict[str, Any]):
             failover_time: longest time from the failure of a leader until a new leader was effective (seconds); a duration such as < 1s
             handover_time: longest time from a graceful stop or a leadership transfer until a new leader was effective (seconds); a duration such as < 1s
             acquire_time: longest time from the deliberate release of a lock to its next holder; this is not a leader change (seconds); a duration such as < 1s
-            startup_time: time from the start of the run to the first effective leader (seconds); a duration such as < 1s
+            startup_time: time from the start of the run, or of its warm-up, to the first effective leader (seconds); a duration such as < 1s
             outages: periods in which some client reached no effective leader, or was not served in time (count); an integer such as 0 or >= 1
             longest_outage: duration of the longest outage, whether or not the leader changed; 0 if there was none (seconds); a duration such as < 1s
             downtime: time in which the average client was not served, from the first effective leader to the duration (seconds); a duration such as < 1s
@@ -707,7 +707,7 @@ class Expect(dict[str, Any]):
         """
 
 class Scenario(_Scenario):
-    def __init__(self, *, schema: Literal[2] | None = None, name: str | None = None, title: str | None = None, description: str | None = None, start: str | None = None, duration: str, seed: int | None = None, protocol: Literal['bully', 'consul-cluster', 'consul-lock', 'lease', 'etcd-cluster', 'etcd', 'etcd-naive-blind-put', 'etcd-naive-key-per-node', 'hashicorp-raft', 'kubernetes', 'lock-server', 'nomad-cluster', 'patroni', 'raft', 'redis-sentinel', 'redlock', 'ring', 'shedlock', 'vault-cluster', 'zk-create-watch', 'zk-naive-create', 'zookeeper', 'zookeeper-ensemble'] | str | _Protocol | Mapping[str, Any], workload: Literal['external-store', 'database-primary', 'job-scheduler', 'distributed-lock', 'config-updates', 'rate-limiter'] | str | _Workload | Mapping[str, Any] | None = None, names: Mapping[str, Any] | None = None, machines: Sequence[Sequence[str]] | None = None, network: Network | Mapping[str, Any] | None = None, clocks: Clocks | Mapping[str, Any] | None = None, disk: Disk | Mapping[str, Any] | None = None, initial: Initial | Mapping[str, Any] | None = None, nodes: Nodes | Mapping[str, Any] | None = None, liveness: Liveness | Mapping[str, Any] | None = None, faults: Sequence[_Fault | Mapping[str, Any]] | None = None, stop_when: Trigger | Mapping[str, Any] | None = None, stop_after_faults: str | None = None, client_timeout: str | None = None, tie_break: Literal['fifo', 'seeded'] | None = None, must_tolerate: MustTolerate | Mapping[str, Any] | None = None, preconditions: Sequence[str] | None = None, expect: Expect | Literal['safety'] | Mapping[str, Any] | None = None) -> None:
+    def __init__(self, *, schema: Literal[2] | None = None, name: str | None = None, title: str | None = None, description: str | None = None, start: str | None = None, warm_up: Literal['auto'] | str | None = None, duration: str, seed: int | None = None, protocol: Literal['bully', 'consul-cluster', 'consul-lock', 'lease', 'etcd-cluster', 'etcd', 'etcd-naive-blind-put', 'etcd-naive-key-per-node', 'hashicorp-raft', 'kubernetes', 'lock-server', 'nomad-cluster', 'patroni', 'raft', 'redis-sentinel', 'redlock', 'ring', 'shedlock', 'vault-cluster', 'zk-create-watch', 'zk-naive-create', 'zookeeper', 'zookeeper-ensemble'] | str | _Protocol | Mapping[str, Any], workload: Literal['external-store', 'database-primary', 'job-scheduler', 'distributed-lock', 'config-updates', 'rate-limiter'] | str | _Workload | Mapping[str, Any] | None = None, names: Mapping[str, Any] | None = None, machines: Sequence[Sequence[str]] | None = None, network: Network | Mapping[str, Any] | None = None, clocks: Clocks | Mapping[str, Any] | None = None, disk: Disk | Mapping[str, Any] | None = None, initial: Initial | Mapping[str, Any] | None = None, nodes: Nodes | Mapping[str, Any] | None = None, liveness: Liveness | Mapping[str, Any] | None = None, faults: Sequence[_Fault | Mapping[str, Any]] | None = None, stop_when: Trigger | Mapping[str, Any] | None = None, stop_after_faults: str | None = None, client_timeout: str | None = None, tie_break: Literal['fifo', 'seeded'] | None = None, must_tolerate: MustTolerate | Mapping[str, Any] | None = None, preconditions: Sequence[str] | None = None, expect: Expect | Literal['safety'] | Mapping[str, Any] | None = None) -> None:
         r"""A cluster, the faults injected into it, and the expected outcome.
 
         Args:
@@ -716,6 +716,7 @@ class Scenario(_Scenario):
             title: a heading for results: one line of free text
             description: what happens in the scenario, and what it demonstrates
             start: time of day at which the run starts; allows times such as 14:01:20
+            warm_up: time to elect a first leader before 0s, from which faults, duration and availability count; auto suits it to the protocol's timeouts and the latency
             duration: simulated duration of the run
             seed: seed of all random choices in the run
             protocol: the election protocol: a name and its parameters

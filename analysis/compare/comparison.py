@@ -154,10 +154,10 @@ class Comparison(Displayed):
     @cached_property
     def _outlasts(self) -> bool:
         for summary in self.summaries:
-            startup, period = summary.values("startup_time"), summary.values("period_s")
+            ends = summary.values("period_end_s")
             for row in summary.rows("outages"):
                 # The period of the availability ends at `duration`.
-                if row["recovered"] and row["to_s"] > round(startup[row["seed"]] + period[row["seed"]], 9):
+                if row["recovered"] and row["to_s"] > ends[row["seed"]]:
                     return True
         return False
 

@@ -15,7 +15,8 @@ missing under that curve:
     availability = 1 - downtime / period
 
 The *period* begins with the first effective leader, because a cluster that is still starting has not failed.
-It ends at the scenario's `duration`, even if the run was extended to see the end of an outage.
+It ends at the scenario's `duration`, even if the run was extended to see the end of an outage. After a
+warm-up it begins at 0, with or without a leader, and so is the same for all protocols.
 
 This measures time and does not count requests, so a failover between two requests is not missed. A run
 without clients is available while it has an effective leader. During split brain, a client that reaches
@@ -56,10 +57,11 @@ class Availability:
 
 def measure_availability(timeline: Timeline, duration_ns: int) -> Availability:
     """Return the availability of a run whose scenario has this `duration`."""
-    to_ns = min(duration_ns, timeline.to_ns)  # the run may have been stopped early
+    to_ns = max(0, min(duration_ns, timeline.to_ns))  # the run may have been stopped early
     from_ns = find_first_leader_ns(timeline)
-    if from_ns is None or from_ns > to_ns:
-        from_ns = 0  # a cluster that never came up was down all the time
+    # A cluster that never came up was down all the time.
+    if timeline.has_warm_up or from_ns is None or from_ns > to_ns:
+        from_ns = 0
     return Availability(from_ns, to_ns, measure_downtime_ns(timeline, from_ns, to_ns))
 
 

@@ -28,7 +28,7 @@ class Facts:
     def __init__(self, run: Run) -> None:
         self.run = run
         self.start = get_start(run.records)
-        self.duration_ns: int = run.records[-1].at_ns  # including any extension of the run
+        self.duration_ns: int = run.records[-1].at_ns  # with any extension, and without the warm-up
         self._by_kind: defaultdict[type, list[Record]] = defaultdict(list)
         for record in run.records:
             self._by_kind[type(record)].append(record)
@@ -136,7 +136,11 @@ class Facts:
 
     @cached_property
     def leader_changes(self) -> list[LeaderChange]:
-        """The elections that replaced a leader, and the one that was still due at the end, if any."""
+        """The elections that replaced a leader after the warm-up, and one that was still due at the end."""
+        return [change for change in self._all_changes if change.to_ns >= 0]
+
+    @cached_property
+    def _all_changes(self) -> list[LeaderChange]:
         return list(find_leader_changes(self.run.records, self.timeline, self._history))
 
     @cached_property
@@ -153,7 +157,7 @@ class Facts:
     def split_brain(self) -> list[SplitBrain]:
         """The split-brain incidents."""
         writes = self.of(WriteJudged)
-        return find_split_brain(self.start, self.timeline, self._history, self.leader_changes, writes)
+        return find_split_brain(self.start, self.timeline, self._history, self._all_changes, writes)
 
     @cached_property
     def anomaly_totals(self) -> dict[str, int]:

@@ -153,7 +153,7 @@ class FaultHistory:
         return fault if fault and fault.category == "clock" else None
 
     def find_earliest_cause_ns(self, leader: str, from_ns: int, to_ns: int) -> int:
-        """Return when the first fault began that can explain a silence between two times, or 0 if none can.
+        """Return when the first fault began that can explain a silence between two times, or else `from_ns`.
 
         A wrong clock or a fault of the workload stops no message of the protocol, and a crash, pause or
         partition that is over was judged by its recorded effect. These count only for lack of another cause.
@@ -165,7 +165,7 @@ class FaultHistory:
         involved = {leader, *self._start.election_servers}
         direct = [span for span in likely if not span.start.targets or involved & set(span.start.targets)]
         causes = direct or silencing or spans
-        return causes[0].from_ns if causes else 0
+        return causes[0].from_ns if causes else from_ns
 
     def _select_in_effect(self, from_ns: int, to_ns: int) -> list[FaultSpan]:
         earliest_ns = from_ns - self._start.recovery_bound_ns if self._start.background_faults else 0

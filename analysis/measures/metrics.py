@@ -134,9 +134,10 @@ def acquire_time(facts: Facts) -> Measurement:
 
 @metric("startup_time", unit="seconds", censored=True)
 def startup_time(facts: Facts) -> Measurement:
-    """Time from the start of the run to the first effective leader."""
-    first_ns = facts.first_leader_ns
-    return Observed(facts.duration_ns / SECOND, censored=True) if first_ns is None else first_ns / SECOND
+    """Time from the start of the run, or of its warm-up, to the first effective leader."""
+    if facts.first_leader_ns is None:
+        return Observed((facts.duration_ns - facts.start.at_ns) / SECOND, censored=True)
+    return (facts.first_leader_ns - facts.start.at_ns) / SECOND
 
 
 # Availability ------------------------------------------------------------------------------------
@@ -152,7 +153,7 @@ def outages(facts: Facts) -> Value:
 def longest_outage(facts: Facts) -> Measurement:
     """Duration of the longest outage, whether or not the leader changed; 0 if there was none."""
     if facts.first_leader_ns is None:
-        return startup_time(facts)  # the whole run
+        return Observed(max(0, facts.duration_ns) / SECOND, censored=True)  # the whole run
     durations = (Observed(outage.duration_ns / SECOND, not outage.recovered) for outage in facts.outages)
     return longest_of(durations) or 0.0
 
@@ -161,10 +162,12 @@ def longest_outage(facts: Facts) -> Measurement:
 def downtime(facts: Facts) -> Value:
     """Time in which the average client was not served, from the first effective leader to the duration.
 
-    If no leader came by the scenario's duration, it is all of that.
+    If no leader came by the scenario's duration, it is all of that. After a warm-up it counts from 0s.
     """
-    if facts.first_leader_ns is None and facts.was_stopped:
+    if facts.first_leader_ns is None and facts.was_stopped and not facts.start.warm_up_ns:
         return None  # the cluster had no chance to start
+    if facts.duration_ns < 0:
+        return None  # the run ended in its warm-up
     return facts.availability.downtime_ns / SECOND
 
 
@@ -207,10 +210,10 @@ def recovery_timeouts(facts: Facts) -> Value:
 @metric("leadership_lost", unit="count")
 def leadership_lost(facts: Facts) -> Value:
     """Times that a leader lost its leadership, even if it regained it; releasing a lock does not count."""
-    ended = sum(leadership.ended_by != "end" for leadership in facts.leaderships)
+    ended = sum(leadership.ended_by != "end" and leadership.to_ns >= 0 for leadership in facts.leaderships)
     if facts.timeline.ends_in(facts.timeline.stale_leader):
         ended += 1  # it has lost its leadership, although it does not know yet
-    return ended - len(facts.timeline.releases)
+    return ended - sum(release.at_ns >= 0 for release in facts.timeline.releases)
 
 
 @metric("leader_changes", unit="count")
@@ -303,7 +306,7 @@ def failed_writes(facts: Facts) -> Value:
 @metric("messages_per_second", unit="per_second")
 def messages_per_second(facts: Facts) -> Value:
     """Messages sent per simulated second."""
-    return facts.run.costs.messages * SECOND / facts.duration_ns if facts.duration_ns else None
+    return facts.run.costs.messages * SECOND / facts.duration_ns if facts.duration_ns > 0 else None
 
 
 # Details: elections ------------------------------------------------------------------------------
@@ -338,9 +341,9 @@ def ends_in_split_brain(facts: Facts) -> Value:
 
 @metric("detail.early_faults", unit="count")
 def early_faults(facts: Facts) -> Value:
-    """Faults that started before the first effective leader, except those at 0s."""
+    """Faults that started before the first effective leader, except those at the very start."""
     first_ns = facts.first_leader_ns
-    starts = [fault.at_ns for fault in facts.of(FaultStarted) if fault.at_ns > 0]
+    starts = [fault.at_ns for fault in facts.of(FaultStarted) if fault.at_ns > facts.start.at_ns]
     return len(starts) if first_ns is None else sum(at_ns < first_ns for at_ns in starts)
 
 

@@ -3,13 +3,13 @@
 An *outage* is a period after the first effective leader in which some running client is not served, as
 `timeline` defines that. Failed requests and stalled writes that are less than the client timeout apart belong
 to one outage. If there was a leader throughout, a period of at most that timeout, and at most a second,
-only adds downtime.
+only adds downtime. After a warm-up, outages count from the time 0, even if there has been no leader yet.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import dropwhile
 from operator import attrgetter
@@ -18,7 +18,7 @@ from analysis.measures.availability import measure_downtime_by_reason, measure_d
 from analysis.measures.election_time import LeaderChange
 from analysis.measures.fault_history import FaultHistory, FaultSpan
 from analysis.measures.outage_reasons import OutageReason
-from analysis.measures.timeline import Interval, Timeline
+from analysis.measures.timeline import Interval, Moment, Timeline
 from protocols.api import SECOND
 from sim.trace.records import FaultStarted, RunStarted
 
@@ -107,9 +107,19 @@ class _UnservedPeriod:
     has_failures: bool = False
 
 
+def _select_measured(timeline: Timeline) -> Iterable[Moment]:
+    """Return the moments from the end of the warm-up, or else from the first effective leader."""
+    if not timeline.has_warm_up:
+        return dropwhile(lambda moment: not moment.effective, timeline.moments)
+    if timeline.to_ns < 0:
+        return []
+    first, *later = timeline.moments[timeline.index_at(0) :]
+    return [first._replace(at_ns=0), *later]
+
+
 def _find_unserved_periods(timeline: Timeline) -> list[_UnservedPeriod]:
     periods: list[_UnservedPeriod] = []
-    for moment in dropwhile(lambda moment: not moment.effective, timeline.moments):
+    for moment in _select_measured(timeline):
         is_open = bool(periods) and periods[-1].to_ns is None
         if moment.served < 1:
             if not is_open:

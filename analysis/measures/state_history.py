@@ -76,7 +76,7 @@ def state_spans(records: Sequence[Record]) -> list[StateSpan]:
     The state "partitioned" means that the node is cut off from the servers that it needs.
     """
     nodes = _Nodes(nodes_of(records), State(get_start(records)))
-    changes = {node: {0: now} for node, now in nodes.now.items()}  # the state and term, by their start
+    changes = {node: {records[0].at_ns: now} for node, now in nodes.now.items()}  # by their start
     for at_ns, simultaneous in instants(records):
         for node, now in nodes.after(simultaneous):
             changes[node][at_ns] = now

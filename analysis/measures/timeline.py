@@ -91,7 +91,7 @@ def build_timeline(records: Sequence[Record]) -> Timeline:
     for at_ns in sorted(records_at.keys() | replay.silent_changes_ns):
         # An instant is applied as a whole, because a state that begins and ends within it has no duration.
         has_changed = replay.advance(at_ns, records_at.get(at_ns, ()))
-        if has_changed or at_ns == 0:
+        if has_changed or not moments:
             moments.append(replay.observe(at_ns))
     return replay.finish(moments)
 
@@ -203,6 +203,11 @@ class Timeline:
     interruptions: list[Interruption]
     paused_leaders: tuple[str, ...]
     blocked_reason: str
+
+    @property
+    def has_warm_up(self) -> bool:
+        """Whether the run began before the time 0."""
+        return self.moments[0].at_ns < 0
 
     def index_at(self, at_ns: int) -> int:
         """Return the position in `moments` of the one that holds at a time."""

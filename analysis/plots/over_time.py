@@ -58,9 +58,11 @@ def availability_over_time(source: Source, by: By = None, ax: Axes | None = None
     runs, down = tables.runs(loaded).dropna(subset="availability"), tables.outages(loaded)
     led = runs[(runs["availability"] > 0) | (runs["outages"] > 0)]
     ended = down[down["recovered"]]
-    up = pd.concat([led.assign(at_s=led["startup_time"]), ended.assign(at_s=ended["to_s"])])
+    # A run is up when its period begins. After a warm-up, a wait for the first leader is an outage.
+    began_s = (led["period_end_s"] - led["period_s"]).round(9)
+    up = pd.concat([led.assign(at_s=began_s), ended.assign(at_s=ended["to_s"])])
     changes = pd.concat([up.assign(step=1), down.assign(at_s=down["from_s"], step=-1)])
-    runs = runs.assign(end_s=runs["period_s"].add(led["startup_time"], fill_value=0))
+    runs = runs.assign(end_s=runs["period_end_s"])
 
     def remark(rows: pd.DataFrame) -> str:
         harms = [

@@ -240,7 +240,7 @@ def start_of(sweeps: Sequence[Sweep]) -> int | None:
 
 def time_axis(ax: Axes, end_s: float, time_of_day_ns: int | None) -> None:
     """Set up the x axis, whose data are seconds since the start. A run with a `start` gets times of day."""
-    ax.set(xlim=(0, end_s or 1), xlabel="time (s)")
+    ax.set(xlim=(0, max(0, end_s) or 1), xlabel="time (s)")
     if time_of_day_ns is None:
         return
     step_ns = next(step for step in round_steps(on_clock=True) if step * MAX_CLOCK_TICKS >= end_s * SECOND)

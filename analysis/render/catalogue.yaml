@@ -218,7 +218,7 @@ startup-not-counted:
     is not counted.
   about: >-
     Availability is measured from the first effective leader on. The condition would have another outcome if the
-    wait for that leader counted as an outage. Let the faults strike later, or put a limit on `startup_time`.
+    wait for that leader counted as an outage. Add `warm_up: auto`, or put a limit on `startup_time`.
 downtime-unfinished:
   severity: inconclusive
   title: limits on an unfinished outage
@@ -480,13 +480,23 @@ first-leader-late:
   title: a late first leader
   one: >-
     The first leader served only after {duration:seconds}, too late for this scenario.
-    That time does not count as downtime.
+    That time does not count as downtime. Add `warm_up: auto`.
   many: >-
     In {runs:,} of {total:,} runs the first leader served too late for this scenario, after
-    up to {duration:seconds}. That time does not count as downtime.
+    up to {duration:seconds}. That time does not count as downtime. Add `warm_up: auto`.
   about: >-
     Availability is measured from the first effective leader on, and a fault that strikes earlier causes no
-    failover. Let the faults strike later, or lengthen the duration.
+    failover. With a warm-up, the first election takes place before the scenario's times begin to count.
+warm-up-too-short:
+  severity: warning
+  title: no leader after the warm-up
+  one: The first leader served only {duration:seconds} after the warm-up. That wait counts as downtime.
+  many: >-
+    In {runs:,} of {total:,} runs the first leader served only after the warm-up. That wait counts as downtime.
+  about: >-
+    A fault that strikes before there is a leader causes no failover. Set `warm_up` to `auto` or to a longer
+    duration. If `auto` is too short, the first election has failed several times, as when the timeout is too
+    short for the latency.
 ended-too-early:
   severity: warning
   title: an early end

@@ -71,6 +71,9 @@ def events_table(facts: Facts, limit: int | None, brief: bool = False) -> list[B
         for event in shown
     ]
     blocks: list[Block] = [Table([Column(kind="number"), Column(), Column()], rows)]
+    if shown[0].at_ns < 0:
+        end = format_instant(0, facts.start.time_of_day_ns)
+        blocks.append(Paragraph(f"The time before {end} is the warm-up.", minor=True))
     if len(shown) < len(found):
         text = f"These are the {len(shown)} most serious of {len(found):,} events."
         blocks.append(Paragraph(text if brief else f"{text} --verbose shows all.", minor=True))
@@ -258,7 +261,7 @@ def _programs(facts: Facts) -> Iterator[Event]:
         if record.restart_after_ns >= 0:
             restart = f"restarted after {format_duration(record.restart_after_ns)}"
         yield Event(record.at_ns, f"{record.node} exited", (record.reason, restart), 1)
-    first_led_ns = next((led.at_ns for led in facts.of(Led)), 0)
+    first_led_ns = next((led.at_ns for led in facts.of(Led)), facts.start.at_ns)
     for said in facts.of(Logged):
         if said.at_ns >= first_led_ns:  # how the first election went is of no interest if it succeeded
             what = f"{said.program} on {said.node} reported:"
@@ -272,7 +275,7 @@ def _harms(facts: Facts) -> Iterator[Event]:
         weight = inf if number < _ALIKE_MAX else incident.duration_ns
         yield Event(incident.from_ns, "split brain began", (effect,), weight)
     for lost in facts.of(AnomalyDetected):
-        if lost.anomaly == "updates_lost" and lost.since_ns >= 0:
+        if lost.anomaly == "updates_lost" and lost.since_ns != -1:
             effect = f"{format_count(lost.amount, 'write was', 'writes were')} lost"
             yield Event(
                 lost.since_ns, f"{lost.node} confirmed the first write that was later lost", (effect,), inf

@@ -146,8 +146,9 @@ def _find_untested_faults(
 def _unsuitable_duration(runs: Runs, are_all_random: bool) -> Iterator[Finding]:
     """Yield whether the first leader came too late for the faults, or the runs ended too early."""
     periods, early = runs.values("period_s"), runs.above_zero("detail.early_faults")
-    never = _find_seeds_never_served(runs)
-    startups = {seed: time for seed, time in runs.values("startup_time").items() if seed not in never}
+    # After a warm-up the wait for a leader is downtime, and the run has a finding of its own.
+    skipped = {*_find_seeds_never_served(runs), *runs.above_zero("warm_up_s")}
+    startups = {seed: time for seed, time in runs.values("startup_time").items() if seed not in skipped}
     slow = {seed: time for seed, time in startups.items() if time > periods[seed] / 2 > 0}
     if affected := slow | {seed: time for seed, time in startups.items() if seed in early}:
         # One run in twenty may be unlucky enough to have no leader yet when a fault strikes.
@@ -163,8 +164,9 @@ def _unsuitable_duration(runs: Runs, are_all_random: bool) -> Iterator[Finding]:
 
 
 def _find_seeds_never_served(runs: Runs) -> set[int]:
-    outages = runs.values("outages")
-    return {seed for seed, share in runs.values("availability").items() if not share and not outages[seed]}
+    outages, startups = runs.values("outages"), runs.values("startup_time")
+    unavailable = (seed for seed, share in runs.values("availability").items() if not share)
+    return {seed for seed in unavailable if not outages[seed] or seed not in startups}
 
 
 def _on_the_workload(runs: Runs, has_faults: bool) -> Iterator[Finding]:

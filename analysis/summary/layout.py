@@ -110,7 +110,9 @@ def _comparison_legend(summaries: Sequence[Runs]) -> Iterator[str]:
     periods = [period for summary in summaries for period in summary.values("period_s").values()]
     if periods:
         period = format_seconds(max(periods))
-        yield f"Downtime and availability are means over runs of up to {period}, from their first leader on."
+        is_warm = all(summary.above_zero("warm_up_s") for summary in summaries)
+        since = "after their warm-up" if is_warm else "from their first leader on"
+        yield f"Downtime and availability are means over runs of up to {period}, {since}."
         yield "Downtime adds up all outages of a run."
     yield from on_slow_requests(summaries)
     if any(summary.runs_with("split_brain_time") for summary in summaries):

@@ -39,6 +39,8 @@ def rows_of(metrics: Metrics, verdict: Verdict, names: Iterable[str], tables: It
         "start_s": None if start.time_of_day_ns is None else start.time_of_day_ns / 1e9,
         "timeout_s": start.client_timeout_ns / 1e9,
         "duration_s": facts.duration_ns / 1e9,
+        "warm_up_s": start.warm_up_ns / 1e9,
+        "period_end_s": facts.availability.to_ns / 1e9,
         **measure_clipping(facts)._asdict(),
     }
     for name in names:

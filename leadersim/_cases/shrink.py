@@ -52,6 +52,7 @@ BLOCKS = (
     "disk",
     "nodes",
     "tie_break",
+    "warm_up",
     "workload",
     "liveness",
     "stop_when",
@@ -157,7 +158,7 @@ class _ScenarioShrinker:
 
     def shorter(self, case: Case) -> Iterator[Case]:
         """Yield the case ending shortly after its failure, then much sooner. This is a shrink pass."""
-        end_ns = -(-self.at_ns * 101 // 100 // 1_000_000) * 1_000_000 + 5_000_000
+        end_ns = -(-max(0, self.at_ns) * 101 // 100 // 1_000_000) * 1_000_000 + 5_000_000
         if end_ns < duration(case["duration"]):
             yield {**without(case, ("liveness",)), "duration": write_duration(end_ns)}
             yield put(case, ("duration",), write_duration(end_ns))

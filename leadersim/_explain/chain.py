@@ -245,7 +245,9 @@ def _harm(facts: Facts, harm: Sequence[ChainStep], nodes: Sequence[str], culprit
     if involved:
         return _Incident(involved[-1].from_ns, at_ns, harm, nodes=nodes, culprit=culprit)
     # The harm may itself be an election, so the period begins after the one before it.
-    after_ns = max((each.from_ns + 1 for each in facts.leaderships if each.from_ns < at_ns), default=0)
+    after_ns = max(
+        (each.from_ns + 1 for each in facts.leaderships if each.from_ns < at_ns), default=facts.start.at_ns
+    )
     return _Incident(after_ns, at_ns, harm, nodes=nodes)
 
 

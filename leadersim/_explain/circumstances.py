@@ -111,21 +111,27 @@ def tell_environment(
     facts: Facts, causes: Iterable[InjectedFault], nodes: Collection[str], to_ns: int
 ) -> Iterator[ChainStep]:
     """Yield the settings among the `causes`. For clocks, yield the latest errors of `nodes` up to a time."""
-    details = between(facts.run.details, 0, to_ns)
+    details = between(facts.run.details, facts.start.at_ns, to_ns)
     latest = {record.node: record for record in details if isinstance(record, ClockRead)}
     readings = [reading for node, reading in latest.items() if node in nodes]
     for cause in causes:
         if cause.setting == "clocks.drift" and (bound_ppb := facts.start.drift_bound_ppb):
             # A reading would show the successor's clock as slow, although it was fast while it waited.
             sentence = "a clock ran {bound} slow while its node was the leader, and otherwise {bound} fast"
-            steps = [chain_step(0, "chain-worst-case-drift", sentence, bound=ratio(bound_ppb))]
+            steps = [
+                chain_step(facts.start.at_ns, "chain-worst-case-drift", sentence, bound=ratio(bound_ppb))
+            ]
         elif cause.setting in ("clocks.drift", "clocks.drift_model"):
             steps = [_tell_drift(reading) for reading in readings if reading.rate_ppm]
         elif cause.setting in ("clocks.offset", "clocks.ntp"):
             steps = [_tell_offset(reading) for reading in readings if reading.error_ns]
         elif cause.setting:
             sentence = "the whole run was subject to {name}"
-            steps = [chain_step(0, "chain-environment", sentence, name=cause.name, setting=cause.setting)]
+            steps = [
+                chain_step(
+                    facts.start.at_ns, "chain-environment", sentence, name=cause.name, setting=cause.setting
+                )
+            ]
         else:
             continue
         yield from (replace(step, position=-1) for step in steps)  # they precede the events of their instant
@@ -170,7 +176,7 @@ def _blocked_step(facts: Facts, from_ns: int, to_ns: int) -> ChainStep:
     start, state = facts.start, State(facts.start)
     down, lacks_quorum, is_cut, needs_quorum = set(start.election_servers), True, True, False
     down_without_cuts = []  # the servers that were down whenever all the others were connected
-    for at_ns, simultaneous in instants(between(facts.run.records, 0, to_ns - 1)):
+    for at_ns, simultaneous in instants(between(facts.run.records, facts.start.at_ns, to_ns - 1)):
         for record in simultaneous:
             state.apply(record)
         if at_ns >= from_ns:

@@ -14,6 +14,7 @@ from typing import Any
 from leadersim._explain.step import ChainStep, chain_step
 from leadersim._explain.traffic import Traffic, between
 from protocols.api import MS, SECOND
+from sim.engine.kernel import LONG_AGO_NS
 from sim.trace.records import Message, Saved, Synced, TimerFired
 
 MAX_HOPS = 6
@@ -52,7 +53,7 @@ def late_messages(traffic: Traffic, among: Collection[str], until_ns: int) -> It
     """Yield the last messages between these nodes that took unusually long, and what each had saved."""
     messages = [
         each
-        for each in between(traffic.delivered, 0, until_ns)
+        for each in between(traffic.delivered, LONG_AGO_NS, until_ns)
         if each.source in among and each.target in among and each.source != each.target
     ]
     if not messages:

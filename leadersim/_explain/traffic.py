@@ -10,6 +10,7 @@ from typing import TypeVar
 
 from protocols.api import Refused
 from protocols.common import tcp
+from sim.engine.kernel import LONG_AGO_NS
 from sim.trace.records import Message, Record, Saved, Synced, TimerFired, WriteJudged
 from sim.workloads.resource import StoreWrite
 
@@ -54,12 +55,12 @@ class Traffic:
 
     def last_save(self, node: str, before_ns: int) -> Saved | None:
         """Return the last record that a node saved before a time."""
-        earlier = reversed(between(self._local[node], 0, before_ns - 1))
+        earlier = reversed(between(self._local[node], LONG_AGO_NS, before_ns - 1))
         return next((record for record in earlier if isinstance(record, Saved)), None)
 
     def last_write(self, write: WriteJudged) -> Message | None:
         """Return the message that carried a write. It may have arrived earlier, and waited for the disk."""
-        received = between(self._received[write.resource], 0, write.at_ns)
+        received = between(self._received[write.resource], LONG_AGO_NS, write.at_ns)
         for each in reversed(received):  # the request of a hosted program
             origin = each.fields.get("origin")
             if each.source == write.node and isinstance(origin, dict) and origin.get("term") == write.term:

@@ -9,6 +9,7 @@ import re
 from collections import deque
 
 from leadersim._hosted.scheduler import program
+from sim.engine.kernel import LONG_AGO_NS
 from sim.workloads.hosted_writes import Origin, WriteChecker
 
 _HTTP_READS = b"GET", b"HEAD", b"OPTIONS"
@@ -25,7 +26,7 @@ class Origins:
         self._offset = 0  # in the first of `_unread`
         self.reports_changes = False  # if not, all that the server reads is taken for a write
         self._owes_reply = False  # to a write over HTTP
-        self._replied_ns = -1
+        self._replied_ns = LONG_AGO_NS
 
     def arrived(self, origin: Origin, data: bytes) -> None:
         """Note the bytes of one send."""

@@ -19,7 +19,7 @@ from sim.syntax.quantities import write_duration
 TRIALS = 10
 DEPOSED_MIN = 4
 """In how many of `TRIALS` runs a fault must depose the leader, to count as doing so often."""
-_CLUSTER = ("protocol", "names", "machines", "network", "clocks", "disk", "nodes")
+_CLUSTER = ("warm_up", "protocol", "names", "machines", "network", "clocks", "disk", "nodes")
 """The keys of a scenario that a trial keeps."""
 
 

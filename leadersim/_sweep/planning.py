@@ -124,6 +124,8 @@ def _check_tunable(scenarios: Sequence[str], goal: str) -> None:
 
 def _fixed_times(scenario: Scenario) -> Iterator[Finding]:
     """Yield a finding if a fault strikes at the same phase of the protocol's timers in every run."""
+    if scenario.warm_up == "auto" and not scenario.protocol.spec.schedule:
+        return  # its length varies, which shifts all timers but a schedule on the wall clock
     times = [fault.fixed_at for fault in scenario.faults if fault.fixed_at and fault.category in _SUDDEN]
     if times:
         ends = times[0], times[0] + min(times[0], 5 * SECOND)

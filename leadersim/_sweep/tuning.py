@@ -79,7 +79,9 @@ def fault_to_add(
     deposed = [leaders_deposed(each, fault, length_ns, TRIALS) for each in (short, long)]
     if deposed[0] - deposed[1] < DEPOSED_MIN:
         return
-    startups_s = [s for each in tuning.ranked for s in each.values("startup_time").values()]
+    startups_s = (
+        [] if short.warm_up else [s for each in tuning.ranked for s in each.values("startup_time").values()]
+    )
     added = _adding(short, fault, length_ns, round(max(startups_s, default=0) * SECOND))
     # Least downtime alone would still favour the short timeout, which also replaces a paused leader soonest.
     lost = {*untested.long.values("leadership_lost").values()}
@@ -124,7 +126,7 @@ def _adding(scenario: Scenario, fault: Mapping[str, str], length_ns: int, startu
         for index, entry in enumerate(faults)
         if "at" in entry
     }
-    times = {index: ends for index, ends in times.items() if ends[0] > startup_ns}
+    times = {index: ends for index, ends in times.items() if scenario.warm_up or ends[0] > startup_ns}
     earliest_ns = min((ends[0] for ends in times.values()), default=scenario.duration_ns)
     delay_ns = round_up(max(0, settled_ns - earliest_ns), SECOND)
     keys = {"at": _window([first_ns, first_ns + step_ns]), **fault, "for": write_duration(length_ns)}

@@ -10,17 +10,18 @@ from collections.abc import Callable
 from heapq import heappush
 from math import ceil
 
-from sim.engine.kernel import Kernel
+from sim.engine.kernel import LONG_AGO_NS, Kernel
 
 BILLION = 1_000_000_000
 STOPPED_PPB = -BILLION
 """The rate error of a frozen clock."""
 
 WALL_EPOCH_NS = 1_700_000_000 * BILLION
-"""The wall-clock time at the start of a run, before each node's offset is added."""
+"""The wall-clock time at the time 0 of a run, before each node's offset is added."""
 
 _NEVER = 1 << 62  # later than any run
-_OVERDUE = -2  # the deadline of a postponed timer
+_UNSET = LONG_AGO_NS  # the deadline of a timer that is not running
+_OVERDUE = _UNSET - 1  # the deadline of a postponed timer
 
 
 class Clock:
@@ -33,7 +34,7 @@ class Clock:
 
     def __init__(self, kernel: Kernel, rate_ppb: int = 0, wall_offset_ns: int = 0) -> None:
         self._kernel = kernel
-        self._true_base = 0
+        self._true_base = kernel.start_ns
         self._local_base = 0
         self.rate_ppb = rate_ppb  # the effective rate error
         self.own_ppb = rate_ppb  # the rate error without slewing or faults
@@ -55,7 +56,7 @@ class Clock:
 
     def wall(self) -> int:
         """Return the wall clock, in nanoseconds since 1970."""
-        return WALL_EPOCH_NS + self.wall_offset_ns + self.now()
+        return WALL_EPOCH_NS + self._kernel.start_ns + self.wall_offset_ns + self.now()
 
     def error_ns(self) -> int:
         """Return how far the wall clock is ahead of true time."""
@@ -127,7 +128,7 @@ class NodeTimer:
         self.divert: Callable[[NodeTimer], None] | None = None  # if set, called instead of the callback
         self._kernel = kernel
         self._clock = clock
-        self.deadline = -1  # the true time at which it fires; negative if it is not set
+        self.deadline = _UNSET  # the true time at which it fires
         self._entry = _NEVER  # the time of the live queue entry
         self._held = 0  # the remaining time while the clock is frozen
         clock.timers.append(self)
@@ -149,11 +150,11 @@ class NodeTimer:
 
     def cancel(self) -> None:
         """Stop the timer."""
-        self.deadline = -1
+        self.deadline = _UNSET
 
     def local_left(self) -> int | None:
         """Return the remaining local nanoseconds, or None if the timer is not set."""
-        if self.deadline < 0:
+        if self.deadline <= _UNSET:
             return None
         if self._clock.rate_ppb == STOPPED_PPB:
             return self._held
@@ -169,7 +170,7 @@ class NodeTimer:
         """Return whether the timer is marked as overdue, and clear the mark."""
         overdue = self.deadline == _OVERDUE
         if overdue:
-            self.deadline = -1
+            self.deadline = _UNSET
         return overdue
 
     def _due(self, entry: int) -> None:
@@ -178,12 +179,12 @@ class NodeTimer:
         self._entry = _NEVER
         deadline = self.deadline
         if deadline == entry:
-            self.deadline = -1
+            self.deadline = _UNSET
             if self.divert is None:
                 self.callback()
             else:
                 self.divert(self)
-        elif 0 <= deadline < _NEVER:
+        elif _UNSET < deadline < _NEVER:
             self._entry = deadline
             heappush(self._kernel.queue, (deadline, self._kernel.next_key(), self._due, deadline))
 
@@ -204,6 +205,6 @@ class TracedTimer(NodeTimer):
 
     def cancel(self) -> None:
         """Stop the timer, and report that if it was set."""
-        if self.deadline != -1:
+        if self.deadline != _UNSET:
             self.report(self.name, -1)
         super().cancel()

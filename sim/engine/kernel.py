@@ -35,6 +35,8 @@ Steps = Generator[Event, Any, Any]
 
 INSTANT_MAX = 1_000_000
 """The number of events at one instant that is treated as a busy loop."""
+LONG_AGO_NS = -(1 << 62)
+"""A time before any run. Neither 0 nor -1 is one, because a warm-up takes place at negative times."""
 KEY_SPACE = 1 << 61
 """The number of distinct tie-breaking keys."""
 
@@ -44,15 +46,16 @@ _PRIORITY_STEP = 1 << 62
 
 
 class Kernel(Environment):
-    """The clock and event queue of one simulation. Time starts at 0."""
+    """The clock and event queue of one simulation. Time starts at `start_ns`: 0, or earlier to warm up."""
 
     _now: int
     queue: list[tuple[int, int, Call, object]]
     next_key: Callable[[], int]
 
-    def __init__(self, next_key: Callable[[], int] | None = None) -> None:
+    def __init__(self, next_key: Callable[[], int] | None = None, start_ns: int = 0) -> None:
         """Create an empty queue. `next_key` must return distinct integers in [0, 2**62)."""
-        super().__init__(0)
+        super().__init__(start_ns)
+        self.start_ns = start_ns
         self.queue = self._queue = []  # type: ignore[assignment]
         self.next_key = next_key or count().__next__
         self.instant_max = INSTANT_MAX

@@ -151,41 +151,43 @@ class RunLimits:
             kernel.checks.append(check_time)
             kernel.check_every = min(kernel.check_every, _TIME_CHECK_EVENTS)
 
-    def limit_work(self, trace: Trace, duration_ns: int) -> None:
+    def limit_work(self, trace: Trace, end_ns: int) -> None:
         """End the run with a UserError once it is clear that it needs too many events or records."""
+        start_ns = trace.kernel.start_ns
+        duration_ns = end_ns - start_ns
 
         def kept() -> int:
             return len(trace.events) + len(trace.details or ())
 
         def check() -> None:
             if kept() > RECORDS_MAX:
-                expected = max(kept(), kept() * duration_ns // max(1, trace.now))
+                expected = max(kept(), kept() * duration_ns // max(1, trace.now - start_ns))
                 _refuse("keep", expected, "records", duration_ns)
             if self.events > EVENTS_MAX:
                 _refuse("need", self.events, "events", duration_ns)
 
         def extrapolate(_: object) -> None:
-            now_ns, events, records = trace.now, self.events - self._reserved, kept()
-            if events > _SAMPLE_EVENTS and events * duration_ns > EVENTS_MAX * now_ns:
-                _refuse("need", events * duration_ns // now_ns, "events", duration_ns)
-            if records > _SAMPLE_RECORDS and records * duration_ns > RECORDS_MAX * now_ns:
-                _refuse("keep", records * duration_ns // now_ns, "records", duration_ns)
+            elapsed_ns, events, records = trace.now - start_ns, self.events - self._reserved, kept()
+            if events > _SAMPLE_EVENTS and events * duration_ns > EVENTS_MAX * elapsed_ns:
+                _refuse("need", events * duration_ns // elapsed_ns, "events", duration_ns)
+            if records > _SAMPLE_RECORDS and records * duration_ns > RECORDS_MAX * elapsed_ns:
+                _refuse("keep", records * duration_ns // elapsed_ns, "records", duration_ns)
             schedule(_double_past_next_event(trace.kernel))
 
         def schedule(time_ns: int) -> None:
-            if time_ns < duration_ns:  # a fixed key leaves the keys of other events unchanged
+            if time_ns < end_ns:  # a fixed key leaves the keys of other events unchanged
                 heappush(trace.kernel.queue, (time_ns, _BEFORE_ALL, extrapolate, None))
 
         trace.kernel.checks.append(check)
-        schedule(_FIRST_NS)
+        schedule(start_ns + _FIRST_NS)
 
 
 def _double_past_next_event(kernel: Kernel) -> int:
-    """Return the present time, doubled until an event precedes it. Before that, no count can change."""
-    time_ns = 2 * kernel._now
-    while kernel.queue and time_ns <= kernel.queue[0][0]:
-        time_ns *= 2
-    return time_ns
+    """Return the time after doubling the elapsed time until an event precedes it, and changes a count."""
+    elapsed_ns = 2 * (kernel._now - kernel.start_ns)
+    while kernel.queue and kernel.start_ns + elapsed_ns <= kernel.queue[0][0]:
+        elapsed_ns *= 2
+    return kernel.start_ns + elapsed_ns
 
 
 def _refuse(verb: str, expected: int, what: str, duration_ns: int) -> None:

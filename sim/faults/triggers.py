@@ -159,7 +159,7 @@ class Trigger(Model):
     # At run time --------------------------------------------------------------------------------
 
     def watch(self, world: World, stream: Stream, callback: Callable[[str, Request | None], None]) -> None:
-        """Call `callback(node, request)` whenever the trigger fires.
+        """Call `callback(node, request)` whenever the trigger fires. It ignores the warm-up.
 
         Args:
             world: The running simulation.
@@ -175,7 +175,7 @@ class Trigger(Model):
                 callback(node, request)
 
         def on_event(node: str, *values: Any) -> None:
-            if not self._matches(node, values, world, stream):
+            if world.now < 0 or not self._matches(node, values, world, stream):
                 return
             if self.lasting is None:
                 count(node, values[0] if self.event == REQUEST_SENT else None)

@@ -216,7 +216,7 @@ class Nodes(Model):
         "0s", validate_default=True, description="time to handle one message"
     )
     start: DurationDistribution = Field(
-        "0s", validate_default=True, description="time at which each process of the protocol starts"
+        "0s", validate_default=True, description="delay before each process of the protocol starts"
     )
     restart: Annotated[RestartPolicy, Syntax(_read_restart, _build_restart_schema)] | None = Field(
         None,

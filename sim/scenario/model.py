@@ -22,7 +22,7 @@ from sim.syntax.base import SHARED, Context, Duration, Model, PositiveDuration, 
 from sim.syntax.links import Network
 from sim.syntax.quantities import write_duration
 from sim.syntax.selectors import TriggerTargets
-from sim.syntax.times import Start, Time
+from sim.syntax.times import Start, Time, WarmUpLength
 from sim.syntax.yaml_document import to_yaml
 from sim.trace.expectation import MetricInfo
 
@@ -119,7 +119,8 @@ class Scenario(Model):
         title: A heading in free text, or "" if there is none.
         description: What happens in the scenario, and what it demonstrates.
         start_ns: The time of day at which a run starts, in nanoseconds since midnight, or None.
-        duration_ns: The simulated duration of a run.
+        warm_up: How long the cluster runs before the time 0, in nanoseconds, or "auto".
+        duration_ns: The simulated duration of a run, without the warm-up.
         seed: The default seed.
         protocol: The protocol's `name` and `parameters`.
         workload: The workload's `name` and `parameters`, or None.
@@ -173,6 +174,12 @@ class Scenario(Model):
     description: str = Field("", description="what happens in the scenario, and what it demonstrates")
     start_ns: Start | None = Field(
         None, alias="start", description="time of day at which the run starts; allows times such as 14:01:20"
+    )
+    warm_up: WarmUpLength = Field(
+        "0s",
+        validate_default=True,
+        description="time to elect a first leader before 0s, from which faults, duration and availability "
+        "count; auto suits it to the protocol's timeouts and the latency",
     )
     duration_ns: PositiveDuration = Field(alias="duration", description="simulated duration of the run")
     seed: Annotated[int, Field(ge=0, lt=SEED_MAX + 1)] = Field(

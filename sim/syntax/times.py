@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from typing import Annotated
+from typing import Annotated, Literal
 
 from protocols.api import SECOND
 from sim.syntax.base import Context
@@ -109,6 +109,18 @@ def _read_start(written: object, context: Context) -> int:
     return context.start_ns
 
 
+def _read_warm_up(written: object, _: Context) -> int | Literal["auto"]:
+    if written == "auto":
+        return "auto"
+    if str(written)[:1].isdigit():
+        return duration(written)
+    raise ValueError(f"found {describe(written)}, expected auto or a duration such as 10s")
+
+
+def _build_warm_up_schema() -> dict[str, object]:
+    return {"anyOf": [{"enum": ["auto"]}, {"type": "string", "pattern": duration.pattern}]}
+
+
 def _build_start_schema() -> dict[str, object]:
     return {"type": "string", "pattern": f"^{_TIME_OF_DAY}$", "description": _EXPECTED}
 
@@ -120,5 +132,7 @@ def _build_time_schema() -> dict[str, object]:
 
 Start = Annotated[int, Syntax(_read_start, _build_start_schema, "timeOfDay")]
 """The time of day at which a run starts, in nanoseconds since midnight."""
+WarmUpLength = Annotated[int | Literal["auto"], Syntax(_read_warm_up, _build_warm_up_schema)]
+"""How long the processes run before the time 0, in nanoseconds, or "auto"."""
 Time = Annotated[int, Syntax(read_time, _build_time_schema, "time")]
 """A point in time, in nanoseconds since the start of the run."""

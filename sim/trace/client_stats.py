@@ -32,6 +32,7 @@ class OperationTally:
     An operation is *good* if it succeeded within `client_timeout_ns`. Operations invoked after
     `until_ns` are not counted, so that the totals do not depend on how long a run is extended.
     Those invoked before `from_ns`, when the first leader was ready, are `early`. They have no latency.
+    If the run `has_warm_up`, those invoked in it are not counted, and none of the others is early.
     `lost_later` is the number of lost writes that were confirmed after `until_ns`, and so are not counted.
     """
 
@@ -47,21 +48,22 @@ class OperationTally:
     lost_later: int = 0
     from_ns: float = field(default=0, compare=False)
     until_ns: float = field(default=inf, compare=False)
+    has_warm_up: bool = field(default=False, compare=False)
     _pending: Counter[int] = field(default_factory=Counter, compare=False)  # by the time of invocation
 
     def on_invoked(self, at_ns: int) -> None:
         """Register an operation."""
-        if at_ns <= self.until_ns:
+        if 0 <= at_ns <= self.until_ns:
             self._pending[at_ns] = self._pending.get(at_ns, 0) + 1
 
     def on_completed(self, invoked_ns: int, at_ns: int, outcome: str) -> None:
         """Count the end of an operation, with the outcome "ok", "fail" or "info"."""
-        if invoked_ns > self.until_ns:
+        if not 0 <= invoked_ns <= self.until_ns:
             return
         if others := self._pending.pop(invoked_ns) - 1:
             self._pending[invoked_ns] = others
         latency = at_ns - invoked_ns
-        good, is_early = 0, invoked_ns < self.from_ns
+        good, is_early = 0, invoked_ns < self.from_ns and not self.has_warm_up
         if outcome == "ok":
             self.ok += 1
             if not is_early:
@@ -76,6 +78,11 @@ class OperationTally:
         if is_early:
             self.early += 1
             self.early_good += good
+
+    def count_attempts(self, invoked_ns: int, attempts: int) -> None:
+        """Add the attempts of an operation, unless it belongs to the warm-up."""
+        if invoked_ns >= 0:
+            self.attempts += attempts
 
     def finish(self, at_ns: int) -> None:
         """End the run. Operations pending for longer than the client timeout count as `info`."""

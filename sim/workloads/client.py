@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, TypeVar
 
 from protocols.api import MS, Handler, Host, NodeId, Refused, Reply, Request, parameter
-from sim.engine.kernel import Event, Steps
+from sim.engine.kernel import LONG_AGO_NS, Event, Steps
 from sim.errors import UserError
 from sim.rng.distributions import Constant, Exponential
 from sim.rng.sampling import Sampler
@@ -265,7 +265,7 @@ class RetryingClient:
         now: int = self._kernel._now
         self.failures.on_ended(command.serial, now, outcome == "ok")
         world.tally.on_completed(command.invoked_at, now, outcome)
-        world.tally.attempts += command.attempts
+        world.tally.count_attempts(command.invoked_at, command.attempts)
         if world.trace.details is not None:
             self._record(command, now, outcome, value, node, term)
 
@@ -331,7 +331,7 @@ class StickyClient(OpenLoopClient):
     """
 
     _leader: NodeId | None = None
-    _confirmed_ns = 0  # when `_leader` was last known to lead
+    _confirmed_ns = LONG_AGO_NS  # when `_leader` was last known to lead
 
     def start(self) -> None:
         """Schedule the first command, and wait for the first leader."""

@@ -193,7 +193,7 @@ class ConfigurationChecker(AnomalyChecker):
     def __init__(self, world: World, parameters: Parameters) -> None:
         super().__init__(world, SPEC.anomalies)
         self._publishers: dict[int, tuple[NodeId, int]] = {}
-        self._newest_at = dict.fromkeys(name_subscribers(parameters), (0, 0))  # (number, arrival time)
+        self._newest_at = dict.fromkeys(name_subscribers(parameters), (0, world.now))  # (number, arrival)
         self._interval_ns, self._work_ns = parameters.interval, parameters.work
         steady_delay_ns = parameters.interval // 2  # a whole interval would also excuse a lost push
         self._deliveries = {

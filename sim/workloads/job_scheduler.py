@@ -76,6 +76,7 @@ class JobScheduler(Application):
         self._parameters = parameters
         self._tick = self.host.timer("next job", self._check)
         self._next_job = 0
+        self._start_ns = world.kernel.start_ns
 
     def start(self, term: int) -> None:
         """Ask which job ran last."""
@@ -92,7 +93,7 @@ class JobScheduler(Application):
         clock_ns, last_job = self._read_clock_ns(), reply.result
         if last_job is None:
             # A real schedule has no beginning for which a clock that is behind would have to wait.
-            last_job = min(0, clock_ns // self._parameters.interval)
+            last_job = min(self._start_ns, clock_ns) // self._parameters.interval
         last_skipped = (clock_ns - self._parameters.catch_up) // self._parameters.interval
         self._next_job = max(last_job, last_skipped) + 1
         self._schedule_next()
@@ -181,6 +182,8 @@ class ScheduleChecker(AnomalyChecker):
             # The leader awaits the reply, and then opens connections for the jobs that were due before it.
             connected_ns = self.world.now + 3 * self._round_trip_ns
             self._first_job = connected_ns // self._parameters.interval + 1
+            if self.world.scenario.warm_up:  # its end, and not the first leader, starts the measurement
+                self._first_job = 1
             self._deliveries.expect(connected_ns + self._parameters.interval + self._parameters.work)
         super().on_read(term)
 

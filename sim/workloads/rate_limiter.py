@@ -189,8 +189,8 @@ class WindowChecker(AnomalyChecker):
         self._parameters = parameters
         self._admissions: list[Decision] = []  # those that the backend has served
         self._refusals: list[Decision] = []
-        self._last_admitted_ns = 0
-        self._served_ns = deque([0], maxlen=parameters.limit)  # when the latest reached the backend
+        self._last_admitted_ns = world.now
+        self._served_ns = deque([world.now], maxlen=parameters.limit)  # when the latest reached the backend
         self._deliveries = Deliveries(world, RESOURCE, parameters.window)
 
     def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: bool) -> None:
@@ -218,7 +218,8 @@ class WindowChecker(AnomalyChecker):
     def close(self) -> None:
         """Judge the decisions. That must wait until now, since admissions reach the backend in any order."""
         limit, window_ns = self._parameters.limit, self._parameters.window
-        for at_ns, _, node, term in find_excess(self._replay(self._admissions), limit, window_ns):
+        start_ns = self.world.kernel.start_ns
+        for at_ns, _, node, term in find_excess(self._replay(self._admissions), limit, window_ns, start_ns):
             detail = f"more than {limit} in one window"
             self.count("admitted_over_limit", RESOURCE, node, term, detail, since_ns=at_ns)
         # Requests that were admitted just before the end of the run are still on their way to the backend.

@@ -17,7 +17,8 @@ class SkippedRuns(AnomalyChecker):
     """Counts each scheduled run that no node began, whatever the reason, as a missed job.
 
     Nodes follow their own wall clocks, so a leadership counts for the run that is nearest in true time. Runs
-    before the first leadership are not counted, just as the first election is not downtime.
+    before the first leadership are not counted, just as the first election is not downtime. After a warm-up,
+    all runs from its end are counted.
     """
 
     def __init__(self, world: World, interval_ns: int) -> None:
@@ -34,7 +35,7 @@ class SkippedRuns(AnomalyChecker):
         """Count the runs that were due within the duration, except one that may still be taking the lock."""
         world = self.world
         end_ns = min(world.scenario.duration_ns, world.now - world.scenario.client_timeout_ns)
-        first = min(self._begun, default=0)
+        first = 0 if world.scenario.warm_up else min(self._begun, default=0)
         for due_ns in range(first * self._interval_ns, end_ns, self._interval_ns):
             run = due_ns // self._interval_ns
             if run not in self._begun:

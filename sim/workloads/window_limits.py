@@ -39,7 +39,9 @@ class _Window(NamedTuple):
     full_at: int
 
 
-def find_excess(admissions: Iterable[Decision], limit: int, window_ns: int) -> list[Decision]:
+def find_excess(
+    admissions: Iterable[Decision], limit: int, window_ns: int, start_ns: int = 0
+) -> list[Decision]:
     """Return each admission that raised the number of those that no single limiter could have made.
 
     This is dynamic programming over the positions of the windows. The candidates are grouped by their cost,
@@ -47,9 +49,9 @@ def find_excess(admissions: Iterable[Decision], limit: int, window_ns: int) -> l
     """
     shortest_ns = window_ns - round(window_ns * RATE_TOLERANCE)
     candidates: defaultdict[int, deque[_Window]] = defaultdict(deque)
-    candidates[0].append(_Window(-window_ns, limit))
+    candidates[0].append(_Window(start_ns - window_ns, limit))
     excess: list[Decision] = []
-    previous_ns = 0
+    previous_ns = start_ns
     for index, admission in enumerate(admissions):
         earliest_ns = inf  # a new window of a higher cost is of use only if it starts earlier
         overflowing: dict[int, _Window] = {}

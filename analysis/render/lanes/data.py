@@ -10,7 +10,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from operator import attrgetter
 from typing import Any, Literal, Protocol
 
@@ -72,7 +72,7 @@ def leadership_numbers(led: Sequence[Leadership]) -> dict[tuple[str, int], int]:
 
 
 def parts(records: Sequence[Record]) -> list[LaneSegment]:
-    """Return the segments of all contenders and servers, node by node and in time order.
+    """Return the segments of all contenders and servers, node by node and in time order from 0.
 
     A follower belongs to the last leader that it heard of, until it campaigns, leads or crashes.
     """
@@ -96,7 +96,7 @@ def parts(records: Sequence[Record]) -> list[LaneSegment]:
         segments += _split(
             LaneSegment(span.node, role, condition, leadership, span.from_ns, span.to_ns), known
         )
-    return segments
+    return [replace(part, from_ns=max(0, part.from_ns)) for part in segments if part.to_ns > 0]
 
 
 _ROLES: dict[str, tuple[Role, Condition]] = {
@@ -252,7 +252,7 @@ def build_drawing(metrics: Metrics) -> dict[str, Any]:
     lane = {node: place for place, node in enumerate(nodes)}
     judged = [record for record in facts.of(WriteJudged) if record.node in lane]
     return {
-        "end": _us(end_ns(records)),
+        "end": max(1, _us(end_ns(records))),
         "time_of_day": None if start.time_of_day_ns is None else _us(start.time_of_day_ns),
         "digest": facts.run.digest,
         "nodes": nodes,
@@ -312,7 +312,8 @@ _CONDITIONS: dict[type, Condition] = {Started: "", Resumed: "", Crashed: "down",
 
 
 def _us(at_ns: int) -> int:
-    return at_ns // 1000
+    """Return a position on the time axis. What happened in the warm-up is drawn at its left edge."""
+    return max(0, at_ns) // 1000
 
 
 class Period(Protocol):
@@ -383,7 +384,8 @@ STALE = "The first stale write"
 def _excerpts(facts: Facts) -> Iterator[tuple[str, int, tuple[int, int, int], str]]:
     """Yield (node, term, (at, from, to), title) for each election and the first stale write.
 
-    An election's excerpt runs from the winner's candidacy until it is ready, plus a margin.
+    An election's excerpt runs from the winner's candidacy until it is ready, plus a margin. The warm-up
+    is not drawn, and so has none.
     """
     # Each of these keeps the earliest time of a leadership.
     campaigned = {(record.node, record.term): record.at_ns for record in reversed(facts.of(Campaigned))}
@@ -393,11 +395,13 @@ def _excerpts(facts: Facts) -> Iterator[tuple[str, int, tuple[int, int, int], st
     }
     for node, term in leadership_numbers(facts.leaderships):
         at_ns = elected[node, term]
+        if at_ns < 0:
+            continue
         from_ns = max(campaigned.get((node, term), at_ns - NEAR_NS), at_ns - FAR_NS)
         to_ns = min(served.get((node, term), at_ns + NEAR_NS), at_ns + FAR_NS)
         margin_ns = max(2_000_000, (to_ns - from_ns) // 8)
         yield node, term, (at_ns, max(0, from_ns - margin_ns), to_ns + margin_ns), f"How {node} was elected"
-    stale = next(iter(facts.stale_writes), None)
+    stale = next((write for write in facts.stale_writes if write.at_ns >= 0), None)
     if stale is not None and (stale.node, stale.term) in elected:
         since, to = max(0, stale.at_ns - NEAR_NS // 2), stale.at_ns + NEAR_NS // 3
         yield stale.node, stale.term, (stale.at_ns, since, to), STALE

@@ -87,7 +87,8 @@ def _violation_excerpts(
         from_us = min(before_us, default=at_us)
         margin_us = max(2000, (at_us - from_us) // 8)
         lane = next((lanes.index(node) for node in violation.nodes if node in lanes), 0)
-        yield lane, at_us, max(0, from_us - margin_us), at_us + margin_us, f"Violation of {name}", NOBODY
+        from_us = max(run.records[0].at_ns // 1000, from_us - margin_us)
+        yield lane, max(0, at_us), from_us, at_us + margin_us, f"Violation of {name}", NOBODY
 
 
 def _between(details: Sequence[Record], from_us: int, to_us: int) -> list[Record]:

@@ -75,11 +75,11 @@ class Scale:
     @classmethod
     def of(cls, records: Sequence[Record], columns: int) -> Scale:
         """Return the scale that covers a whole run, up to the time at which it actually ended."""
-        return cls(end_ns(records), columns, get_start(records).time_of_day_ns)
+        return cls(max(0, end_ns(records)), columns, get_start(records).time_of_day_ns)
 
     def column(self, at_ns: int) -> int:
-        """Return the column of a time. The end of the run falls into the last column."""
-        return min(self.columns - 1, at_ns * self.columns // max(1, self.end_ns))
+        """Return the column of a time. The end of the run falls into the last, and a warm-up the first."""
+        return min(self.columns - 1, max(0, at_ns) * self.columns // max(1, self.end_ns))
 
 
 def lanes(records: Sequence[Record], scale: Scale) -> dict[str, list[Cell]]:

@@ -18,9 +18,9 @@ class Contact:
 
     __slots__ = ("long_silence_ns", "sent_ns", "silences")
 
-    def __init__(self, long_silence_ns: int) -> None:
+    def __init__(self, long_silence_ns: int, start_ns: int = 0) -> None:
         self.long_silence_ns = long_silence_ns
-        self.sent_ns = 0
+        self.sent_ns = start_ns
         self.silences: deque[tuple[int, int]] = deque()
 
     def end_silence(self, now_ns: int) -> None:
