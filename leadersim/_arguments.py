@@ -21,6 +21,7 @@ from protocols import registry
 from protocols.api import ProtocolSpec
 from sim.engine.recorder import LEVELS
 from sim.errors import ScenarioError, UserError
+from sim.scenario.common_settings import FULL_PATHS
 from sim.scenario.expectations import read_figure
 from sim.scenario.model import SEED_MAX, Scenario
 from sim.syntax.base import keys_of, nearest
@@ -59,9 +60,9 @@ def checked(function: Callable[P, R]) -> Callable[P, R]:
 
 def _bind(signature: inspect.Signature, args: Any, kwargs: Mapping[str, Any]) -> inspect.BoundArguments:
     known = signature.parameters
-    for name, value in kwargs.items():
+    for name in kwargs:
         if name not in known:
-            raise UserError(f"unknown argument '{name}'{_instead_of(name, value, known)}")
+            raise UserError(f"unknown argument '{name}'{_instead_of(name, known)}")
     try:
         bound = signature.bind(*args, **kwargs)
     except TypeError as error:
@@ -78,15 +79,14 @@ def _bind(signature: inspect.Signature, args: Any, kwargs: Mapping[str, Any]) ->
     return bound
 
 
-def _instead_of(name: str, value: Any, known: Collection[str]) -> str:
+def _instead_of(name: str, known: Collection[str]) -> str:
     """Return the end of the error message for an unknown argument."""
     if name in ("seeds", "vary", "protocols") and "trace" in known:
         return "; for several runs use leadersim.sweep"
     path, is_plural = name.replace("__", "."), f"{name}s" in known
     if name in ("set", "settings") and "overrides" in known:
         return "; did you mean 'overrides'?"
-    if "overrides" in known and not is_plural and path.partition(".")[0] in keys_of(Scenario):
-        path = "protocol.nodes" if path == "nodes" and isinstance(value, int) else path
+    if "overrides" in known and not is_plural and path.partition(".")[0] in {*keys_of(Scenario), *FULL_PATHS}:
         return f"; to change the scenario, pass overrides={{'{path}': ...}}"
     return nearest(name, known)
 

@@ -197,10 +197,10 @@ def _names_protocol(text: str) -> bool:
     if ":" in name:
         return all(part.isidentifier() for part in re.split("[.:]", name))
     try:
-        from protocols.registry import AMBIGUOUS, names
+        from protocols.registry import names
     except ImportError:  # with an editable installation, the suite's own package `protocols` hides ours
         return False
-    return bool(get_close_matches(name, [*names(), *AMBIGUOUS], 1, 0.8))
+    return bool(get_close_matches(name, names(), 1, 0.8))
 
 
 class ScenarioFile(pytest.File):

@@ -13,7 +13,7 @@ from sim.syntax.links import Network as _Network
 from sim.scenario.hardware import Nodes as _Nodes
 from sim.faults.triggers import Trigger as _Trigger
 
-__all__ = ["Clocks", "Disk", "Expect", "Initial", "Liveness", "MustTolerate", "Network", "Nodes", "Trigger", "Bully", "ConsulCluster", "ConsulLock", "Lease", "EtcdCluster", "Etcd", "EtcdNaiveBlindPut", "EtcdNaiveKeyPerNode", "HashicorpRaft", "Kubernetes", "LockServer", "NomadCluster", "Patroni", "Raft", "RedisSentinel", "Redlock", "Ring", "Shedlock", "VaultCluster", "ZkCreateWatch", "ZkNaiveCreate", "Zookeeper", "ZookeeperEnsemble", "ExternalStore", "DatabasePrimary", "JobScheduler", "DistributedLock", "ConfigUpdates", "RateLimiter"]
+__all__ = ["Clocks", "Disk", "Expect", "Initial", "Liveness", "MustTolerate", "Network", "Nodes", "Trigger", "Bully", "ConsulCluster", "ConsulLock", "Etcd", "EtcdCluster", "EtcdNaiveBlindPut", "EtcdNaiveKeyPerNode", "HashicorpRaft", "Kubernetes", "Lease", "LockServer", "NomadCluster", "Patroni", "Raft", "RedisSentinel", "Redlock", "Ring", "Shedlock", "VaultCluster", "ZkCreateWatch", "ZkNaiveCreate", "Zookeeper", "ZookeeperEnsemble", "ExternalStore", "DatabasePrimary", "JobScheduler", "DistributedLock", "ConfigUpdates", "RateLimiter"]
 
 _rateErrors_uniform = TypedDict('_rateErrors_uniform', {'uniform': Sequence[str]})
 _rateErrors_normal_normal = TypedDict('_rateErrors_normal_normal', {'mean': str, 'sd': str, 'minimum': NotRequired[str]})
@@ -69,7 +69,7 @@ _LinkOverride = TypedDict('_LinkOverride', {'latency': NotRequired[_durations], 
 class _Protocol(dict[str, Any]): ...
 
 class Bully(_Protocol):
-    def __init__(self, *, nodes: int | None = None, heartbeat_interval: str | None = None, failure_timeout: str | None = None, answer_timeout: str | None = None, coordinator_timeout: str | None = None, unsafe: bool | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, heartbeat_interval: str | None = None, failure_timeout: str | None = None, answer_timeout: str | None = None, coordinator_timeout: str | None = None, unsafe: bool | None = None, timeout: str | None = None) -> None:
         r"""Bully: the highest-ranked live member leads; each side of a partition has its own leader
 
         Args:
@@ -79,10 +79,11 @@ class Bully(_Protocol):
             answer_timeout: How long a candidate waits for an answer from a higher-ranked member before it declares itself coordinator. Should exceed the longest round trip.
             coordinator_timeout: How long a candidate that received an answer waits for the new coordinator before it starts another election. Must be longer than answer_timeout.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
+            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
         """
 
 class ConsulCluster(_Protocol):
-    def __init__(self, *, nodes: int | None = None, raft_multiplier: int | None = None, raft_prevote_disabled: bool | None = None, cleanup_dead_servers: bool | None = None, min_quorum: int | None = None, leave_on_terminate: bool | None = None, unsafe: bool | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, raft_multiplier: int | None = None, raft_prevote_disabled: bool | None = None, cleanup_dead_servers: bool | None = None, min_quorum: int | None = None, leave_on_terminate: bool | None = None, unsafe: bool | None = None, timeout: str | None = None) -> None:
         r"""Leader election among Consul servers on hashicorp/raft 1.7 and later
 
         Args:
@@ -93,10 +94,11 @@ class ConsulCluster(_Protocol):
             min_quorum: autopilot.min_quorum: no failed server is removed if fewer voters than this would remain.
             leave_on_terminate: leave_on_terminate: on SIGTERM a server hands over the leadership and gives up its vote, even below min_quorum. Otherwise it exits at once.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
+            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
         """
 
 class ConsulLock(_Protocol):
-    def __init__(self, *, nodes: int | None = None, servers: int | None = None, session_ttl: str | None = None, lock_delay: str | None = None, serf_health: bool | None = None, suspicion_timeout: str | None = None, monitor_retries: int | None = None, monitor_retry_time: str | None = None, retry_interval: str | None = None, raft_multiplier: int | None = None, raft_prevote_disabled: bool | None = None, cleanup_dead_servers: bool | None = None, min_quorum: int | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, preset: Literal['consul-lock', 'vault'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, servers: int | None = None, session_ttl: str | None = None, lock_delay: str | None = None, serf_health: bool | None = None, suspicion_timeout: str | None = None, monitor_retries: int | None = None, monitor_retry_time: str | None = None, retry_interval: str | None = None, raft_multiplier: int | None = None, raft_prevote_disabled: bool | None = None, cleanup_dead_servers: bool | None = None, min_quorum: int | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, timeout: str | None = None, preset: Literal['consul-lock', 'vault'] | None = None) -> None:
         r"""A lock held by a Consul session, as `consul lock` and Vault on Consul storage use it
 
         Args:
@@ -115,11 +117,12 @@ class ConsulLock(_Protocol):
             min_quorum: autopilot.min_quorum: no failed server is removed if fewer voters than this would remain.
             release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
+            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
             preset: Start from the defaults of this product; other keys in the block override them.
         """
 
 class Etcd(_Protocol):
-    def __init__(self, *, nodes: int | None = None, election_timeout: str | None = None, heartbeat_interval: str | None = None, pre_vote: bool | None = None, servers: int | None = None, lease_checkpoint_interval: str | None = None, recipe: str | None = None, ttl: str | None = None, request_timeout: str | None = None, keep_alive_time: str | None = None, keep_alive_timeout: str | None = None, unsafe: bool | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, election_timeout: str | None = None, heartbeat_interval: str | None = None, pre_vote: bool | None = None, servers: int | None = None, lease_checkpoint_interval: str | None = None, recipe: str | None = None, ttl: str | None = None, request_timeout: str | None = None, keep_alive_time: str | None = None, keep_alive_timeout: str | None = None, unsafe: bool | None = None, timeout: str | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
         r"""Leader election among etcd clients, using leases (concurrency.Election or Mutex)
 
         Args:
@@ -135,11 +138,12 @@ class Etcd(_Protocol):
             keep_alive_time: Idle time after which a client pings a connection (DialKeepAliveTime). gRPC raises it to at least 10s, which is what etcdctl uses. 0 disables pings, as in clientv3.
             keep_alive_timeout: How long a client waits for the reply to a ping before it closes the connection (DialKeepAliveTimeout). etcdctl uses 6s.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
+            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
             preset: Start from the defaults of this product; other keys in the block override them.
         """
 
 class EtcdCluster(_Protocol):
-    def __init__(self, *, nodes: int | None = None, heartbeat_interval: str | None = None, election_timeout: str | None = None, pre_vote: bool | None = None, snapshot_count: int | None = None, membership: str | None = None, voters: int | None = None, learners: int | None = None, unsafe: bool | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, heartbeat_interval: str | None = None, election_timeout: str | None = None, pre_vote: bool | None = None, snapshot_count: int | None = None, membership: str | None = None, voters: int | None = None, learners: int | None = None, unsafe: bool | None = None, timeout: str | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
         r"""Leader election among the members of etcd 3.4 to 3.6, with etcd's own settings
 
         Args:
@@ -152,11 +156,12 @@ class EtcdCluster(_Protocol):
             voters: Number of initial voters, counted from the first server. 0 means all servers except the learners. Requires membership: single or joint.
             learners: Number of initial learners (non-voting members), counted after the voters. Requires membership: single or joint.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
+            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
             preset: Start from the defaults of this product; other keys in the block override them.
         """
 
 class EtcdNaiveBlindPut(_Protocol):
-    def __init__(self, *, nodes: int | None = None, election_timeout: str | None = None, heartbeat_interval: str | None = None, pre_vote: bool | None = None, servers: int | None = None, lease_checkpoint_interval: str | None = None, ttl: str | None = None, request_timeout: str | None = None, keep_alive_time: str | None = None, keep_alive_timeout: str | None = None, unsafe: bool | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, election_timeout: str | None = None, heartbeat_interval: str | None = None, pre_vote: bool | None = None, servers: int | None = None, lease_checkpoint_interval: str | None = None, ttl: str | None = None, request_timeout: str | None = None, keep_alive_time: str | None = None, keep_alive_timeout: str | None = None, unsafe: bool | None = None, timeout: str | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
         r"""UNSAFE, from tutorials: a node that finds no leader key in etcd puts it unconditionally
 
         Args:
@@ -171,11 +176,12 @@ class EtcdNaiveBlindPut(_Protocol):
             keep_alive_time: Idle time after which a client pings a connection (DialKeepAliveTime). gRPC raises it to at least 10s, which is what etcdctl uses. 0 disables pings, as in clientv3.
             keep_alive_timeout: How long a client waits for the reply to a ping before it closes the connection (DialKeepAliveTimeout). etcdctl uses 6s.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
+            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
             preset: Start from the defaults of this product; other keys in the block override them.
         """
 
 class EtcdNaiveKeyPerNode(_Protocol):
-    def __init__(self, *, nodes: int | None = None, election_timeout: str | None = None, heartbeat_interval: str | None = None, pre_vote: bool | None = None, servers: int | None = None, lease_checkpoint_interval: str | None = None, ttl: str | None = None, request_timeout: str | None = None, keep_alive_time: str | None = None, keep_alive_timeout: str | None = None, unsafe: bool | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, election_timeout: str | None = None, heartbeat_interval: str | None = None, pre_vote: bool | None = None, servers: int | None = None, lease_checkpoint_interval: str | None = None, ttl: str | None = None, request_timeout: str | None = None, keep_alive_time: str | None = None, keep_alive_timeout: str | None = None, unsafe: bool | None = None, timeout: str | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
         r"""UNSAFE, from tutorials: each node puts its own key in etcd and leads if the key is new
 
         Args:
@@ -190,11 +196,12 @@ class EtcdNaiveKeyPerNode(_Protocol):
             keep_alive_time: Idle time after which a client pings a connection (DialKeepAliveTime). gRPC raises it to at least 10s, which is what etcdctl uses. 0 disables pings, as in clientv3.
             keep_alive_timeout: How long a client waits for the reply to a ping before it closes the connection (DialKeepAliveTimeout). etcdctl uses 6s.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
+            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
             preset: Start from the defaults of this product; other keys in the block override them.
         """
 
 class HashicorpRaft(_Protocol):
-    def __init__(self, *, nodes: int | None = None, heartbeat_timeout: str | None = None, election_timeout: str | None = None, leader_lease_timeout: str | None = None, pre_vote: bool | None = None, unsafe: bool | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, heartbeat_timeout: str | None = None, election_timeout: str | None = None, leader_lease_timeout: str | None = None, pre_vote: bool | None = None, unsafe: bool | None = None, timeout: str | None = None) -> None:
         r"""The Go library hashicorp/raft 1.7 and later, with the settings of raft.Config
 
         Args:
@@ -204,10 +211,11 @@ class HashicorpRaft(_Protocol):
             leader_lease_timeout: LeaderLeaseTimeout: the leader steps down if it has not heard from a majority for this long. At most heartbeat_timeout.
             pre_vote: A server starts an election only after a majority has confirmed that it would vote for it. This keeps a server that rejoins after a partition from disrupting the leader.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
+            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
         """
 
 class Kubernetes(_Protocol):
-    def __init__(self, *, nodes: int | None = None, lease_duration: str | None = None, renew_deadline: str | None = None, retry_period: str | None = None, request_timeout: str | None = None, http2: bool | None = None, release_on_cancel: bool | None = None, release_checks_holder: bool | None = None, identities: str | None = None, is_leader: str | None = None, unsafe: bool | None = None, preset: Literal['controller-runtime', 'kube-controller-manager', 'kube-scheduler', 'client-go', 'openshift', 'openshift-single-node'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, lease_duration: str | None = None, renew_deadline: str | None = None, retry_period: str | None = None, request_timeout: str | None = None, http2: bool | None = None, release_on_cancel: bool | None = None, release_checks_holder: bool | None = None, identities: str | None = None, is_leader: str | None = None, unsafe: bool | None = None, timeout: str | None = None, preset: Literal['controller-runtime', 'kube-controller-manager', 'kube-scheduler', 'client-go', 'openshift', 'openshift-single-node'] | None = None) -> None:
         r"""Kubernetes client-go leaderelection: compare-and-swap on a Lease, timed by local clocks
 
         Args:
@@ -222,11 +230,12 @@ class Kubernetes(_Protocol):
             identities: Comma-separated fixed identities of the contenders, which must be distinct. If empty, each process start generates a new identity.
             is_leader: How the application decides that it is the leader: between OnStartedLeading and OnStoppedLeading (callbacks), or by calling IsLeader(), which compares identities and ignores expiry (identity).
             unsafe: Allow parameters that fail the protocol's or workload's checks.
+            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
             preset: Start from the defaults of this product; other keys in the block override them.
         """
 
 class Lease(_Protocol):
-    def __init__(self, *, nodes: int | None = None, ttl: str | None = None, renew_interval: str | None = None, poll_interval: str | None = None, request_timeout: str | None = None, rate_bound: float | str | None = None, pause_bound: str | None = None, clock_error: str | None = None, time: str | None = None, validity_from: str | None = None, method: str | None = None, replicas: int | None = None, synchronous: bool | None = None, replication_delay: str | None = None, promote_after: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, ttl: str | None = None, renew_interval: str | None = None, poll_interval: str | None = None, request_timeout: str | None = None, rate_bound: float | str | None = None, pause_bound: str | None = None, clock_error: str | None = None, time: str | None = None, validity_from: str | None = None, method: str | None = None, replicas: int | None = None, synchronous: bool | None = None, replication_delay: str | None = None, promote_after: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, timeout: str | None = None) -> None:
         r"""A lease in a database row (UPDATE ... WHERE expires_at < now), with a fencing token
 
         Args:
@@ -247,10 +256,11 @@ class Lease(_Protocol):
             promote_after: How long the standby waits without hearing from the primary before it promotes itself.
             release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
+            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
         """
 
 class LockServer(_Protocol):
-    def __init__(self, *, nodes: int | None = None, ttl: str | None = None, renew_fraction: float | str | None = None, rate_bound: float | str | None = None, pause_bound: str | None = None, validity_from: str | None = None, client_clock: str | None = None, request_timeout: str | None = None, poll_interval: str | None = None, waiters: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, durable: str | None = None, restart_wait: bool | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, ttl: str | None = None, renew_fraction: float | str | None = None, rate_bound: float | str | None = None, pause_bound: str | None = None, validity_from: str | None = None, client_clock: str | None = None, request_timeout: str | None = None, poll_interval: str | None = None, waiters: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, durable: str | None = None, restart_wait: bool | None = None, timeout: str | None = None) -> None:
         r"""A single lock server that grants leases with increasing fencing tokens
 
         Args:
@@ -268,10 +278,11 @@ class LockServer(_Protocol):
             unsafe: Allow parameters that fail the protocol's or workload's checks.
             durable: What the server persists across a crash: the current grant (table), only the last fencing token (token), or nothing (unsafe).
             restart_wait: After a restart, grant no new lease until every earlier one must have expired. Disabling this is unsafe.
+            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
         """
 
 class NomadCluster(_Protocol):
-    def __init__(self, *, nodes: int | None = None, raft_multiplier: int | None = None, pre_vote: bool | None = None, cleanup_dead_servers: bool | None = None, min_quorum: int | None = None, unsafe: bool | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, raft_multiplier: int | None = None, pre_vote: bool | None = None, cleanup_dead_servers: bool | None = None, min_quorum: int | None = None, unsafe: bool | None = None, timeout: str | None = None) -> None:
         r"""Leader election among the servers of Nomad 1.9 and later
 
         Args:
@@ -281,10 +292,11 @@ class NomadCluster(_Protocol):
             cleanup_dead_servers: autopilot.cleanup_dead_servers: the leader removes a failed server, which lowers the quorum. When that server returns, it has no vote until a leader has added it again.
             min_quorum: autopilot.min_quorum: no failed server is removed if fewer voters than this would remain.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
+            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
         """
 
 class Patroni(_Protocol):
-    def __init__(self, *, config: str | Mapping[str, Any] | None = None, nodes: int | None = None, store: str | None = None, servers: int | None = None, ttl: str | None = None, loop_wait: str | None = None, retry_timeout: str | None = None, watchdog: bool | None = None, failsafe_mode: bool | None = None, synchronous_mode: str | bool | None = None, synchronous_mode_strict: bool | None = None, maximum_lag_on_failover: int | str | None = None, primary_start_timeout: str | None = None, use_pg_rewind: bool | None = None, commit_size: int | str | None = None, replication_lag: str | None = None, replay_lag: str | None = None, status_time: str | None = None, promotion_time: str | None = None, shutdown_time: str | None = None, recovery_time: str | None = None, rewind_time: str | None = None, boot_time: str | None = None, unsafe: bool | None = None) -> None:
+    def __init__(self, *, config: str | Mapping[str, Any] | None = None, nodes: int | None = None, store: str | None = None, servers: int | None = None, ttl: str | None = None, loop_wait: str | None = None, retry_timeout: str | None = None, watchdog: bool | None = None, failsafe_mode: bool | None = None, synchronous_mode: str | bool | None = None, synchronous_mode_strict: bool | None = None, maximum_lag_on_failover: int | str | None = None, primary_start_timeout: str | None = None, use_pg_rewind: bool | None = None, commit_size: int | str | None = None, replication_lag: str | None = None, replay_lag: str | None = None, status_time: str | None = None, promotion_time: str | None = None, shutdown_time: str | None = None, recovery_time: str | None = None, rewind_time: str | None = None, boot_time: str | None = None, unsafe: bool | None = None, timeout: str | None = None) -> None:
         r"""The installed Patroni on etcd or ZooKeeper, above a model of PostgreSQL.
 
         Args:
@@ -312,10 +324,11 @@ class Patroni(_Protocol):
             rewind_time: Duration of pg_rewind or pg_basebackup.
             boot_time: Time from a watchdog's reset to Patroni's start.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
+            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
         """
 
 class Raft(_Protocol):
-    def __init__(self, *, nodes: int | None = None, election_timeout: Sequence[str] | None = None, heartbeat_interval: str | None = None, pre_vote: bool | None = None, check_quorum: bool | None = None, voter_stickiness: bool | None = None, reads: str | None = None, clock_drift_bound: float | str | None = None, leadership_transfer: bool | None = None, membership: str | None = None, voters: int | None = None, learners: int | None = None, unsafe: bool | None = None, preset: Literal['pysyncobj-0.3'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, election_timeout: Sequence[str] | None = None, heartbeat_interval: str | None = None, pre_vote: bool | None = None, check_quorum: bool | None = None, voter_stickiness: bool | None = None, reads: str | None = None, clock_drift_bound: float | str | None = None, leadership_transfer: bool | None = None, membership: str | None = None, voters: int | None = None, learners: int | None = None, unsafe: bool | None = None, timeout: str | None = None, preset: Literal['pysyncobj-0.3'] | None = None) -> None:
         r"""Raft: one leader per term, elected by a majority, replicates a log
 
         Args:
@@ -332,11 +345,12 @@ class Raft(_Protocol):
             voters: Number of initial voters, counted from the first server. 0 means all servers except the learners. Requires membership: single or joint.
             learners: Number of initial learners (non-voting members), counted after the voters. Requires membership: single or joint.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
+            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
             preset: Start from the defaults of this product; other keys in the block override them.
         """
 
 class RedisSentinel(_Protocol):
-    def __init__(self, *, sentinels: int | None = None, replicas: int | None = None, quorum: int | None = None, down_after_milliseconds: str | None = None, failover_timeout: str | None = None, parallel_syncs: int | None = None, master_reboot_down_after_period: str | None = None, min_replicas_to_write: int | None = None, min_replicas_max_lag: str | None = None, wait_replicas: int | None = None, replica_priority: str | None = None, persistence: str | None = None, load_time: str | None = None, unsafe: bool | None = None) -> None:
+    def __init__(self, *, sentinels: int | None = None, replicas: int | None = None, quorum: int | None = None, down_after_milliseconds: str | None = None, failover_timeout: str | None = None, parallel_syncs: int | None = None, master_reboot_down_after_period: str | None = None, min_replicas_to_write: int | None = None, min_replicas_max_lag: str | None = None, wait_replicas: int | None = None, replica_priority: str | None = None, persistence: str | None = None, load_time: str | None = None, unsafe: bool | None = None, timeout: str | None = None) -> None:
         r"""A Redis master with asynchronous replicas, which Redis Sentinel fails over
 
         Args:
@@ -354,10 +368,11 @@ class RedisSentinel(_Protocol):
             persistence: What a restarted server finds on its disk. rdb: the last snapshot, taken at the default `save` points and on SIGTERM. none: `save ""`. aof-everysec, aof-always: `appendonly yes` with that `appendfsync`.
             load_time: How long a server takes to load the data set, at a restart and in a full resynchronisation.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
+            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
         """
 
 class Redlock(_Protocol):
-    def __init__(self, *, nodes: int | None = None, servers: int | None = None, ttl: str | None = None, node_timeout: str | None = None, drift_factor: float | str | None = None, retry_delay: str | None = None, renew_fraction: float | str | None = None, persistence: str | None = None, restart_wait: bool | None = None, client_clock: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, servers: int | None = None, ttl: str | None = None, node_timeout: str | None = None, drift_factor: float | str | None = None, retry_delay: str | None = None, renew_fraction: float | str | None = None, persistence: str | None = None, restart_wait: bool | None = None, client_clock: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, timeout: str | None = None) -> None:
         r"""Redlock: a lock on a majority of independent Redis nodes, without fencing tokens
 
         Args:
@@ -373,10 +388,11 @@ class Redlock(_Protocol):
             client_clock: The clock on which the holder measures the lock's validity: monotonic, or wall (unsafe).
             release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
+            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
         """
 
 class Ring(_Protocol):
-    def __init__(self, *, nodes: int | None = None, heartbeat_interval: str | None = None, failure_timeout: str | None = None, fault_tolerant: bool | None = None, hop_timeout: str | None = None, unsafe: bool | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, heartbeat_interval: str | None = None, failure_timeout: str | None = None, fault_tolerant: bool | None = None, hop_timeout: str | None = None, unsafe: bool | None = None, timeout: str | None = None) -> None:
         r"""Chang-Roberts ring election: the member with the largest identity leads
 
         Args:
@@ -386,10 +402,11 @@ class Ring(_Protocol):
             fault_tolerant: Acknowledge each hop, skip unresponsive members and retry elections. Otherwise one crash or lost message blocks the election, as in the original algorithm.
             hop_timeout: How long a member waits for its successor's acknowledgement before it skips that successor. Should exceed the longest round trip.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
+            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
         """
 
 class Shedlock(_Protocol):
-    def __init__(self, *, nodes: int | None = None, lock_at_most_for: str | None = None, lock_at_least_for: str | None = None, job_duration: str | None = None, interval: str | None = None, time: str | None = None, unlock: str | None = None, request_timeout: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, preset: Literal['redis'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, lock_at_most_for: str | None = None, lock_at_least_for: str | None = None, job_duration: str | None = None, interval: str | None = None, time: str | None = None, unlock: str | None = None, request_timeout: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, timeout: str | None = None, preset: Literal['redis'] | None = None) -> None:
         r"""A lock around a scheduled job that is never renewed: ShedLock, or SET NX EX in Redis
 
         Args:
@@ -403,11 +420,12 @@ class Shedlock(_Protocol):
             request_timeout: How long a node waits for the store before it skips the run.
             release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
+            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
             preset: Start from the defaults of this product; other keys in the block override them.
         """
 
 class VaultCluster(_Protocol):
-    def __init__(self, *, nodes: int | None = None, performance_multiplier: int | None = None, pre_vote: bool | None = None, unsafe: bool | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, performance_multiplier: int | None = None, pre_vote: bool | None = None, unsafe: bool | None = None, timeout: str | None = None) -> None:
         r"""Leader election among the servers of Vault 1.18 and later with integrated storage (Raft)
 
         Args:
@@ -415,10 +433,11 @@ class VaultCluster(_Protocol):
             performance_multiplier: performance_multiplier in storage "raft": scales the timeouts of hashicorp/raft, which are 1s for followers and candidates and 500ms for the leader. It has no limit.
             pre_vote: Vault has pre-vote since 1.18, and no setting for it. false simulates an older release.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
+            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
         """
 
 class ZkCreateWatch(_Protocol):
-    def __init__(self, *, tick_time: str | None = None, init_limit: int | None = None, sync_limit: int | None = None, nodes: int | None = None, servers: int | None = None, session_timeout: str | None = None, min_session_timeout: str | None = None, max_session_timeout: str | None = None, close_on_stop: bool | None = None, unsafe: bool | None = None) -> None:
+    def __init__(self, *, tick_time: str | None = None, init_limit: int | None = None, sync_limit: int | None = None, nodes: int | None = None, servers: int | None = None, session_timeout: str | None = None, min_session_timeout: str | None = None, max_session_timeout: str | None = None, close_on_stop: bool | None = None, unsafe: bool | None = None, timeout: str | None = None) -> None:
         r"""ZooKeeper clients race to create one ephemeral znode, and retry when it is deleted
 
         Args:
@@ -432,10 +451,11 @@ class ZkCreateWatch(_Protocol):
             max_session_timeout: The longest session that servers grant (maxSessionTimeout). 0 means 20 ticks.
             close_on_stop: On SIGTERM the application closes its client, which deletes its znode at once. ZooKeeper's client, Curator and kazoo do not do that by themselves.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
+            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
         """
 
 class ZkNaiveCreate(_Protocol):
-    def __init__(self, *, tick_time: str | None = None, init_limit: int | None = None, sync_limit: int | None = None, nodes: int | None = None, servers: int | None = None, session_timeout: str | None = None, min_session_timeout: str | None = None, max_session_timeout: str | None = None, close_on_stop: bool | None = None, unsafe: bool | None = None) -> None:
+    def __init__(self, *, tick_time: str | None = None, init_limit: int | None = None, sync_limit: int | None = None, nodes: int | None = None, servers: int | None = None, session_timeout: str | None = None, min_session_timeout: str | None = None, max_session_timeout: str | None = None, close_on_stop: bool | None = None, unsafe: bool | None = None, timeout: str | None = None) -> None:
         r"""UNSAFE: like zk-create-watch, but every client that sees the deletion leads
 
         Args:
@@ -449,10 +469,11 @@ class ZkNaiveCreate(_Protocol):
             max_session_timeout: The longest session that servers grant (maxSessionTimeout). 0 means 20 ticks.
             close_on_stop: On SIGTERM the application closes its client, which deletes its znode at once. ZooKeeper's client, Curator and kazoo do not do that by themselves.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
+            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
         """
 
 class Zookeeper(_Protocol):
-    def __init__(self, *, tick_time: str | None = None, init_limit: int | None = None, sync_limit: int | None = None, nodes: int | None = None, servers: int | None = None, recipe: str | None = None, session_timeout: str | None = None, min_session_timeout: str | None = None, max_session_timeout: str | None = None, close_on_stop: bool | None = None, unsafe: bool | None = None, preset: Literal['curator-5'] | None = None) -> None:
+    def __init__(self, *, tick_time: str | None = None, init_limit: int | None = None, sync_limit: int | None = None, nodes: int | None = None, servers: int | None = None, recipe: str | None = None, session_timeout: str | None = None, min_session_timeout: str | None = None, max_session_timeout: str | None = None, close_on_stop: bool | None = None, unsafe: bool | None = None, timeout: str | None = None, preset: Literal['curator-5'] | None = None) -> None:
         r"""Leader election among ZooKeeper clients, using ephemeral sequential znodes
 
         Args:
@@ -467,11 +488,12 @@ class Zookeeper(_Protocol):
             max_session_timeout: The longest session that servers grant (maxSessionTimeout). 0 means 20 ticks.
             close_on_stop: On SIGTERM the application closes its client, which deletes its znode at once. ZooKeeper's client, Curator and kazoo do not do that by themselves.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
+            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
             preset: Start from the defaults of this product; other keys in the block override them.
         """
 
 class ZookeeperEnsemble(_Protocol):
-    def __init__(self, *, tick_time: str | None = None, init_limit: int | None = None, sync_limit: int | None = None, nodes: int | None = None, unsafe: bool | None = None) -> None:
+    def __init__(self, *, tick_time: str | None = None, init_limit: int | None = None, sync_limit: int | None = None, nodes: int | None = None, unsafe: bool | None = None, timeout: str | None = None) -> None:
         r"""Leader election among ZooKeeper servers: fast leader election and Zab
 
         Args:
@@ -480,6 +502,7 @@ class ZookeeperEnsemble(_Protocol):
             sync_limit: Number of ticks without a message after which a leader drops a follower, or a follower leaves its leader (syncLimit).
             nodes: Number of servers.
             unsafe: Allow parameters that fail the protocol's or workload's checks.
+            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
         """
 
 class _Workload(dict[str, Any]): ...
@@ -707,7 +730,7 @@ class Expect(dict[str, Any]):
         """
 
 class Scenario(_Scenario):
-    def __init__(self, *, schema: Literal[2] | None = None, name: str | None = None, title: str | None = None, description: str | None = None, start: str | None = None, warm_up: Literal['auto'] | str | None = None, duration: str, seed: int | None = None, protocol: Literal['bully', 'consul-cluster', 'consul-lock', 'lease', 'etcd-cluster', 'etcd', 'etcd-naive-blind-put', 'etcd-naive-key-per-node', 'hashicorp-raft', 'kubernetes', 'lock-server', 'nomad-cluster', 'patroni', 'raft', 'redis-sentinel', 'redlock', 'ring', 'shedlock', 'vault-cluster', 'zk-create-watch', 'zk-naive-create', 'zookeeper', 'zookeeper-ensemble'] | str | _Protocol | Mapping[str, Any], workload: Literal['external-store', 'database-primary', 'job-scheduler', 'distributed-lock', 'config-updates', 'rate-limiter'] | str | _Workload | Mapping[str, Any] | None = None, names: Mapping[str, Any] | None = None, machines: Sequence[Sequence[str]] | None = None, network: Network | Mapping[str, Any] | None = None, clocks: Clocks | Mapping[str, Any] | None = None, disk: Disk | Mapping[str, Any] | None = None, initial: Initial | Mapping[str, Any] | None = None, nodes: Nodes | Mapping[str, Any] | None = None, liveness: Liveness | Mapping[str, Any] | None = None, faults: Sequence[_Fault | Mapping[str, Any]] | None = None, stop_when: Trigger | Mapping[str, Any] | None = None, stop_after_faults: str | None = None, client_timeout: str | None = None, tie_break: Literal['fifo', 'seeded'] | None = None, must_tolerate: MustTolerate | Mapping[str, Any] | None = None, preconditions: Sequence[str] | None = None, expect: Expect | Literal['safety'] | Mapping[str, Any] | None = None) -> None:
+    def __init__(self, *, schema: Literal[2] | None = None, name: str | None = None, title: str | None = None, description: str | None = None, start: str | None = None, warm_up: Literal['auto'] | str | None = None, duration: str, seed: int | None = None, protocol: Literal['bully', 'consul-cluster', 'consul-lock', 'etcd', 'etcd-cluster', 'etcd-naive-blind-put', 'etcd-naive-key-per-node', 'hashicorp-raft', 'kubernetes', 'lease', 'lock-server', 'nomad-cluster', 'patroni', 'raft', 'redis-sentinel', 'redlock', 'ring', 'shedlock', 'vault-cluster', 'zk-create-watch', 'zk-naive-create', 'zookeeper', 'zookeeper-ensemble'] | str | _Protocol | Mapping[str, Any], workload: Literal['external-store', 'database-primary', 'job-scheduler', 'distributed-lock', 'config-updates', 'rate-limiter'] | str | _Workload | Mapping[str, Any] | None = None, names: Mapping[str, Any] | None = None, machines: Sequence[Sequence[str]] | None = None, network: Network | Mapping[str, Any] | None = None, clocks: Clocks | Mapping[str, Any] | None = None, disk: Disk | Mapping[str, Any] | None = None, initial: Initial | Mapping[str, Any] | None = None, nodes: Nodes | Mapping[str, Any] | None = None, liveness: Liveness | Mapping[str, Any] | None = None, faults: Sequence[_Fault | Mapping[str, Any]] | None = None, stop_when: Trigger | Mapping[str, Any] | None = None, stop_after_faults: str | None = None, client_timeout: str | None = None, tie_break: Literal['fifo', 'seeded'] | None = None, must_tolerate: MustTolerate | Mapping[str, Any] | None = None, preconditions: Sequence[str] | None = None, expect: Expect | Literal['safety'] | Mapping[str, Any] | None = None) -> None:
         r"""A cluster, the faults injected into it, and the expected outcome.
 
         Args:

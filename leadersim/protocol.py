@@ -54,6 +54,7 @@ from protocols.api import (
     message,
     parameter,
     record,
+    scale_timers,
 )
 from protocols.common.image import Image
 from protocols.common.randomness import Random
@@ -130,6 +131,7 @@ __all__ = [
     "parameter",
     "record",
     "register",
+    "scale_timers",
     "server_role",
     "shorten_for_drift",
     "workload",

@@ -20,54 +20,64 @@ from protocols.api import ProtocolSpec
 GROUP = "leadersim.protocols"
 """The entry-point group by which other packages offer protocols: `name = "module:SPEC"`."""
 
-BUILT_IN = {
-    "bully": ".classic.bully:SPEC",
-    "consul-cluster": ".raft.hashicorp:CONSUL",
-    "consul-lock": ".lease.consul:SPEC",
-    "lease": ".lease.database_row:SPEC",
-    "etcd-cluster": ".etcd.cluster:SPEC",
-    "etcd": ".etcd:SPEC",
-    "etcd-naive-blind-put": ".etcd:BLIND_PUT",
-    "etcd-naive-key-per-node": ".etcd:KEY_PER_NODE",
-    "hashicorp-raft": ".raft.hashicorp:LIBRARY",
-    "kubernetes": ".lease.kubernetes:SPEC",
-    "lock-server": ".lease.lock_server:SPEC",
-    "nomad-cluster": ".raft.hashicorp:NOMAD",
-    "patroni": "leadersim._hosted.patroni:SPEC",
-    "raft": ".raft:SPEC",
-    "redis-sentinel": ".sentinel:SPEC",
-    "redlock": ".lease.redlock:SPEC",
-    "ring": ".classic.ring:SPEC",
-    "shedlock": ".lease.shedlock:SPEC",
-    "vault-cluster": ".raft.hashicorp:VAULT",
-    "zk-create-watch": ".zookeeper:CREATE_WATCH",
-    "zk-naive-create": ".zookeeper:NAIVE_CREATE",
-    "zookeeper": ".zookeeper:SPEC",
-    "zookeeper-ensemble": ".zookeeper:ENSEMBLE",
+FAMILIES = {
+    "Majority vote": {
+        "raft": ".raft:SPEC",
+        "etcd-cluster": ".etcd.cluster:SPEC",
+        "zookeeper-ensemble": ".zookeeper:ENSEMBLE",
+        "hashicorp-raft": ".raft.hashicorp:LIBRARY",
+        "consul-cluster": ".raft.hashicorp:CONSUL",
+        "nomad-cluster": ".raft.hashicorp:NOMAD",
+        "vault-cluster": ".raft.hashicorp:VAULT",
+    },
+    "Lease": {
+        "lease": ".lease.database_row:SPEC",
+        "kubernetes": ".lease.kubernetes:SPEC",
+        "lock-server": ".lease.lock_server:SPEC",
+        "redlock": ".lease.redlock:SPEC",
+        "shedlock": ".lease.shedlock:SPEC",
+    },
+    "Session and watch": {
+        "zookeeper": ".zookeeper:SPEC",
+        "etcd": ".etcd:SPEC",
+        "consul-lock": ".lease.consul:SPEC",
+        "zk-create-watch": ".zookeeper:CREATE_WATCH",
+    },
+    "Database failover": {
+        "patroni": "leadersim._hosted.patroni:SPEC",
+        "redis-sentinel": ".sentinel:SPEC",
+    },
+    "Teaching": {
+        "bully": ".classic.bully:SPEC",
+        "ring": ".classic.ring:SPEC",
+        "etcd-naive-blind-put": ".etcd:BLIND_PUT",
+        "etcd-naive-key-per-node": ".etcd:KEY_PER_NODE",
+        "zk-naive-create": ".zookeeper:NAIVE_CREATE",
+    },
 }
-"""The module below this package, and the specification in it, of each protocol.
+"""The module below this package, and the specification in it, of each protocol, by family.
 
 Patroni is the exception: as a hosted program it belongs to a higher layer, and has its full name. This
 entry is the only place where a lower layer loads a higher one, and the import contracts cannot see it.
 """
 
-AMBIGUOUS = {
-    "etcd": ("etcd-cluster", "etcd"),
-    "zookeeper": ("zookeeper-ensemble", "zookeeper"),
-}
-"""Products with two protocols: the election among the servers, and the election recipe of their clients."""
+BUILT_IN = dict(sorted(entry for family in FAMILIES.values() for entry in family.items()))
+"""The same by name alone."""
+
+SERVER_ELECTIONS = {"etcd": "etcd-cluster", "zookeeper": "zookeeper-ensemble"}
+"""For an election among the clients of a product, the protocol in which its servers elect their leader."""
 
 OTHER_NAMES = {
     ("kubernetes",): ("k8s", "k3s", "kube", "openshift", "clientgo", "controllerruntime"),
     ("zookeeper-ensemble",): ("zab",),
-    AMBIGUOUS["zookeeper"]: ("zk",),
+    ("zookeeper", "zookeeper-ensemble"): ("zk",),
     ("zookeeper",): ("curator", "kazoo"),
     ("patroni", "lease"): ("postgres", "postgresql", "pg", "pgsql", "psql"),
     ("lease", "shedlock"): ("database", "db", "sql", "jdbc"),
     ("redis-sentinel", "redlock"): ("redis", "valkey"),
     ("redis-sentinel",): ("sentinel",),
     ("vault-cluster",): ("openbao",),
-    ("kubernetes", "lock-server", "lease"): ("lease", "leases"),
+    ("lease",): ("leases", "lock"),
 }
 """Protocols, and what users call them or the products that they model, without punctuation."""
 
@@ -210,8 +220,8 @@ def _entry_points() -> dict[str, str]:
 
 def of_product(product: str) -> tuple[str, ...]:
     """Return the built-in protocols that model a product, such as "etcd" or "consul"."""
-    if product in AMBIGUOUS:
-        return AMBIGUOUS[product]
+    if product in SERVER_ELECTIONS:
+        return product, SERVER_ELECTIONS[product]
     return tuple(name for name in BUILT_IN if name.partition("-")[0] == product)
 
 
@@ -248,13 +258,6 @@ def _find_by_word(word: str) -> tuple[str, ...]:
 def _unknown(name: str) -> UnknownProtocol:
     if no_model(name):
         return UnknownProtocol(no_model(name))
-    if name in AMBIGUOUS:
-        servers, clients = AMBIGUOUS[name]
-        return UnknownProtocol(
-            f"the protocol name {name!r} is ambiguous; use {servers!r} (the servers elect their leader) "
-            f"or {clients!r} (clients elect one of themselves)",
-            AMBIGUOUS[name],
-        )
     known = names()
     nearest = _meant(name, known)
     hint = (

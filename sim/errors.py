@@ -69,6 +69,7 @@ class Problem:
         column: The column, counted from 1.
         path: The dotted path of the key, such as "faults.2.crash". It is empty for the file as a whole.
         message: What was found and what was expected.
+        is_refusal: Whether the value is well-formed, and only this protocol cannot have it.
 
     Example:
         >>> from leadersim.errors import Problem
@@ -81,6 +82,7 @@ class Problem:
     column: int
     path: str
     message: str
+    is_refusal: bool = False
 
     def __str__(self) -> str:
         has_no_lines = self.file.startswith(("--", "<mapping>")) or self.file.endswith("()")

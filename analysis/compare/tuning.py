@@ -208,7 +208,13 @@ def _differs_in(name: str, ours: Summary, theirs: Summary) -> bool:
     if ours.protocol != theirs.protocol or name not in timeouts.keys() & theirs.candidate.timeouts:
         return False
     # A whole block or a preset changes several settings at once, which cannot be told apart.
-    related = {"protocol", "protocol.preset", *(f"protocol.{timeout}" for timeout in timeouts)}
+    related = {
+        "protocol",
+        "protocol.preset",
+        "timeout",
+        "protocol.timeout",
+        *(f"protocol.{timeout}" for timeout in timeouts),
+    }
     differing = [path.split(".")[:2] for path, value in ours.varied.items() if theirs.varied[path] != value]
     return timeouts[name] != theirs.candidate.timeouts[name] and {*map(".".join, differing)} <= related
 

@@ -1005,7 +1005,14 @@ setting-refused:
   severity: note
   title: refused settings
   one: "This was not tried, because it is not valid: {reason}."
-  about: "`tune` leaves out the combinations of values that the protocol refuses, and tries the others."
+  about: "`compare` and `tune` leave out the values that a protocol refuses, and try the others."
+unequal-timeouts:
+  severity: note
+  title: unequal timeouts
+  one: "The timeouts differ: {timeouts:and}. To compare the protocols themselves, set one `timeout` for all."
+  about: >-
+    Failover takes about as long as the timeout, whatever the protocol, and their defaults differ by a factor of
+    hundreds. `--set timeout=4s` gives all of them the same.
 conditions-left-out:
   severity: note
   title: conditions that were left out

@@ -161,11 +161,12 @@ _OPTIONS = (
     click.option("--seed", type=read_seed, metavar="N", help="Run with this seed only."),
     click.option(
         "--set", "overrides", metavar="K=V", multiple=True,
-        help="Override a value of the scenario: --set network.loss=5%. May be repeated.",
+        help="Override a value of the scenario: --set network.loss=5%. timeout, nodes, latency and "
+        "drift need no path. May be repeated.",
     ),
     click.option(
         "--vary", metavar="K=V,V", multiple=True,
-        help="Sweep over these values: --vary network.loss=0%,5%. May be repeated.",
+        help="Sweep over these values: --vary timeout=2s,4s. May be repeated.",
     ),
     click.option(
         "--protocol", "protocols", metavar="NAME,NAME", multiple=True,

@@ -33,6 +33,7 @@ _OPTIONS = {
     "--max-incidents": (*_COUNTS, "--seeds"),
     "--relative-error": ("--precision",),
     "--for": ("--time", "--timeout", "--time-limit", "--duration", "--budget"),
+    "--set timeout=TIME": ("--timeout", "--ttl", "--election-timeout"),
     "--budget": ("--timeout", "--time-limit"),
     "--jobs": ("-j", "--workers", "--parallel", "--threads", "--processes"),
     "--out": ("--output", "--save"),
@@ -40,11 +41,12 @@ _OPTIONS = {
     "--protocol": ("-p", "--algorithm"),
     "--vary": ("--sweep", "--grid"),
     "--dry-run": ("--check", "--validate"),
-    "--set protocol.nodes=N": ("--nodes", "--members", "--replicas", "--cluster-size"),
+    "--set nodes=N": ("--nodes", "--members", "--replicas", "--cluster-size"),
     "--set protocol.preset=NAME": ("--preset",),
     "--set duration=TIME": ("--duration", "--time", "--time-limit"),
     "--set network.loss=PERCENT": ("--loss",),
-    "--set network.latency=TIME": ("--latency", "--delay"),
+    "--set latency=TIME": ("--latency", "--delay"),
+    "--set drift=PERCENT": ("--drift", "--clock-drift"),
     "--set KEY=VALUE": ("--param", "--override", "--config"),
 }
 

@@ -67,7 +67,7 @@ def explain(
         scenario: A `Scenario`, the path of a file, the name of a shipped scenario, or a mapping.
         seed: The seed of the run to explain. The default is the scenario's own.
         protocol: The name of a protocol to use instead of the scenario's.
-        overrides: Values to change, such as `{"protocol.nodes": 7}`.
+        overrides: Values to change, such as `{"nodes": 7}`.
         trusted: As for `load`.
         jobs: The number of processes, or None for one per core. It does not affect the explanation.
 

@@ -20,7 +20,7 @@ from leadersim.config import Scenario
 from protocols.api import Remark
 from sim.errors import Problem, ScenarioError
 from sim.scenario import model
-from sim.scenario.loading import build, find, read_document
+from sim.scenario.loading import build, find, parse_path, read_document
 from sim.syntax import yaml_document
 from sim.syntax.trust import Trust, Trusted
 
@@ -37,6 +37,7 @@ def load(
             directory.
         overrides: Values to change, by their path: `{"protocol.nodes": 7}`. Text is read as YAML, like the
             value of `--set`. A list of the arguments of `--set`, `["protocol.nodes=7"]`, is accepted too.
+            `timeout`, `nodes`, `latency` and `drift` need no path.
         protocol: A protocol to use instead of the file's. Parameters that it does not have are left out and
             listed in `Scenario.dropped`.
         trusted: Pass False for a file from an untrusted source. The scenario may then not import modules or
@@ -64,7 +65,10 @@ def load(
             return scenario
         changed = from_dict(scenario.as_dict(), scenario.source, changes, protocol, trusted=trusted)
         if scenario._file is not None and protocol is None:  # `--protocol` would apply before the overrides
-            changed._file = scenario._file._replace(overrides=(*scenario._file.overrides, *changes))
+            earlier = scenario._file.overrides
+            # Here `timeout` has replaced the timers of earlier overrides, which one command would keep.
+            if not earlier or ("protocol", "timeout") not in map(parse_path, changes):
+                changed._file = scenario._file._replace(overrides=(*earlier, *changes))
         return changed
     path = scenario if os.path.isfile(scenario) else _only_file(scenario)
     trust = Trust(Path(path).parent, trusted)

@@ -39,7 +39,7 @@ def run(
         trace: How much the run records: "off", "digest", "summary" or "full". The level does not change what
             happens. With "off" there is no digest, and invariants are not checked.
         protocol: The name of a protocol to use instead of the scenario's, like `--protocol`.
-        overrides: Values to change, such as `{"protocol.nodes": 7}`, as for `load`.
+        overrides: Values to change, such as `{"nodes": 7}`, as for `load`.
 
     Returns:
         The result, with its verdict, metrics and trace. A violated invariant makes the verdict "fail"; it

@@ -41,7 +41,7 @@ def sweep(
             `{"Raft": "raft", "Lease": {"name": "lock-server", "ttl": "3s"}}`. A name or a `ProtocolSpec`
             keeps those settings of the scenario that the protocol has. A mapping, or an object of
             `leadersim.config`, replaces the scenario's `protocol:` as a whole.
-        overrides: Values to change in all scenarios, such as `{"protocol.nodes": 7}`, as for `load`.
+        overrides: Values to change in all scenarios, such as `{"nodes": 7}`, as for `load`.
         out: A directory in which to save Parquet files. `leadersim.read` loads it.
         jobs: The number of worker processes. The default is one per core. It does not affect the results.
         scheduler: The address or scheduler file of a Dask cluster to use instead of local processes.
@@ -163,12 +163,12 @@ def tune(
 
     Example:
         >>> import leadersim
-        >>> result = leadersim.tune("leader-crash-stop", {"protocol.nodes": [3, 5]}, seeds=2)
+        >>> result = leadersim.tune("leader-crash-stop", {"nodes": [3, 5]}, seeds=2)
         >>> result.summary.status, result.summary.best
         ('inconclusive', [])
     """
     if not vary:
-        raise UserError("tune(): expected values to try, such as vary={'protocol.nodes': [3, 5]}")
+        raise UserError("tune(): expected values to try, such as vary={'nodes': [3, 5]}")
     planned = plan(
         scenario,
         seeds=seeds,

@@ -133,11 +133,14 @@ def configurations(
     refused: list[Finding] | None = None,
     skipped: list[Finding] | None = None,
     trusted: Trusted = True,
+    is_search: bool = False,
 ) -> tuple[Configuration, ...]:
     """Return the configurations, ordered by scenario, then protocol, with the last setting varying fastest.
 
-    If `refused` is a list, it gets a finding for each invalid combination instead of an error, provided that
-    one is valid. If `skipped` is a list, it gets a finding for each scenario that is valid only with its own
+    If `refused` is a list, it gets a finding instead of an error for each timeout that a protocol refuses,
+    and with `is_search` for any invalid combination, provided that one is valid.
+
+    If `skipped` is a list, it gets a finding for each scenario that is valid only with its own
     protocol, for example because it names a node that the other protocol lacks.
 
     Raises:
@@ -162,9 +165,10 @@ def configurations(
         except ScenarioError as error:
             for problem in error.problems:
                 problems.setdefault(_as_given(problem, varied, own), {})[label] = None
-            if refused is not None:
+            if refused is not None and _refusal(label, varied, error) not in refused:
                 refused.append(_refusal(label, varied, error))
-    if problems and (refused is None or not grid):
+    may_continue = is_search or all(problem.is_refusal for problem in problems)
+    if problems and (refused is None or not grid or not may_continue):
         raise ScenarioError([_naming(problem, having, protocols) for problem, having in problems.items()])
     if skipped and not grid:
         raise nothing_to_run(skipped)
@@ -189,7 +193,7 @@ def load_or_skip(
     try:
         return load(source, overrides, protocol, trusted=trusted)
     except ScenarioError as error:
-        if skipped is None or not protocol:
+        if skipped is None or not protocol or error.problems[0].is_refusal:
             raise
         try:
             load(source, overrides, trusted=trusted)

@@ -44,9 +44,10 @@ from leadersim._sweep.worker import (
     rows_of_seed,
     run_chunk,
 )
-from protocols.api import SECOND
+from protocols.api import SECOND, read_timeout_ns
 from sim.errors import UserError
 from sim.scenario import Scenario
+from sim.scenario.common_settings import expand_path
 from sim.scenario.loading import read_document
 from sim.syntax.quantities import write_duration
 from sim.syntax.times import write_time_of_day
@@ -82,15 +83,17 @@ def plan(
     minimised. With `may_skip`, a scenario that only its own protocol can run is a finding and not an error.
     """
     listed, values, overrides = sources(scenarios), varied(vary or {}), settings(overrides)
+    if len({*map(expand_path, values)}) < len(values):
+        raise UserError("a setting is varied twice, by its short name and by its path")
     if protocols and "protocol" in values:
         raise UserError("the protocols are given twice; list them once, and do not also vary `protocol`")
     chosen = choices(values.pop("protocol") if values.get("protocol") else protocols)
     left_out = list(_conditions_left_out(listed, trusted)) if purpose == "compare" else []
     if left_out:
         overrides = [*_WITHOUT_CONDITIONS, *overrides]
-    refused: list[Finding] | None = [] if purpose == "tune" else None
+    refused: list[Finding] | None = None if purpose == "sweep" else []
     skipped: list[Finding] | None = [] if may_skip else None
-    grid = configurations(listed, chosen, values, overrides, refused, skipped, trusted)
+    grid = configurations(listed, chosen, values, overrides, refused, skipped, trusted, purpose == "tune")
     names = list(dict.fromkeys(configuration.scenario.name for configuration in grid))
     if purpose == "tune":
         _check_tunable(names, goal)
@@ -104,6 +107,8 @@ def plan(
     if len(seeds) > 1:
         grid = tuple(replace(each, notices=(*each.notices, *_fixed_times(each.scenario))) for each in grid)
     notices = [*(refused or ()), *left_out, *(skipped or ())]
+    if purpose == "compare":
+        notices += _unequal_timeouts(grid)
     arguments = {
         "scenarios": names,
         "protocols": [str(choice) for choice in chosen],
@@ -120,6 +125,18 @@ def _check_tunable(scenarios: Sequence[str], goal: str) -> None:
         raise UserError("the lowest availability is the worst; to maximise it, minimise downtime")
     if len(scenarios) > 1:
         raise UserError(f"expected one scenario to tune, found {len(scenarios)}")
+
+
+def _unequal_timeouts(grid: Sequence[Configuration]) -> Iterator[Finding]:
+    """Yield a finding if different protocols have different timeouts, which would decide the comparison."""
+    first = grid[0]
+    rivals = [
+        each for each in grid if (each.scenario.name, each.varied) == (first.scenario.name, first.varied)
+    ]
+    timeouts_ns = {each.label: read_timeout_ns(each.scenario.protocol.parameters) for each in rivals}
+    known = {label: write_duration(timeout_ns) for label, timeout_ns in timeouts_ns.items() if timeout_ns}
+    if len({*known.values()}) > 1 and len({each.scenario.protocol.name for each in rivals}) == len(rivals):
+        yield Finding("unequal-timeouts", {"timeouts": [f"{label} {text}" for label, text in known.items()]})
 
 
 def _fixed_times(scenario: Scenario) -> Iterator[Finding]:

@@ -75,7 +75,7 @@ def year(
             or a mapping with the keys of a scenario file.
         relative_error: The target half-width of the 95 % confidence intervals, as a fraction of the mean. It
             applies to downtime, split-brain time, stale writes and lost writes.
-        overrides: Values to change, such as `{"protocol.nodes": 7}`, as for `load`.
+        overrides: Values to change, such as `{"nodes": 7}`, as for `load`.
         protocol: The name of a protocol to use instead of the scenario's, like `--protocol`.
         out: A directory in which to save each simulated incident, so that the year can be resumed.
         jobs: The number of worker processes. The default is one per core. It does not affect the results.

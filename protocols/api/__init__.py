@@ -3,6 +3,7 @@
 - `host`: what a process can do, and what it must provide.
 - `messages`: how to declare messages and disk records, and those that all protocols share.
 - `parameters`: how to declare settings and presets.
+- `timers`: how `timeout` sets the timers of any protocol.
 - `spec`: the `ProtocolSpec`, which ties a protocol together.
 """
 
@@ -71,6 +72,15 @@ from protocols.api.spec import (
     Workload,
     WorkloadNode,
 )
+from protocols.api.timers import (
+    Timers,
+    find_main_timer,
+    read_timeout_ns,
+    require_timeout,
+    round_timer,
+    scale_timers,
+    timer_fields,
+)
 
 __all__ = [
     "MS",
@@ -114,6 +124,7 @@ __all__ = [
     "SupportsLeads",
     "SupportsResign",
     "Timer",
+    "Timers",
     "TransferLeadership",
     "Unit",
     "UsesPageCache",
@@ -122,12 +133,18 @@ __all__ = [
     "WorkloadNode",
     "effective_fields",
     "fields_of_kind",
+    "find_main_timer",
     "has_effect",
     "label_of",
     "longest_poll_ns",
     "message",
     "parameter",
     "public_fields",
+    "read_timeout_ns",
     "record",
+    "require_timeout",
+    "round_timer",
+    "scale_timers",
     "timeout_fields",
+    "timer_fields",
 ]

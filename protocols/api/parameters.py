@@ -41,7 +41,8 @@ def parameter(
             may write `true` and `false` without quotes.
         kind: The role of the parameter. `show` lists parameters with a kind first, and `explain` derives
             its mitigations from it. If no parameter of a protocol has a kind, it halves and doubles every
-            duration instead, and reports the cost as unknown.
+            duration instead, and reports the cost as unknown. A scenario's `timeout` sets the first "lease",
+            or else "election_timeout", and scales the deadlines, intervals and ticks with it.
 
             - "lease": the duration of a lease or session. It is halved and doubled.
             - "election_timeout": the silence after which an election starts. It is halved and doubled.

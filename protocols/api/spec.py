@@ -9,6 +9,7 @@ from typing import Any, Literal, Protocol, TypeVar
 from protocols.api.host import MS, EmptyStorage, Host, Process, Storage
 from protocols.api.messages import NodeId
 from protocols.api.parameters import Preset
+from protocols.api.timers import Timers, scale_timers
 from protocols.quorum_rules import QuorumRules
 
 T = TypeVar("T")
@@ -159,6 +160,9 @@ class ProtocolSpec:
             scenario sets. It returns values for the parameters, which the scenario's override, or raises
             ValueError. The value of `config` has an attribute `written`, a mapping without secrets that
             replaces the path when the scenario is saved.
+        derive_timers: A function from the parameters and the scenario's `timeout`, in nanoseconds, to the
+            values of the timers. The default, `scale_timers`, needs only the `kind` of each. To refuse a
+            timeout, it raises ValueError with a predicate such as "needs a timeout of at least 10 s".
         times_ns: The time scales of the protocol in nanoseconds, used if no parameter is a duration.
         presets: The product defaults that a scenario can select with `preset:`.
         guarantees: The names of the invariants that are checked in addition to the generic ones.
@@ -196,6 +200,7 @@ class ProtocolSpec:
     schedule: Callable[[Any], tuple[int, int]] | None = None
     daemons: tuple[Daemon, ...] = ()
     read_config: Callable[[str | Mapping[str, Any], Container[str]], Mapping[str, Any]] | None = None
+    derive_timers: Callable[[Any, int], Timers] = scale_timers
     times_ns: tuple[int, ...] = (100_000_000,)
     presets: tuple[Preset, ...] = ()
     guarantees: tuple[str, ...] = ()

@@ -8,7 +8,18 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from protocols.api import MS, SECOND, BrokenRule, Environment, Preset, Setting, parameter
+from protocols.api import (
+    MS,
+    SECOND,
+    BrokenRule,
+    Environment,
+    Preset,
+    Setting,
+    Timers,
+    parameter,
+    require_timeout,
+    scale_timers,
+)
 from protocols.common.validation import round_up, seconds
 from protocols.etcd.streams import LINK_HEARTBEAT, READ_TIMEOUT, StreamingRaft
 from protocols.raft import product_spec
@@ -147,6 +158,12 @@ def _rules(parameters: ClusterParameters, environment: Environment) -> Iterator[
         yield from timer_rules(parameters.heartbeat_interval, parameters.election_timeout, environment)
 
 
+def _derive_timers(parameters: ClusterParameters, timeout_ns: int) -> Timers:
+    """Return the timers for a `timeout`, which is ten heartbeats of whole milliseconds."""
+    require_timeout(timeout_ns, step_ns=10 * MS)
+    return scale_timers(parameters, timeout_ns)
+
+
 def _check(parameters: ClusterParameters) -> Iterator[str]:
     yield from check_timers(parameters.heartbeat_interval, parameters.election_timeout)
     yield from check_features(parameters.raft)
@@ -173,6 +190,7 @@ SPEC = product_spec(
     lambda parameters: timer_notices(parameters.heartbeat_interval, parameters.election_timeout),
     (ETCD_3_4, ETCD_3_5, ETCD_3_6),
     rules=_rules,
+    derive_timers=_derive_timers,
     over_tcp=StreamingRaft,
     lossless_pause_ns=READ_TIMEOUT - LINK_HEARTBEAT,
 )

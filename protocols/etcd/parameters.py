@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import Any, ClassVar
 
-from protocols.api import MS, SECOND, Assumptions, Preset, Remark, Setting, parameter
+from protocols.api import MS, SECOND, Assumptions, Preset, Remark, Setting, Timers, parameter, require_timeout
 from protocols.common.validation import seconds
 from protocols.etcd.cluster import (
     ETCD_3_4,
@@ -258,6 +258,12 @@ def check(parameters: EtcdParameters) -> Iterator[str]:
     if not parameters.obey_done:
         yield "obey_done: a leader that ignores the end of its session causes split brain"
     yield from check_timers(parameters.heartbeat_interval, parameters.election_timeout)
+
+
+def derive_timers(parameters: EtcdParameters, timeout_ns: int) -> Timers:
+    """Return the TTL for a `timeout`. The servers keep their own timers."""
+    require_timeout(timeout_ns, minimum_ns=parameters.minimum_ttl, step_ns=SECOND)
+    return {"ttl": timeout_ns}
 
 
 def notices(parameters: EtcdParameters) -> Iterator[str]:

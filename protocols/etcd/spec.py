@@ -14,6 +14,7 @@ from protocols.etcd.parameters import (
     assume,
     assume_for_lessor,
     check,
+    derive_timers,
     notices,
 )
 from protocols.etcd.service import EtcdService
@@ -56,6 +57,7 @@ def make_spec(
             server_role(EtcdMachine, EtcdService, lambda parameters: parameters.servers, contend=False),
         ),
         check=check,
+        derive_timers=derive_timers,
         rules=_naive_rules if naive else _rules,
         notices=notices,
         term_name="revision",

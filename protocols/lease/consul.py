@@ -27,8 +27,11 @@ from protocols.api import (
     Remark,
     Setting,
     Storage,
+    Timers,
     message,
     parameter,
+    require_timeout,
+    scale_timers,
 )
 from protocols.common.client_sessions import MachineWithSessions
 from protocols.common.script import Call, Script, ScriptRunner, Sleep
@@ -165,6 +168,12 @@ def check(parameters: ConsulLockParameters) -> Iterator[str]:
     yield from CONSUL.check(parameters.cluster)
     if parameters.session_ttl > TTL_MAX or (parameters.session_ttl < TTL_MIN and not parameters.unsafe):
         yield f"Consul refuses a session_ttl below {seconds(TTL_MIN)} or above 24 h"
+
+
+def derive_timers(parameters: ConsulLockParameters, timeout_ns: int) -> Timers:
+    """Return the timers for a `timeout`, which becomes the TTL of the session."""
+    require_timeout(timeout_ns, minimum_ns=TTL_MIN)
+    return scale_timers(parameters, timeout_ns)
 
 
 def notices(parameters: ConsulLockParameters) -> Iterator[str]:
@@ -681,6 +690,7 @@ SPEC = ProtocolSpec(
         ),
     ),
     check=check,
+    derive_timers=derive_timers,
     term_name="index",
     releases_lock=True,
     presets=PRESETS,

@@ -26,9 +26,12 @@ from protocols.api import (
     Remark,
     Setting,
     Storage,
+    Timers,
     message,
     parameter,
     record,
+    require_timeout,
+    scale_timers,
 )
 from protocols.common.image import Image
 from protocols.common.script import Script, Sleep
@@ -221,6 +224,12 @@ def check(parameters: KubernetesParameters) -> Iterator[str]:
         yield (
             f"identities must differ, or several contenders treat the Lease as their own: {', '.join(names)}"
         )
+
+
+def derive_timers(parameters: KubernetesParameters, timeout_ns: int) -> Timers:
+    """Return the timers for a `timeout`. A Lease stores its duration in whole seconds."""
+    require_timeout(timeout_ns, step_ns=SECOND)
+    return scale_timers(parameters, timeout_ns)
 
 
 def notices(parameters: KubernetesParameters) -> Iterator[str]:
@@ -791,6 +800,7 @@ SPEC = ProtocolSpec(
     parameters=KubernetesParameters,
     roles=(contender_role(LeaderElector), server_role(ApiServer)),
     check=check,
+    derive_timers=derive_timers,
     term_name="transition",
     assumptions=assume,
     exclusive_leadership=True,

@@ -29,6 +29,7 @@ from protocols.api import (
     Remark,
     Setting,
     Storage,
+    Timers,
     message,
     parameter,
     record,
@@ -126,6 +127,11 @@ def rules(parameters: ShedLockParameters, environment: Environment) -> Iterator[
             f"job takes {seconds(parameters.job_duration)}",
             lock_at_most_for=2 * parameters.job_duration,
         )
+
+
+def derive_timers(parameters: ShedLockParameters, timeout_ns: int) -> Timers:
+    """Refuse any `timeout`: the lock expires whether or not its holder is silent."""
+    raise ValueError("has no timeout, because its lock is never renewed; set lock_at_most_for instead")
 
 
 def notices(parameters: ShedLockParameters) -> Iterator[str]:
@@ -285,6 +291,7 @@ SPEC = ProtocolSpec(
     parameters=ShedLockParameters,
     roles=(contender_role(Scheduler), server_role(LockDatabase)),
     check=check,
+    derive_timers=derive_timers,
     term_name="run",
     releases_lock=True,
     schedule=lambda parameters: (parameters.interval, parameters.job_duration),

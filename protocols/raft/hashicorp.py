@@ -11,7 +11,19 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import Any
 
-from protocols.api import MS, SECOND, BrokenRule, Environment, Group, ProtocolSpec, Remark, parameter
+from protocols.api import (
+    MS,
+    SECOND,
+    BrokenRule,
+    Environment,
+    Group,
+    ProtocolSpec,
+    Remark,
+    Timers,
+    parameter,
+    require_timeout,
+    timer_fields,
+)
 from protocols.common.validation import round_up, seconds
 from protocols.raft import product_spec
 from protocols.raft.autopilot import Autopilot, AutopilotSettings
@@ -262,6 +274,13 @@ def _check_multiplier(parameters: ConsulParameters | NomadParameters) -> Iterato
         yield f"the server does not start with a raft_multiplier above {MULTIPLIER_MAX}"
 
 
+def _derive_multiplier(parameters: _Product, timeout_ns: int) -> Timers:
+    """Return the multiplier for a `timeout`. It scales the library's timeouts of one second."""
+    require_timeout(timeout_ns, step_ns=SECOND)
+    (multiplier,) = timer_fields(parameters)
+    return {multiplier.name: timeout_ns // SECOND}
+
+
 def _least_multiplier(environment: Environment) -> int:
     return round_up(ROUND_TRIPS_MIN * environment.round_trip_ns, SECOND) // SECOND
 
@@ -300,6 +319,7 @@ def _agent_spec(name: str, summary: str, parameters: type) -> ProtocolSpec:
         _check_multiplier,
         _timeouts,
         rules=_agent_rules,
+        derive_timers=_derive_multiplier,
         over_tcp=CallingRaft,
         observer=make_autopilot,
     )
@@ -324,5 +344,6 @@ VAULT = product_spec(
     lambda parameters: (),
     _timeouts,
     rules=_vault_rules,
+    derive_timers=_derive_multiplier,
     over_tcp=CallingRaft,
 )

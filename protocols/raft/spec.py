@@ -7,7 +7,17 @@ from dataclasses import replace
 from functools import partial
 from typing import Any, Protocol, TypeVar
 
-from protocols.api import BrokenRule, Environment, Group, Host, Preset, ProtocolSpec, Role
+from protocols.api import (
+    BrokenRule,
+    Environment,
+    Group,
+    Host,
+    Preset,
+    ProtocolSpec,
+    Role,
+    Timers,
+    scale_timers,
+)
 from protocols.common.client_sessions import StateMachine, with_sessions
 from protocols.raft.log import RaftStorage
 from protocols.raft.observer import Observer
@@ -90,6 +100,7 @@ def product_spec(
     *,
     rules: Callable[[P, Environment], Iterable[BrokenRule]],
     over_tcp: type[Raft],
+    derive_timers: Callable[[P, int], Timers] = scale_timers,
     lossless_pause_ns: int | None = None,
     observer: Callable[[Raft, P, Group], Observer] | None = None,
 ) -> ProtocolSpec:
@@ -113,6 +124,7 @@ def product_spec(
         parameters=parameters,
         check=check,
         rules=rules,
+        derive_timers=derive_timers,
         notices=notices,
         presets=presets,
         assumptions=lambda settings: assume(settings.raft),

@@ -194,7 +194,7 @@ def rules(parameters: SentinelParameters, environment: Environment) -> Iterator[
 
 
 NOT_MODELLED = (
-    ("nodes", "set `replicas`; there is one more Redis server than that"),
+    ("nodes", "set only `replicas`; there is one more Redis server than that"),
     ("servers", "set `sentinels`"),
     ("machines", "it is a key of the scenario, as in `machines: [[n1, s1], [n2, s2]]`"),
     *(

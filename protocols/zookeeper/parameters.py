@@ -12,10 +12,25 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import ClassVar
 
-from protocols.api import MS, SECOND, Assumptions, BrokenRule, Environment, Preset, Remark, Setting, parameter
+from protocols.api import (
+    MS,
+    SECOND,
+    Assumptions,
+    BrokenRule,
+    Environment,
+    Preset,
+    Remark,
+    Setting,
+    Timers,
+    parameter,
+    require_timeout,
+    round_timer,
+)
 from protocols.common.validation import check_choices
 
 RECIPES = ("sequential", "herd", "curator", "kazoo")
+SESSION_TICKS = 15
+"""The number of ticks in a session whose timers are derived from `timeout`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -276,6 +291,27 @@ def _assume_for_clients(parameters: ZooKeeperParameters) -> Iterator[Assumptions
     if parameters.recipe == "herd":
         reason = "events keep a leader connected even if its own packets reach no server"
         yield Assumptions(properties=exclusive, waived_because=reason)
+
+
+def derive_timers(parameters: ZooKeeperParameters, timeout_ns: int) -> Timers:
+    """Return the timers for a `timeout`, which becomes the session timeout.
+
+    Sessions expire only at ticks, so a short tick keeps the expiry close to the timeout. Servers grant at
+    most 20 ticks.
+    """
+    require_timeout(timeout_ns, minimum_ns=SESSION_TICKS * _find_shortest_tick(parameters))
+    return {"session_timeout": timeout_ns, "tick_time": round_timer(timeout_ns // SESSION_TICKS)}
+
+
+def derive_ensemble_timers(parameters: EnsembleParameters, timeout_ns: int) -> Timers:
+    """Return the tick with which followers leave a leader that has been silent for the `timeout`."""
+    require_timeout(timeout_ns, minimum_ns=parameters.sync_limit * _find_shortest_tick(parameters))
+    return {"tick_time": timeout_ns // parameters.sync_limit}
+
+
+def _find_shortest_tick(parameters: EnsembleParameters) -> int:
+    """Return the shortest tick, in nanoseconds, with which an election ends within `init_limit`."""
+    return parameters.finalize_wait // parameters.init_limit + MS
 
 
 def check_ensemble(parameters: EnsembleParameters) -> Iterator[str]:

@@ -8,10 +8,12 @@ from typing import Annotated, Any, Literal, TypeVar
 
 from protocols import registry as protocols
 from protocols.api import Group, ProtocolSpec, Unit, effective_fields
+from sim.scenario.common_settings import apply_timeout, derives_timers
 from sim.syntax import quantities
 from sim.syntax.base import (
     Context,
     Names,
+    RefusedValue,
     UnknownKey,
     collect_errors,
     list_required_fields,
@@ -29,6 +31,7 @@ NODES_MAX = 1000
 COUNT_MAX = 10**6
 INTERVALS_MAX = 10**9
 """The largest ratio of a run's duration to an interval parameter. Beyond it, a run would take days."""
+TIMEOUT_DOC = "The silence after which a leader may be replaced. It sets the timers that are not given."
 
 
 Kind = Literal["protocol", "workload"]
@@ -106,7 +109,8 @@ def _look_up(kind: Kind, get: Callable[[str], T], name: str, trust: Trust | None
 def list_keys(spec: Spec) -> tuple[str, ...]:
     """Return the keys that are valid in the block of a protocol or workload."""
     preset = ("preset",) if isinstance(spec, ProtocolSpec) and spec.presets else ()
-    return ("name", "unsafe", *preset, *(field.name for field in fields(spec.parameters)))
+    timeout = ("timeout",) if isinstance(spec, ProtocolSpec) and derives_timers(spec) else ()
+    return ("name", "unsafe", *preset, *timeout, *(field.name for field in fields(spec.parameters)))
 
 
 # Blocks -----------------------------------------------------------------------------------------
@@ -183,6 +187,9 @@ def _read_component(cls: type[Block], kind: Kind, written: object, context: Cont
             parameters = read_fields(
                 spec.parameters, parameter_values, _read_parameter, preset_values, option_keys
             )
+    if isinstance(spec, ProtocolSpec) and "timeout" in block_options:
+        with collect_errors() as at, at("timeout"):
+            parameters = apply_timeout(spec, parameters, written["timeout"], parameter_values, preset_values)
     _check_effects(parameters, parameter_values)
     _check_intervals(parameters, context.duration_ns)
     # A component with its own `unsafe` parameter would skip its check, but the broken rules are needed here.
@@ -190,7 +197,8 @@ def _read_component(cls: type[Block], kind: Kind, written: object, context: Cont
     broken = tuple(spec.check(checked))
     if broken and not unsafe:
         advice = "; `unsafe: true` in this block allows it"
-        raise validation_error(((), sentence.rstrip(".") + advice) for sentence in broken)
+        error = RefusedValue if "timeout" in block_options else ValueError
+        raise validation_error(((), error(sentence.rstrip(".") + advice)) for sentence in broken)
     return cls(name, parameters, unsafe, broken, block_options.get("preset", ""))
 
 
@@ -206,6 +214,9 @@ def _check_modelled(spec: ProtocolSpec, unknown: list[str]) -> None:
     reasons = dict(spec.not_modelled)
     if any(role.name == "server" for role in spec.roles):
         reasons.setdefault("servers", f"`leadersim show {spec.name}` lists its settings")
+    if cluster := protocols.SERVER_ELECTIONS.get(spec.name):
+        for declared in fields(protocols.get(cluster).parameters):
+            reasons.setdefault(declared.name, f"it belongs to {cluster}, the election among the servers")
     with collect_errors() as at:
         for key in unknown:
             with at(key):
@@ -352,6 +363,8 @@ def _build_component_schema(spec: Spec, name: str) -> dict[str, object]:
         "type": "boolean",
         "description": "Allow parameters that fail the protocol's or workload's checks.",
     }
+    if isinstance(spec, ProtocolSpec) and derives_timers(spec):
+        properties["timeout"] = {**_DURATION, "description": TIMEOUT_DOC}
     if isinstance(spec, ProtocolSpec) and spec.presets:
         text = "Start from the defaults of this product; other keys in the block override them."
         properties["preset"] = {"enum": [declared.name for declared in spec.presets], "description": text}

@@ -14,9 +14,10 @@ from typing import Any, TypeVar
 from pydantic import TypeAdapter, ValidationError
 
 from protocols import registry as protocols
-from protocols.api import Remark
-from protocols.registry import BUILT_IN
+from protocols.api import ProtocolSpec, Remark, find_main_timer, timer_fields
+from protocols.registry import BUILT_IN, SERVER_ELECTIONS
 from sim.errors import Problem, ScenarioError, UserError
+from sim.scenario.common_settings import derives_timers, expand_path, translate_nodes
 from sim.scenario.components import find_protocol, list_keys
 from sim.scenario.expectations import parse_conditions
 from sim.scenario.hardware import Clocks, Disk
@@ -26,6 +27,7 @@ from sim.syntax.base import (
     BadKey,
     Context,
     Model,
+    RefusedValue,
     UnknownKey,
     block_context,
     collect_errors,
@@ -85,8 +87,9 @@ def build(
         document.values = {"name": _derive_name(document.name), **document.values}
     _expand_shorthand(document)
     withdrawn = [] if protocol is None else _withdraw_allowances(document, protocol, metrics)
+    own_timers = _list_timers(document)
     dropped = () if protocol is None else _switch_protocol(document, protocol, trust)
-    changed = [_parse_path(argument.partition("=")[0].strip()) for argument in overrides]
+    changed = [parse_path(argument) for argument in overrides]
     changed_blocks = {path[0] for path in changed}
     if ("protocol",) in changed:  # the user has replaced all parameters, and expects none to be kept
         dropped = ()
@@ -96,6 +99,8 @@ def build(
     )
     trust.files.clear()  # the scenario's own file is not a data file
     scenario = validate(cls, context, overrides)
+    if ("protocol", "timeout") in changed:
+        dropped = tuple(key for key in dropped if key not in own_timers)
     # An override may have set a dropped key again.
     scenario._dropped = tuple(key for key in dropped if key not in scenario._as_written()["protocol"])
     for key in withdrawn:
@@ -113,12 +118,16 @@ def validate(cls: type[M], context: Context, overrides: Sequence[str]) -> M:
     """Apply overrides to the document of a context and validate it as `cls`, or raise ScenarioError."""
     document = context.document
     _expand_shorthand(document)
+    _rename_nodes(context, replaces=False)
     for argument in overrides:
         try:
             _override(document, argument)
+            _expand_shorthand(document)
+            _rename_nodes(context, replaces=parse_path(argument) == ("protocol", "nodes"))
+            if parse_path(argument) == ("protocol", "timeout"):
+                _drop_timers(context)
         except ScenarioError as error:
             document.problems += error.problems
-    _expand_shorthand(document)
     try:
         model = cls.model_validate(document.values, context=context)
     except ValidationError as error:
@@ -168,7 +177,8 @@ def _list_problems(error: ValidationError, document: Document) -> list[Problem]:
                 text = f"{text.partition(';')[0]}; did you mean '{nested}'?"
             line, column = (place.line, place.column) if at_key else (place.value_line, place.value_column)
             dotted = ".".join(map(str, path))
-            problems[Problem(place.source or document.name, line, column, dotted, text)] = None
+            is_refusal = isinstance(reason, RefusedValue)
+            problems[Problem(place.source or document.name, line, column, dotted, text, is_refusal)] = None
     return list(problems)
 
 
@@ -179,7 +189,7 @@ def _find_nested_key(key: str, values: Mapping[str, object]) -> str:
         written = values.get(block)
         name = written.get("name") if isinstance(written, Mapping) else None
         if name in registry.names():
-            blocks[block] = [field.name for field in fields(registry.get(name).parameters)]
+            blocks[block] = list_keys(registry.get(name))
     for block, model in (("network", Network), ("clocks", Clocks), ("disk", Disk)):
         blocks[block] = keys_of(model)
     paths = (
@@ -232,13 +242,17 @@ def _switch_protocol(document: Document, name: str, trust: Trust) -> tuple[str, 
         spec = find_protocol(name, trust)
     except ValueError as error:
         raise ScenarioError([*document.problems, Problem(argument, 1, column, "", str(error))]) from None
-    block = document.values.get("protocol")
-    written = block if isinstance(block, Mapping) else {}
+    written = _copy_protocol_block(document)
     known = list(list_keys(spec))
+    if translate_nodes(spec, 1):
+        known.append("nodes")
     if "preset" in known and written.get("preset") not in [preset.name for preset in spec.presets]:
         known.remove("preset")  # it is a preset of the protocol that is replaced
     if name in BUILT_IN and name != written.get("name"):
         unfit = [field.name for field in fields(spec.parameters) if not _fits(field, written.get(field.name))]
+        # Raft's heartbeat_interval times the contenders, but that of `etcd` times its servers.
+        if SERVER_ELECTIONS.get(name) != written.get("name"):
+            unfit += set(_list_timers(document)) - {timer.name for timer in timer_fields(spec.parameters)}
         known = [key for key in known if key not in unfit]
     kept = {key: value for key, value in written.items() if key in known}
     document.values["protocol"] = {**kept, "name": name}
@@ -246,6 +260,14 @@ def _switch_protocol(document: Document, name: str, trust: Trust) -> tuple[str, 
     document.places.setdefault(("protocol",), Place(1, 1, 1, 1, argument))
     document.refused -= {("protocol",), ("protocol", "name")}
     return tuple(key for key in written if key not in known)
+
+
+def _list_timers(document: Document) -> list[str]:
+    """Return the names of the timers of the document's protocol, if it is a built-in one."""
+    name = str(_copy_protocol_block(document).get("name"))
+    if name not in BUILT_IN:  # a protocol that is about to be replaced must not be imported
+        return []
+    return [timer.name for timer in timer_fields(protocols.get(name).parameters)]
 
 
 def _fits(field: Field[object], value: object) -> bool:
@@ -269,7 +291,7 @@ def _override(document: Document, argument: str) -> None:
     dotted, equals, written = argument.partition("=")
     shown, key_column = f"--set {argument}", len("--set ") + 1
     column = key_column + len(f"{dotted}=")
-    path = _parse_path(dotted.strip())
+    path = parse_path(argument)
     if not equals or "" in path:
         raise ScenarioError([Problem(shown, 1, 1, "", "expected path=value, such as seed=7")])
     value = Document(shown, {}, {path: Place(1, 1, 1, 1)})
@@ -294,7 +316,55 @@ def _override(document: Document, argument: str) -> None:
         document.places[at] = Place(1, key_column, 1, column + place.value_column - 1, shown)
 
 
-def _parse_path(dotted: str) -> Path:
+def _copy_protocol_block(document: Document) -> dict[str, Any]:
+    """Return the keys of `protocol:`, or none if it is missing or is not a mapping."""
+    block = document.values.get("protocol")
+    return dict(block) if isinstance(block, Mapping) else {}
+
+
+def _find_spec(context: Context) -> ProtocolSpec | None:
+    """Return the protocol that the document names so far. If there is none, validation will say why."""
+    name = _copy_protocol_block(context.document).get("name")
+    if isinstance(name, str):
+        with suppress(ValueError):
+            return find_protocol(name, context.trust)
+    return None
+
+
+def _rename_nodes(context: Context, replaces: bool) -> None:
+    """Put the protocol's own setting in the place of `nodes`. If both are there, do so only if `replaces`."""
+    document, spec = context.document, _find_spec(context)
+    block = _copy_protocol_block(document)
+    if spec is None or type(block.get("nodes")) is not int:
+        return
+    for name, count in translate_nodes(spec, block.pop("nodes")).items():
+        if name != "nodes" and (replaces or name not in block):
+            document.values["protocol"] = block | {name: count}
+            document.places["protocol", name] = document.place(("protocol", "nodes"))
+
+
+def _drop_timers(context: Context) -> None:
+    """Remove the file's timers, which an override of `timeout` replaces. Those of other overrides stay."""
+    document, spec = context.document, _find_spec(context)
+    if spec is None or not derives_timers(spec):
+        return
+    block = _copy_protocol_block(document)
+    for timer in timer_fields(spec.parameters):
+        place = document.places.get(("protocol", timer.name))
+        if place is None or not place.source:
+            block.pop(timer.name, None)
+        elif timer is find_main_timer(spec.parameters):
+            text = "`timeout` sets this timer too; leave one of them out"
+            document.problems.append(Problem(place.source, 1, 1, f"protocol.{timer.name}", text))
+    document.values["protocol"] = block
+
+
+def parse_path(argument: str) -> Path:
+    """Return the keys and list indices that an override such as `faults.0.at=2s` or `nodes=5` changes."""
+    dotted, _, written = (part.strip() for part in argument.partition("="))
+    if dotted == "nodes" and written.startswith("{"):  # the top-level block of the same name
+        return ("nodes",)
+    dotted = expand_path(dotted)
     first, _, rest = dotted.partition(".")
     if first == "expect" and rest:  # the keys of `expect` are metric names, which contain dots
         return first, rest

@@ -17,7 +17,7 @@ from sim.scenario.components import Protocol, Workload, WorkloadBlock
 from sim.scenario.expectations import Expect, Preconditions, build_expect_schema
 from sim.scenario.hardware import Clocks, Disk, Nodes
 from sim.scenario.names import GivenNames, Machines
-from sim.scenario.notices import list_workload_notices
+from sim.scenario.notices import list_timer_notices, list_workload_notices
 from sim.syntax.base import SHARED, Context, Duration, Model, PositiveDuration, RateBound, validation_error
 from sim.syntax.links import Network
 from sim.syntax.quantities import write_duration
@@ -345,8 +345,9 @@ class Scenario(Model):
     def notices(self) -> tuple[str, ...]:
         """Remarks on the settings, such as a value that the real program rounds, or an unsafe default."""
         spec, parameters = self.protocol.spec, self.protocol.parameters
+        timers = list_timer_notices(self.protocol, self._as_written()["protocol"])
         combined = list_workload_notices(self.protocol, self.workload)
-        return tuple(dict.fromkeys((*spec.notices(parameters), *combined, *self._notices)))
+        return tuple(dict.fromkeys((*timers, *spec.notices(parameters), *combined, *self._notices)))
 
     @property
     def written(self) -> dict[str, Any]:

@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
+from dataclasses import fields
 
-from protocols.api import Remark
+from protocols import registry
+from protocols.api import Remark, find_main_timer, timer_fields
 from sim.faults.base import Fault
 from sim.faults.network import Degrade
+from sim.scenario.common_settings import derives_timers
 from sim.scenario.components import ProtocolBlock, WorkloadBlock
 from sim.syntax.links import Network
+from sim.syntax.quantities import write_flow_style, write_parameter
+from sim.trace.wording import join_words
 from sim.workloads.fencing import choose_fence
 from sim.workloads.registry import RESOURCE
 
@@ -18,6 +23,32 @@ def has_packet_loss(network: Network, faults: tuple[Fault, ...]) -> bool:
     degraded = (fault.degrade for fault in faults if isinstance(fault, Degrade))
     links = (network, *network.links, *degraded)
     return any(link.loss and link.loss.fraction for link in links)
+
+
+def list_timer_notices(protocol: ProtocolBlock, written: Mapping[str, object]) -> Iterator[str]:
+    """Yield the timers that `timeout` has set, and the settings that do not time what they seem to."""
+    parameters, main = protocol.parameters, find_main_timer(protocol.parameters)
+    if main is None:
+        return
+    shown = {}
+    for timer in timer_fields(parameters):
+        value = write_parameter(getattr(parameters, timer.name), timer.metadata["unit"])
+        shown[timer.name] = f"{timer.name} {write_flow_style(value)}"
+
+    if "timeout" in written and derives_timers(protocol.spec):
+        if derived := [text for name, text in shown.items() if name not in written]:
+            yield Remark(f"the timeout of {written['timeout']} gives {join_words(derived)}")
+        if main.name in written:
+            yield f"the setting {shown[main.name]} takes precedence over the timeout of {written['timeout']}"
+    elif main.name not in written and (cluster := registry.SERVER_ELECTIONS.get(protocol.name)):
+        of_servers = [
+            field.name for field in fields(registry.get(cluster).parameters) if field.metadata["kind"]
+        ]
+        if stated := [name for name in of_servers if name in written]:
+            yield (
+                f"the leader here is a client with {shown[main.name]}, and only the servers have "
+                f"{join_words(stated)}; to simulate the servers' own election, write `name: {cluster}`"
+            )
 
 
 def list_workload_notices(protocol: ProtocolBlock, workload: WorkloadBlock | None) -> Iterator[str]:

@@ -252,6 +252,10 @@ class UnknownKey(BadKey):
     """A key that its mapping cannot have, although another block might."""
 
 
+class RefusedValue(ValueError):
+    """A well-formed value that this protocol cannot have, although another protocol might."""
+
+
 Reason = str | ValueError
 """Why a value is rejected: a message, or the exception that has it."""
 

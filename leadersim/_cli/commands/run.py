@@ -81,7 +81,7 @@ def run(
     \b
     leadersim run leader-crash
     leadersim run my.yaml -o report.html
-    leadersim run my.yaml --seeds 100 --vary protocol.nodes=3,5
+    leadersim run my.yaml --seeds 100 --vary nodes=3,5
     leadersim run scenarios/ --save-baseline baseline.json
     leadersim run --baseline baseline.json --allow 10%
 

@@ -23,7 +23,7 @@ from analysis.measures.metrics import METRICS, anomaly_metric
 from analysis.render import Answer, Block, Code, Column, Paragraph, Section, Step, Table
 from analysis.render.catalogue import catalogue
 from leadersim._cli.output.console import Exit, color_option, json_of, rendered, say
-from protocols.api import ParameterKind, has_effect, public_fields
+from protocols.api import SECOND, ParameterKind, ProtocolSpec, has_effect, public_fields
 from sim.errors import UserError
 from sim.trace.expectation import DETAIL, VIOLATION_PREFIX
 from sim.untrusted.file_kinds import FileKind, mismatch
@@ -328,9 +328,12 @@ def _protocols() -> list[Item]:
     from sim.accuracy import load_protocols
 
     items = []
-    for name in registry.names():
+    family_of = {name: family for family, members in registry.FAMILIES.items() for name in members}
+    for name in dict.fromkeys([*family_of, *registry.names()]):
         spec = registry.get(name)
         item = _component(spec) | {"presets": [_preset(spec, preset) for preset in spec.presets]}
+        item["family"] = family_of.get(name, "Your own")
+        item["timers"] = _list_derived_timers(spec)
         if accuracy := load_protocols().get(name):  # only built-in protocols have one
             item |= {"accuracy": str(accuracy), "deviations": [*map(str, accuracy.deviations)]}
             for preset in item["presets"]:
@@ -347,6 +350,14 @@ def _workloads() -> list[Item]:
         _component(spec) | {"metrics": [*map(anomaly_metric, spec.anomalies)]}
         for spec in map(registry.get, registry.names())
     ]
+
+
+def _list_derived_timers(spec: ProtocolSpec) -> list[str]:
+    """Return the names of the timers that `timeout` sets, by trying one that every product allows."""
+    try:
+        return list(spec.derive_timers(spec.parameters(), 30 * SECOND))
+    except (TypeError, ValueError):  # a parameter has no default, or the protocol has no timeout
+        return []
 
 
 def _component(spec: Any) -> Item:
@@ -397,6 +408,9 @@ def _protocol_details(protocol: Item, verbose: bool) -> Answer:
     main = _main_settings(protocol["parameters"])
     others = _setting_rows(setting for setting in protocol["parameters"] if setting not in main)
     blocks = [Section("Main settings, with their defaults", [_table(_setting_rows(main))])]
+    if protocol["timers"]:
+        sets = f"The silence after which a leader may be replaced. It sets {', '.join(protocol['timers'])}."
+        blocks.append(Section("As for other protocols", [_table([("timeout", sets)])]))
     if others:
         listed = _table(others) if verbose else _indented(", ".join(label for label, _ in others))
         blocks.append(Section("Other settings", [listed]))
@@ -660,6 +674,7 @@ TOPICS = {
         _summary_row,
         _protocol_details,
         [Step("settings and presets of one", command="leadersim show raft")],
+        heading=lambda protocol: protocol["family"],
     ),
     "faults": Topic(
         "{count} faults to inject, such as crashes and partitions",

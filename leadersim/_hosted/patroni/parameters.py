@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from functools import cache
 from typing import Any
 
-from protocols.api import MS, SECOND, BrokenRule, Environment, parameter
+from protocols.api import MS, SECOND, BrokenRule, Environment, Timers, parameter, require_timeout
 from protocols.common.validation import round_up
 from protocols.quorum_rules import ClusterView, QuorumRules
 
@@ -209,6 +209,13 @@ def rules(parameters: PatroniParameters, environment: Environment) -> Iterator[B
     if lag < _LAG_LIMIT_MIN and parameters.nodes > 1:
         fix = {name: PatroniParameters().maximum_lag_on_failover}
         yield BrokenRule("lag-limit-too-small", (name,), fix, source, {"lag": lag})
+
+
+def derive_timers(parameters: PatroniParameters, timeout_ns: int) -> Timers:
+    """Return the timers for a `timeout`, in whole seconds and in the ratios of Patroni's defaults."""
+    require_timeout(timeout_ns, minimum_ns=20 * SECOND, step_ns=SECOND)
+    third_ns = timeout_ns // (3 * SECOND) * SECOND
+    return {"ttl": timeout_ns, "loop_wait": third_ns, "retry_timeout": third_ns}
 
 
 def notices(parameters: PatroniParameters) -> Iterator[str]:

@@ -9,7 +9,14 @@ from typing import Any, TypeVar
 
 from leadersim._hosted import fork_server, servers
 from leadersim._hosted.patroni.config import read_config
-from leadersim._hosted.patroni.parameters import PatroniParameters, check, notices, quorum_rules, rules
+from leadersim._hosted.patroni.parameters import (
+    PatroniParameters,
+    check,
+    derive_timers,
+    notices,
+    quorum_rules,
+    rules,
+)
 from protocols.api import SECOND, Daemon, EmptyStorage, Group, ProtocolSpec, Role, Stop, TransferLeadership
 from sim.errors import UserError, install_command
 
@@ -69,6 +76,7 @@ SPEC = ProtocolSpec(
         Role("server", "s", lambda parameters: parameters.servers, _server, EmptyStorage),
     ),
     check=check,
+    derive_timers=derive_timers,
     term_name="timeline",
     replication=True,
     quorum_rules=quorum_rules,

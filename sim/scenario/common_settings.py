@@ -1,0 +1,72 @@
+"""`timeout`, `nodes`, `latency` and `drift`: the settings that mean the same for every protocol."""
+
+from __future__ import annotations
+
+from collections.abc import Container, Mapping
+from dataclasses import fields, replace
+from typing import Any
+
+from protocols.api import ProtocolSpec, timer_fields
+from sim.syntax import quantities
+from sim.syntax.base import RefusedValue, list_required_fields
+
+FULL_PATHS = {
+    "timeout": "protocol.timeout",
+    "nodes": "protocol.nodes",
+    "latency": "network.latency",
+    "drift": "clocks.drift",
+}
+"""The path for which each short name stands in an override."""
+
+
+def expand_path(dotted: str) -> str:
+    """Return the full path of a setting, which may be given by its short name."""
+    return FULL_PATHS.get(dotted, dotted)
+
+
+def derives_timers(spec: ProtocolSpec) -> bool:
+    """Return whether `timeout` sets the protocol's timers. It does unless it is a parameter of its own."""
+    return all(declared.name != "timeout" for declared in fields(spec.parameters))
+
+
+def apply_timeout(
+    spec: ProtocolSpec, parameters: Any, timeout: object, stated: Container[str], preset: Mapping[str, object]
+) -> Any:
+    """Return the parameters with the timers that a timeout implies, apart from those that are `stated`.
+
+    Raises:
+        RefusedValue: The protocol cannot have this timeout.
+        ValueError: It is not a duration.
+    """
+    timeout_ns = quantities.positive_duration(timeout)
+    defaults = {timer.name: preset.get(timer.name, timer.default) for timer in timer_fields(parameters)}
+    try:
+        timers = spec.derive_timers(replace(parameters, **defaults), timeout_ns)
+    except ValueError as error:
+        raise RefusedValue(f"{spec.name} {error}") from None
+    derived = {name: value for name, value in timers.items() if name not in stated}
+    for timer in timer_fields(parameters):
+        value = derived.get(timer.name)
+        lowest = value[0] if isinstance(value, tuple) else value
+        if lowest is not None and lowest < (timer.metadata["minimum"] or 0):
+            raise RefusedValue(f"{spec.name} needs a longer timeout, or its {timer.name} would be too short")
+    return replace(parameters, **derived)
+
+
+def translate_nodes(spec: ProtocolSpec, nodes: int) -> dict[str, int]:
+    """Return the setting that gives a protocol this many contenders, such as Sentinel's `replicas`.
+
+    It is the count that adds one contender when it is raised by one. Without one, the result is empty.
+    """
+    if any(declared.name == "nodes" for declared in fields(spec.parameters)):
+        return {"nodes": nodes}
+    if list_required_fields(spec.parameters) or not spec.roles:
+        return {}
+    role = next((role for role in spec.roles if role.name == "contender"), spec.roles[0])
+    defaults = spec.parameters()
+    for declared in fields(defaults):
+        if declared.metadata["unit"] == "count":
+            default = getattr(defaults, declared.name)
+            if role.count(replace(defaults, **{declared.name: default + 1})) == role.count(defaults) + 1:
+                return {declared.name: default + nodes - role.count(defaults)}
+    return {}
