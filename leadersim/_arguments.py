@@ -36,7 +36,10 @@ Source = Scenario | str | Path | Mapping[str, Any]
 Overrides = Mapping[str, Any] | Sequence[str]
 """Values by their path, as `{"protocol.nodes": 7}`, or the arguments of `--set`."""
 Protocol = str | Mapping[str, Any] | ProtocolSpec
-"""The name of a protocol, the keys of `protocol:` as a mapping (see `leadersim.config`), or a spec."""
+"""The name of a protocol, the keys of `protocol:` as a mapping (see `leadersim.config`), or a spec.
+
+`{"protocol": ..., "workload": ...}` gives one of these a workload of its own.
+"""
 Protocols = Mapping[str, Protocol] | Sequence[Protocol]
 """Protocols by their labels, or a list of them."""
 Seeds = int | Iterable[int]
@@ -226,7 +229,7 @@ class Choice(NamedTuple):
     Attributes:
         label: What results call it.
         name: The name of the protocol, as `load` takes it.
-        overrides: The argument of `--set` that replaces `protocol:`, unless only a name was given.
+        overrides: The arguments of `--set` that replace `protocol:` and `workload:`, if those were given.
     """
 
     label: str
@@ -235,7 +238,10 @@ class Choice(NamedTuple):
 
     def __str__(self) -> str:
         """Return it as `--protocol` takes it, which is without a label that has one of its separators."""
-        protocol = self.overrides[0].removeprefix("protocol=") if self.overrides else self.name
+        blocks = dict(override.split("=", 1) for override in self.overrides)
+        protocol = blocks.get("protocol", self.name)
+        if "workload" in blocks:
+            protocol = f"{{protocol: {protocol}, workload: {blocks['workload']}}}"
         if self.label == self.name or not set(self.label).isdisjoint(",={"):
             return protocol
         return f"{self.label}={protocol}"
@@ -259,25 +265,36 @@ def labelled(protocols: Sequence[tuple[str, Any]]) -> list[Choice]:
 
     An empty label stands for the name. If a name occurs twice, the settings that differ are added to it.
     """
-    blocks = [_block(protocol) for _, protocol in protocols]
-    for _, protocol in protocols:
+    parts = [_split_off_workload(protocol) for _, protocol in protocols]
+    blocks = [_block(protocol) for protocol, _ in parts]
+    for protocol, _ in parts:
         if isinstance(protocol, ProtocolSpec) and registry.get(protocol.name) is not protocol:
             raise UserError(f"two different specs are named {protocol.name!r}; rename one of them")
     found = []
-    for (label, _), block in zip(protocols, blocks, strict=True):
+    for (label, _), block, (_, workload) in zip(protocols, blocks, parts, strict=True):
         if isinstance(block, str):
-            found.append(Choice(label or block, block))
+            found.append(Choice(label or block, block, workload))
             continue
         name = block["name"]
         namesakes = [{"name": each} if isinstance(each, str) else each for each in blocks]
         namesakes = [each for each in namesakes if each["name"] == name]
         own = {key: item for key, item in block.items() if any(each.get(key) != item for each in namesakes)}
         default = " ".join([name, *settings(own)])
-        found.append(Choice(label or default, name, (f"protocol={_text(block)}",)))
+        found.append(Choice(label or default, name, (f"protocol={_text(block)}", *workload)))
     labels = [choice.label for choice in found]
     if repeated := [label for label in labels if labels.count(label) > 1]:
         raise UserError(f"{describe(repeated[0])} is listed twice; give each protocol a label of its own")
     return found
+
+
+def _split_off_workload(entry: object) -> tuple[object, tuple[str, ...]]:
+    """Return the protocol of an entry, and the argument of `--set` for its own workload if it has one."""
+    blocks = parsed(entry) if isinstance(entry, str) else entry
+    if not isinstance(blocks, Mapping) or "workload" not in blocks:
+        return entry, ()
+    if set(blocks) != {"protocol", "workload"}:
+        refuse(entry, "a protocol beside its workload: {protocol: raft, workload: database-primary}")
+    return blocks["protocol"], (f"workload={_text(blocks['workload'])}",)
 
 
 def _label(label: Any) -> str:
