@@ -8,6 +8,7 @@ from typing import NamedTuple
 from analysis.measures.columns import AT_LEAST, Row
 from analysis.measures.distribution import Observed
 from analysis.render.finding import MODEL_LIMIT
+from analysis.summary.figures import count_runs_with_rejections
 from analysis.summary.runs import Runs
 from analysis.summary.summary import Summary
 
@@ -48,6 +49,7 @@ def results_of(summary: Summary) -> Row:
         "verdict": summary.status,
         "unsafe": bool(summary.unsafe),
         "split_brain_runs": summary.runs_with("split_brain_time"),
+        "rejected_write_runs": count_runs_with_rejections(summary),
     }
     spreads = {
         ("election", "_s"): election_time(summary),

@@ -312,6 +312,12 @@ def _election_columns(compared: Sequence[Runs]) -> list[Compared]:
     return [_typical("election\ntime", metric), slow]
 
 
+def _split_brain_columns(compared: Sequence[Runs]) -> Iterator[Compared]:
+    yield Compared("split\nbrain", partial(_runs_with, "split_brain_time"), essential=True)
+    if any(map(count_runs_with_rejections, compared)):
+        yield Compared("rejected\nwrites", format_rejections, essential=True)
+
+
 def _downtime_columns(compared: Sequence[Runs]) -> Iterator[Compared]:
     yield _mean("downtime", "downtime")._replace(essential=True)
     yield Compared(availability_title(compared), Goal("availability").text, essential=True)
@@ -359,10 +365,14 @@ def _runs_with(metric: str, runs: Runs) -> str:
     return format_share(count / runs.runs) if count else "none"
 
 
-def _split_brain_cell(runs: Runs) -> str:
-    share = _runs_with("split_brain_time", runs)
-    is_fenced = runs.runs_with("split_brain_time") and runs.setting("fencing") == "fenced"
-    return f"{share}, fenced" if is_fenced else share
+def count_runs_with_rejections(runs: Runs) -> int | None:
+    """Return the number of runs in which fencing rejected a write, or None if no store checks tokens."""
+    return runs.runs_with("detail.writes.refused") if runs.setting("fencing") == "fenced" else None
+
+
+def format_rejections(runs: Runs) -> str:
+    """Return the share of the runs in which fencing rejected a write, "none", or "-" without fencing."""
+    return "-" if count_runs_with_rejections(runs) is None else _runs_with("detail.writes.refused", runs)
 
 
 def _latency(runs: Runs) -> str:
@@ -412,12 +422,7 @@ def _failovers(runs: Runs) -> Iterable[str]:
 DOWNTIME = Figure("downtime", _downtime, _downtime_lines, _downtime_columns)
 FIGURES = (
     Figure("election time", _elections, _election_lines, _election_columns),
-    Figure(
-        "split brain",
-        lambda runs: [_split_brain(runs)],
-        _split_brain_lines,
-        lambda _: [Compared("split\nbrain", _split_brain_cell, essential=True)],
-    ),
+    Figure("split brain", lambda runs: [_split_brain(runs)], _split_brain_lines, _split_brain_columns),
     DOWNTIME,
     Figure("failover time", _failovers, _change_lines, _change_columns),
     Figure("writes", _writes, _write_lines, _write_columns),

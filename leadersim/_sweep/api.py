@@ -41,6 +41,7 @@ def sweep(
             `{"Raft": "raft", "Lease": {"name": "lock-server", "ttl": "3s"}}`. A name or a `ProtocolSpec`
             keeps those settings of the scenario that the protocol has. A mapping, or an object of
             `leadersim.config`, replaces the scenario's `protocol:` as a whole.
+            `{"protocol": "raft", "workload": "database-primary"}` also replaces its `workload:`.
         overrides: Values to change in all scenarios, such as `{"nodes": 7}`, as for `load`.
         out: A directory in which to save Parquet files. `leadersim.read` loads it.
         jobs: The number of worker processes. The default is one per core. It does not affect the results.
@@ -81,7 +82,7 @@ def compare(
     """Run several protocols under the same faults and seeds, and rank them by downtime, like `compare`.
 
     Settings that a protocol does not have are left out, as are the scenario's `expect:` and `preconditions:`.
-    Only protocols that pass and recover in every run are ranked.
+    Only protocols that pass and recover in every run, and never have split brain, are ranked.
 
     Args:
         scenarios: One scenario or several, as for `sweep`.
