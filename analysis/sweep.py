@@ -78,7 +78,7 @@ class Sweep(Displayed):
         notices = [self._missing_runs, *self.notices] if self.unfinished else self.notices
         if len(self.summaries) == 1 and purpose == "sweep":
             return self.summaries[0]._with_notices(notices) if notices else self.summaries[0]
-        return Comparison(self.summaries, purpose, self.goal, notices)
+        return Comparison(self.summaries, purpose, self.goal, notices, self.scenarios)
 
     def __bool__(self) -> bool:
         """Return `summary.ok`, so that an `assert` cannot pass by mistake."""

@@ -8,6 +8,7 @@ from functools import cached_property
 from typing import Any, Literal
 
 from analysis.compare import side_by_side
+from analysis.compare.cases import NOT_RUN, Cases, Scenarios, describe_cases
 from analysis.compare.dimensions import Dimension, describe_configurations, dimensions, join_dimensions
 from analysis.compare.three_results import warnings_of
 from analysis.compare.tuning import LEADERS_LOST, Tuning, disqualification_for_tuning
@@ -48,7 +49,8 @@ class Comparison(Displayed):
     """The summaries of several configurations that ran with the same seeds. `print` shows it as a table.
 
     Every configuration is shown. One with a `Summary.disqualification`, such as a run that was unsafe or did
-    not recover, is not ranked. Configurations are tied if their figures print alike, or if
+    not recover, is not ranked. Nor does `compare` rank one with fenced split brain, because a second leader
+    lowers the downtime. Configurations are tied if their figures print alike, or if
     the difference is not significant. For a mean from 100 runs on, that is judged by the 95 % confidence
     interval of the paired difference, and with fewer by a one-sided sign test at the 5 % level. With under
     five runs, which no test can decide, a configuration wins if it is better in each. Percentiles differ if
@@ -65,10 +67,11 @@ class Comparison(Displayed):
             the runs show what a short one costs.
         goal: The metric whose mean is minimised, or a percentile such as "failover_time.p99".
         notices: Findings on what was left out of the comparison, such as settings that were refused.
+        scenarios: The keys and values of each summary's scenario, from which headings take their conditions.
 
     Example:
         >>> import leadersim
-        >>> comparison = leadersim.compare("answer-leader-crash", ["raft", "kubernetes"], seeds=5).summary
+        >>> comparison = leadersim.compare("server-down", ["raft", "lease"], seeds=3).summary
         >>> [summary.protocol for summary in comparison.best]
         ['raft']
     """
@@ -79,9 +82,11 @@ class Comparison(Displayed):
         purpose: Purpose = "sweep",
         goal: str = "downtime",
         notices: Sequence[Finding] = (),
+        scenarios: Scenarios | None = None,
     ) -> None:
         self.summaries, self.purpose, self.goal = list(summaries), purpose, goal
         self._notices = notices
+        self._cases = Cases(summaries, scenarios or {}, notices)
         self._goal = Goal.from_name(goal)
         self._lack_of_workload = Finding("goal-needs-workload", {"goal": goal})
         self._by = _choose_dimensions(summaries, purpose)
@@ -111,9 +116,7 @@ class Comparison(Displayed):
         """The configurations that are ranked against each other."""
         if self.purpose != "compare":
             return [self.summaries]
-        return list(
-            group_by(self.summaries, lambda summary: (summary.scenario, *summary.varied.values())).values()
-        )
+        return [case.summaries for case in self._cases.each]
 
     def is_ranked(self, summary: Summary) -> bool:
         """Return whether a configuration has no `disqualification`, and its goal was measured.
@@ -132,6 +135,10 @@ class Comparison(Displayed):
         own = disqualification_for_tuning(summary) if self.purpose == "tune" else summary.disqualification
         if own is None and self._goal.metric in WORST_SERVICE and summary.runs_with("may_miss_outages"):
             return self._lack_of_workload
+        if own is None and self.purpose == "compare":
+            return next(
+                (finding for finding in summary.findings if finding.code == "fenced-split-brain"), None
+            )
         return own
 
     def _reasons(self, excluded: Sequence[Summary]) -> str:
@@ -271,24 +278,38 @@ class Comparison(Displayed):
 
     def _answer(self, verbose: bool = False) -> Answer:
         names, first = self._names, self.summaries[0]
-        title, subject = first.title, []
-        scenarios = len({summary.scenario for summary in self.summaries})
-        if scenarios > 1:
-            title = format_count(scenarios, "scenario")
-        elif first.description:
+        title, subject = self._cases.headline, []
+        if first.description and self._has_one_scenario:
             subject.append(Paragraph(first.description))
         subject.append(
             Paragraph(f"{format_count(len(names), 'configuration')}, each with {first.seeds}", minor=True)
         )
-        goals = {"sweep": [], "compare": [self._goal], "tune": [self._goal, LEADERS_LOST]}[self.purpose]
-        marks = self._marks()
-        rows = [([by.text_of[s] for by in self._by], s, marks.get(s) or _verdict(s)) for s in names]
-        figures = comparison_table([by.name for by in self._by], rows, goals)
-        blocks = self._systems() if scenarios == 1 else []
+        blocks = self._systems()
         if verbose:
             blocks = [_section(name, summary._answer(verbose)) for summary, name in names.items()]
         conclusion = self._conclusion().qualify(self.findings)
-        return Answer(title, subject, figures, blocks, self.findings, conclusion, self._steps(), verbose)
+        return Answer(
+            title, subject, self._tabulate(), blocks, self.findings, conclusion, self._steps(), verbose
+        )
+
+    @property
+    def _has_one_scenario(self) -> bool:
+        return len({summary.scenario for summary in self.summaries}) == 1
+
+    def _tabulate(self) -> list[Block]:
+        """Return the table. Rows that are ranked against each other stand together, as do a scenario's."""
+        goals = {"sweep": [], "compare": [self._goal], "tune": [self._goal, LEADERS_LOST]}[self.purpose]
+        verdicts = {summary: _verdict(summary) for summary in self.summaries} | self._marks()
+        if self.purpose != "compare" and self._has_one_scenario:
+            named = [([by.text_of[s] for by in self._by], s, verdicts[s]) for s in self.summaries]
+            return comparison_table([by.name for by in self._by], named, goals, has_groups=False)
+        has_groups, rows = len(self._cases.each) > 1, []
+        for case in self._cases.each:
+            for label, summary in case.by_protocol.items():
+                names = [describe_cases([case]), label] if has_groups else [label]
+                if summary is not None or self.purpose == "compare":
+                    rows.append((names, summary, NOT_RUN if summary is None else verdicts[summary]))
+        return comparison_table(["", ""] if has_groups else [""], rows, goals, has_groups)
 
     def _systems(self) -> list[Block]:
         """Return what was simulated. Among many configurations, only each protocol's best or first."""
@@ -296,6 +317,8 @@ class Comparison(Displayed):
         systems = list(dict.fromkeys((summary.protocol, summary.system) for summary in self.summaries))
         if len(systems) == len(dict(systems)):  # the varied settings are not those of the protocols
             return [Table(columns, systems)]
+        if not self._has_one_scenario:
+            return []
         by_protocol: dict[str, Summary] = {}
         for summary in (*self.best, *self.summaries):
             by_protocol.setdefault(summary.protocol, summary)
@@ -341,7 +364,12 @@ class Comparison(Displayed):
             return Conclusion(status, label, self._describe_ranking(self.summaries))
         if self.best and status != "pass":
             label = "PARTLY RANKED"
-        return Conclusion(status, label, " ".join([*self._safety_by_protocol(), *self._best_by_case()]))
+        sentences = list(self._safety_by_protocol())
+        if self._has_one_scenario:
+            sentences += self._best_by_case()
+        else:
+            sentences.append("The table ranks each scenario by itself; there is no overall winner.")
+        return Conclusion(status, label, " ".join(sentences))
 
     def _verdict_of_sweep(self, status: str) -> Conclusion:
         if status == "pass":
@@ -378,35 +406,45 @@ class Comparison(Displayed):
             text = self._describe_ranking(self.summaries)
         return Conclusion(status, "NO RECOMMENDATION", text)
 
-    def _where(self, some: Sequence[Summary], among: Sequence[Summary]) -> str:
-        """Return the scenarios and settings of some configurations, such as "with loss from 1% to 10%"."""
+    def _where(self, some: Sequence[Summary]) -> str:
+        """Return the cases of some configurations, such as "with loss from 1% to 10%".
+
+        Even all of them are named, because "always" would claim more than was tried.
+        """
         by = [dimension for dimension in self._by if dimension.path != "protocol"]
-        return describe_configurations(some, among, by, with_preposition=True) or "in every case"
+        cases = [summary for group in self._groups if not {*group}.isdisjoint(some) for summary in group]
+        if len(cases) < len(self.summaries):
+            return describe_configurations(cases, self.summaries, by, with_preposition=True)
+        parts = [f"in these {len(each.values):,} scenarios" for each in by if not each.is_setting]
+        if settings := [each.phrase(each.values) for each in by if each.is_setting]:
+            parts.append(f"with {join_words(settings)}")
+        return " ".join(parts)
 
     def _safety_by_protocol(self) -> Iterator[str]:
         """Yield where each protocol is unsafe or otherwise ruled out, and which ones never are."""
-        sound = []
+        sound = {}
         for label, own in group_by(self.summaries, lambda summary: summary.protocol).items():
             unsafe = [summary for summary in own if summary.unsafe]
             others = [summary for summary in own if not (summary.unsafe or self.is_ranked(summary))]
-            if unsafe:
-                yield f"{label} is unsafe {self._where(unsafe, own)} ({self._reasons(unsafe)})."
+            if unsafe and all(summary.setting("fencing") == "unfenced" for summary in unsafe):
+                where, reasons = self._where(unsafe), self._reasons(unsafe)
+                yield f"With an unfenced external store, {label} is unsafe {where} ({reasons})."
+            elif unsafe:
+                yield f"{label} is unsafe {self._where(unsafe)} ({self._reasons(unsafe)})."
             if others:
-                yield f"{label} is ruled out {self._where(others, own)} ({self._reasons(others)})."
+                yield f"{label} is not ranked {self._where(others)} ({self._reasons(others)})."
             if not unsafe and not others:
-                sound.append(label)
-        if len(sound) == 1:
-            yield f"Only {sound[0]} passes in every case."
-        elif sound:
-            yield f"{join_words(sound)} pass in every case."
+                sound[label] = self._where(own)
+        for where, labels in group_by(sound, sound.__getitem__).items():
+            yield f"Nothing rules out {join_words(labels, 'or')} {where}."
 
     def _best_by_case(self) -> Iterator[str]:
         """Yield which protocols are the best with which scenarios and settings."""
         winners = group_by(self._groups, lambda group: tuple(s.protocol for s in group if s in self.best))
         unranked = [summary for group in winners.pop((), []) for summary in group]
-        opening = "" if all(map(self.is_ranked, self.summaries)) else "Among those that pass, "
+        opening = "" if all(map(self.is_ranked, self.summaries)) else "Among those that are ranked, "
         for labels, groups in winners.items():
-            where = self._where([summary for group in groups for summary in group], self.summaries)
+            where = self._where([summary for group in groups for summary in group])
             if len(labels) > 1:
                 yield f"{opening}{join_words(labels)} tie for the lowest {self._goal.label} {where}."
             else:
@@ -416,7 +454,7 @@ class Comparison(Displayed):
             titles = dict.fromkeys(title for summary in equals for title in warnings_of(summary).values())
             yield f"{self._describe(equals)}: as good, but with a warning of {join_words([*titles], 'or')}."
         if unranked and winners:
-            yield f"No protocol can be ranked {self._where(unranked, self.summaries)}."
+            yield f"No protocol can be ranked {self._where(unranked)}."
         if warned := [summary for summary in self.best if warnings_of(summary)]:
             titles = dict.fromkeys(title for summary in warned for title in warnings_of(summary).values())
             yield f"Mind the warnings for {self._describe(warned)}: {join_words(list(titles))}."
@@ -451,7 +489,7 @@ class Comparison(Displayed):
             tied = self._join_names(best)
             sentences = [f"{tied} tie for the lowest {goal.label}; their differences are not significant."]
         elif not others and excluded:
-            sentences = [f"Only {name} can be ranked. Its {goal.label} is {value}."]
+            sentences = [f"In this scenario, only {name} can be ranked. Its {goal.label} is {value}."]
         elif avoided:
             sentences = [
                 f"{name} ties for the lowest {goal.label} ({value}), and avoids this finding: {avoided[0]}."

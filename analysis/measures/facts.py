@@ -75,6 +75,16 @@ class Facts:
         return times
 
     @property
+    def served_in_split_brain(self) -> float | None:
+        """The part of the availability that was spent in split brain, as a fraction of its period."""
+        period = self.availability
+        moments = self.timeline.between(period.from_ns, period.to_ns)
+        served_ns = sum(
+            moment.served * span_ns for moment, span_ns in moments if is_split(self.start, moment)
+        )
+        return served_ns / period.period_ns if period.period_ns else None
+
+    @property
     def has_workload(self) -> bool:
         """Whether requests or writes show how clients fare. Otherwise only leadership is measured."""
         return bool(self.start.clients or self.start.resources)

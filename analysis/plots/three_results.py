@@ -1,4 +1,4 @@
-"""The plot of a comparison: the three results of each protocol against a varied setting."""
+"""The plot of a comparison: the three results of each protocol, by scenario or against a varied setting."""
 
 from __future__ import annotations
 
@@ -8,27 +8,37 @@ from dataclasses import dataclass
 from functools import partial
 from itertools import pairwise
 from math import ceil
-from textwrap import fill
-from typing import Any, NamedTuple
+from textwrap import fill, wrap
+from typing import Any
 
 import numpy as np
+from matplotlib.artist import Artist
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
+from matplotlib.patches import Patch
 from matplotlib.ticker import NullFormatter
 
+from analysis.compare.cases import Cases, Scenarios, describe_cases, find_refusals
 from analysis.compare.comparison import Comparison
 from analysis.compare.dimensions import (
     Dimension,
     describe_configurations,
     dimensions,
     find_varied_dimensions,
-    join_dimensions,
 )
-from analysis.compare.three_results import Spread, election_time, per_run, warnings_of
-from analysis.formatting import format_count, format_percent, format_seconds
+from analysis.compare.three_results import election_time, per_run, warnings_of
+from analysis.formatting import format_count, format_seconds
 from analysis.grouping import group_by
-from analysis.measures.distribution import Observed, format_observed
+from analysis.plots.panels import (
+    BAR_INCHES,
+    SPLIT_BRAIN_HATCH,
+    Panel,
+    choose_panels,
+    count_rows,
+    draw_bars,
+    measure_service_in_split_brain,
+)
 from analysis.plots.style import (
     ANOMALY,
     SOFT,
@@ -37,10 +47,11 @@ from analysis.plots.style import (
     line_style,
     new_figure,
     placeholder,
+    swatch,
     truncate,
 )
+from analysis.render import Finding
 from analysis.render.finding import MODEL_LIMIT
-from analysis.summary.figures import availability_title
 from analysis.summary.layout import on_slow_requests
 from analysis.summary.summary import Summary
 from analysis.summary.varied import SETTINGS
@@ -51,6 +62,8 @@ from sim.escaping import escape
 from sim.trace.wording import join_words
 
 MAX_ROWS = 8
+MAX_BARS = 100
+CAPTION_LINES = 3
 LOG_RATIO = 30
 """The axis of election times is logarithmic if the highest median is this many times the lowest."""
 _WIDTH_INCHES, _ROW_INCHES, _LINE_INCHES = 10.0, 3.0, 0.155
@@ -78,32 +91,25 @@ _AXIS_UNITS: dict[str, dict[str, float]] = {
 }
 
 
-class _Panel(NamedTuple):
-    """One of the three results. `scale` converts it to the unit of its axis."""
-
-    title: str
-    axis_label: str
-    spread: Callable[[Summary], Spread | None]
-    scale: float = 1
-    format: Callable[[Observed], str] = format_observed
-
-
 @apply_style
 def comparison(source: Source, x: str | None = None) -> Axes:
-    """Plot election time, split brain and availability against a varied setting, with a line per protocol.
+    """Plot the election time, split brain and availability of each protocol.
 
-    The lines show the median election time, and the mean split brain and availability of a run. Bands or bars
-    reach from the lowest to the highest value of any run. A red ring marks an unsafe configuration in every
-    panel, and a grey square one that is ruled out for another reason. An arrow marks a lower bound, where a
-    run ended before the measured duration did. What was not measured leaves a gap, and is named in a note.
+    The panels show the median election time, and the mean split brain and availability of a run, each with
+    the range of all runs. The part of the availability that was spent in split brain is hatched. If fencing
+    rejected any write, a fourth panel shows in how many runs. An arrow marks a lower bound, where a run ended
+    before the measured duration did. What was not measured or not run leaves a gap. The caption has at most
+    three lines, and says so if the table has further warnings.
 
+    Without a varied setting, each scenario has a group of bars. With one, each protocol has a line, on which
+    a red ring marks an unsafe configuration, and a grey square one that is ruled out for another reason.
     Values that are not single quantities, such as ranges, are shown in their given order, and not connected.
-    Without a varied setting, the x axis has the scenarios or the protocols. Each combination of further
-    settings and scenarios gets a row of panels. With one protocol, the second setting gets the lines.
+    Each combination of further settings and scenarios gets a row of panels. With one protocol, the second
+    setting gets the lines.
 
     Args:
         source: A `Sweep`, a `Result`, a path for `read`, or a list of these.
-        x: The path of the setting for the x axis, such as "network.latency", or "scenario" or "protocol".
+        x: The varied setting for the x axis, such as "latency", or else "scenario" or "protocol" for bars.
             The default is the first setting that was varied.
 
     Returns:
@@ -120,51 +126,85 @@ def comparison(source: Source, x: str | None = None) -> Axes:
         'latency (ms)'
     """
     loaded = sweeps(source)
-    summaries = _summaries(loaded)
+    scenarios = _gather_scenarios(loaded)
+    summaries = list(scenarios)
     if not any(summary.runs for summary in summaries):
         return placeholder(axes_or_new(None), "no runs")
     across, lines, further = _arrangement(summaries, x)
-    rows = group_by(
-        summaries, lambda summary: join_dimensions([(d, d.label(d.text_of[summary])) for d in further])
-    )
-    panels = _panels(summaries)
-    notes = [
-        report_missing_runs(sweep.summary.runs, sweep.planned).text for sweep in loaded if sweep.unfinished
-    ]
-    if len(rows) > MAX_ROWS:
-        notes.append(f"Only the first {MAX_ROWS} of {len(rows):,} rows of panels are shown.")
-        rows = dict([*rows.items()][:MAX_ROWS])
-    axis = _Axis.of(across)
-    notes += _notes(summaries, panels, axis)
-    for ranking in (sweep.summary for sweep in loaded if sweep.purpose == "tune"):
-        if isinstance(ranking, Comparison) and ranking.best:
-            notes.insert(0, f"Recommended: {ranking.name(ranking.best[0])}.")
+    notices = [notice for sweep in loaded for notice in sweep.notices]
+    cases = Cases(summaries, scenarios, notices)
+    warnings = [*_describe_sweeps(loaded), *_describe_refusals(notices), *_list_warnings(summaries)]
+    if across.is_setting:
+        return _plot_lines(summaries, cases, warnings, _Axis.of(across), lines, further).axes[0]
+    return _plot_bars(summaries, cases, warnings).axes[0]
 
-    figure = _figure(_title(summaries), _legend(summaries, lines, axis), notes, len(rows) * axis.row_inches)
+
+def _plot_bars(summaries: Sequence[Summary], cases: Cases, warnings: Sequence[str]) -> Figure:
+    height = count_rows(cases.each[0])
+    shown = cases.each[: ceil(MAX_BARS / height)]
+    if len(shown) < len(cases.each):
+        warnings = [f"Only the first {len(shown)} of {len(cases.each):,} groups are shown.", *warnings]
+    handles = [
+        swatch(_describe_protocol(label, summaries), line_style(number)["color"])
+        for number, label in enumerate(cases.protocols)
+    ]
+    figure = _figure(cases.headline, handles, summaries, warnings, 0.8 + BAR_INCHES * height * len(shown))
+    draw_bars(figure, choose_panels(summaries), shown)
+    return figure
+
+
+def _plot_lines(
+    summaries: Sequence[Summary],
+    cases: Cases,
+    warnings: Sequence[str],
+    axis: _Axis,
+    lines: Dimension,
+    further: Sequence[Dimension],
+) -> Figure:
+    case_of = {summary: case for case in cases.each for summary in case.summaries}
+    rows = list(group_by(summaries, lambda summary: tuple(by.text_of[summary] for by in further)).values())
+    if len(rows) > MAX_ROWS:
+        warnings = [f"Only the first {MAX_ROWS} of {len(rows):,} rows of panels are shown.", *warnings]
+        rows = rows[:MAX_ROWS]
+    panels, handles = choose_panels(summaries), _legend(summaries, lines, axis)
+    figure = _figure(cases.headline, handles, summaries, warnings, len(rows) * axis.row_inches)
     grid = figure.subplots(len(rows), len(panels), sharey="col", squeeze=False)
-    for axes, (name, shown) in zip(grid, rows.items(), strict=True):
+    for axes, shown in zip(grid, rows, strict=True):
         for ax, panel in zip(axes, panels, strict=True):
             _draw_panel(ax, panel, shown, axis, lines)
-        if name:
-            _name_row(axes[0], name)
+        if further:
+            _name_row(axes[0], describe_cases([case_of[summary] for summary in shown]))
     _set_limits(grid[0], summaries)
-    first: Axes = grid[0, 0]
-    return first
+    return figure
 
 
-def _figure(title: str, handles: Sequence[Line2D], notes: Sequence[str], panels_inches: float) -> Figure:
-    """Return a figure with the title and the legend above the room for its panels, and the notes below."""
-    text = "\n".join(fill(escape(note), _CHARACTERS) for note in notes)
+def _figure(
+    title: str,
+    handles: Sequence[Artist],
+    summaries: Sequence[Summary],
+    warnings: Sequence[str],
+    panels_inches: float,
+) -> Figure:
+    """Return a figure with the title and the legend above the room for its panels, and the caption below."""
+    if any(map(measure_service_in_split_brain, summaries)):
+        hatched = Patch(fill=False, hatch=SPLIT_BRAIN_HATCH, edgecolor=ANOMALY, linewidth=0.6)
+        hatched.set_label("available, but in split brain")
+        handles = [*handles, hatched]
+    title, text = fill(truncate(escape(title), 190), 100), _write_caption(summaries, warnings)
+    title_inches = 0.34 + 0.2 * title.count("\n")
     longest = max(len(str(handle.get_label())) for handle in handles)
     columns = min(len(handles), max(1, _LEGEND_CHARACTERS // (12 + longest)))
-    head, foot = 0.4 + 0.21 * ceil(len(handles) / columns), _LINE_INCHES * (text.count("\n") + 1.5)
+    head, foot = (
+        title_inches + 0.06 + 0.19 * ceil(len(handles) / columns),
+        _LINE_INCHES * (text.count("\n") + 1.5),
+    )
     height = head + panels_inches + foot
     figure = new_figure(_WIDTH_INCHES, height)
     figure.set_layout_engine("constrained", wspace=0.05, rect=(0, foot / height, 1, panels_inches / height))
     figure.text(0.005, 1 - 0.05 / height, title, va="top", fontsize=12, fontweight="bold")
     figure.legend(
-        handles=handles, loc="upper left", bbox_to_anchor=(0.005, 1 - 0.34 / height), ncols=columns,
-        fontsize=9, handlelength=3.5, borderpad=0, borderaxespad=0,
+        handles=handles, loc="upper left", bbox_to_anchor=(0.005, 1 - title_inches / height), ncols=columns,
+        fontsize=8, handlelength=3.5, borderpad=0, borderaxespad=0,
     )  # fmt: skip
     figure.text(0.005, (foot - 0.06) / height, text, va="top", fontsize=8, color=SOFT, linespacing=1.35)
     return figure
@@ -178,16 +218,18 @@ def _name_row(ax: Axes, name: str) -> None:
     label.set_in_layout(False)
 
 
-def _summaries(loaded: Sequence[Sweep]) -> list[Summary]:
+def _gather_scenarios(loaded: Sequence[Sweep]) -> Scenarios:
     """Return the configurations of all sweeps. Those that would have the same name are told apart."""
     variants = Variants()
     numbers = [pair for sweep in loaded for pair in variants.of_sweep(sweep).items()]
-    labels, summaries = variants.labels(), []
+    values = {summary: written for sweep in loaded for summary, written in sweep.scenarios.items()}
+    labels, scenarios = variants.labels(), {}
     for original, number in numbers:
-        summaries.append(summary := copy(original))
+        summary = copy(original)
+        scenarios[summary] = values.get(original, {})
         if variants.are_needed:
             summary.varied = {**summary.varied, SETTINGS: labels[number]}
-    return summaries
+    return scenarios
 
 
 def _arrangement(summaries: Sequence[Summary], x: str | None) -> tuple[Dimension, Dimension, list[Dimension]]:
@@ -202,20 +244,9 @@ def _arrangement(summaries: Sequence[Summary], x: str | None) -> tuple[Dimension
         across = by_path[x]
     others = [dimension for dimension in several if dimension is not across]
     lines = protocol if protocol in others or not others else others[0]
+    if lines is scenario:  # its title and its conditions need the heading of a row
+        lines = protocol
     return across, lines, [dimension for dimension in others if dimension is not lines]
-
-
-def _panels(summaries: Sequence[Summary]) -> list[_Panel]:
-    availability = availability_title(summaries).replace("\n", " ")
-    return [
-        _Panel("Election time", "median (s)", election_time),
-        _Panel("Split brain", "mean per run (s)", partial(per_run, metric="split_brain_time")),
-        _Panel(availability.capitalize(), "mean (%)", partial(per_run, metric="availability"), 100, _percent),
-    ]
-
-
-def _percent(share: Observed) -> str:
-    return format_percent(share.value)
 
 
 # The panels --------------------------------------------------------------------------------------
@@ -291,14 +322,14 @@ def _series_style(number: int, axis: _Axis) -> dict[str, Any]:
     return style if axis.is_connected else style | {"linestyle": "", "markersize": 5.5}
 
 
-def _draw_panel(ax: Axes, panel: _Panel, shown: Sequence[Summary], axis: _Axis, lines: Dimension) -> None:
+def _draw_panel(ax: Axes, panel: Panel, shown: Sequence[Summary], axis: _Axis, lines: Dimension) -> None:
     ax.set(title=panel.title, ylabel=panel.axis_label)
     axis.draw(ax)
     for number, name in enumerate(lines.values):
         own = {
             axis.dimension.text_of[summary]: summary for summary in shown if lines.text_of[summary] == name
         }
-        offset = 0 if lines is axis.dimension else axis.offset(number, len(lines.values))
+        offset = axis.offset(number, len(lines.values))
         style, points = _series_style(number, axis), []
         for text, position in axis.positions.items():
             x, spread = position + offset, panel.spread(own[text]) if text in own else None
@@ -316,9 +347,11 @@ def _draw_panel(ax: Axes, panel: _Panel, shown: Sequence[Summary], axis: _Axis, 
             if spread.highest.censored:
                 top = y if spread.typical.censored else high
                 ax.annotate("↑", (x, top), (0, 5), textcoords="offset points", ha="center", size=13)
-            if lines is axis.dimension:  # with one point for each place, there is room for its value
-                value = panel.format(spread.typical)
-                ax.annotate(value, (x, y), (7, 0), textcoords="offset points", va="center", size=7.5)
+            if tainted := panel.scale * panel.tainted(own[text]):
+                width = 0.035 * np.ptp(ax.get_xlim())
+                ax.bar(
+                    x, tainted, width, y - tainted, fill=False, hatch=SPLIT_BRAIN_HATCH, ec=ANOMALY, lw=0.6
+                )
         xs, ys, lows, highs = np.array(points).T
         ax.vlines(xs, lows, highs, color=style["color"], linewidth=1, alpha=0.6)
         if axis.is_connected:
@@ -330,7 +363,9 @@ def _draw_panel(ax: Axes, panel: _Panel, shown: Sequence[Summary], axis: _Axis, 
 
 def _set_limits(axes: Sequence[Axes], summaries: Sequence[Summary]) -> None:
     """Let durations begin at zero, and availability end at 100 %."""
-    elections, split_brain, availability = axes
+    elections, split_brain, availability, *rejections = axes
+    for ax in rejections:
+        ax.set_ylim(-5, 105)
     spreads = [spread for spread in map(election_time, summaries) if spread is not None]
     medians = [spread.typical.value for spread in spreads]
     if spreads and min(spread.lowest for spread in spreads) > 0 and max(medians) > LOG_RATIO * min(medians):
@@ -347,6 +382,9 @@ def _set_limits(axes: Sequence[Axes], summaries: Sequence[Summary]) -> None:
     lowest = min(
         (share for summary in summaries for share in summary.values("availability").values()), default=1
     )
+    for summary in summaries:
+        if spread := per_run(summary, "availability"):
+            lowest = min(lowest, spread.typical.value - measure_service_in_split_brain(summary))
     depth = 100 * (1 - lowest) or 1
     availability.set_ylim(100 - 1.06 * depth, 100 + 0.05 * depth)
     availability.ticklabel_format(axis="y", useOffset=False)
@@ -355,16 +393,20 @@ def _set_limits(axes: Sequence[Axes], summaries: Sequence[Summary]) -> None:
 # The words ---------------------------------------------------------------------------------------
 
 
-def _title(summaries: Sequence[Summary]) -> str:
-    scenarios = {summary.scenario for summary in summaries}
-    title = summaries[0].title if len(scenarios) == 1 else format_count(len(scenarios), "scenario")
-    return truncate(escape(title), 90)
+def _describe_protocol(label: str, summaries: Sequence[Summary]) -> str:
+    """Return the label of a protocol, with what was simulated unless that varies."""
+    systems = {summary.system for summary in summaries if summary.protocol == label}
+    if len(systems) == 1:
+        label = f"{label}: {systems.pop().removeprefix(f'{label}, ')}"
+    return truncate(escape(label), _CHARACTERS)
 
 
 def _legend(summaries: Sequence[Summary], lines: Dimension, axis: _Axis) -> list[Line2D]:
+    labels = [truncate(escape(lines.label(name)), 70) for name in lines.values]
+    if lines.path == "protocol":
+        labels = [_describe_protocol(name, summaries) for name in lines.values]
     handles = [
-        Line2D([], [], label=truncate(escape(lines.label(name)), 70), **_series_style(number, axis))
-        for number, name in enumerate(lines.values)
+        Line2D([], [], label=label, **_series_style(number, axis)) for number, label in enumerate(labels)
     ]
     if any(summary.unsafe for summary in summaries):
         handles.append(Line2D([], [], label="unsafe", **_UNSAFE))
@@ -373,60 +415,85 @@ def _legend(summaries: Sequence[Summary], lines: Dimension, axis: _Axis) -> list
     return handles
 
 
-def _notes(summaries: Sequence[Summary], panels: Sequence[_Panel], axis: _Axis) -> Iterator[str]:
-    """Yield how to read the figure, what is unsafe or missing in it, and what was simulated."""
-    by = find_varied_dimensions(summaries)
+def _write_caption(summaries: Sequence[Summary], warnings: Sequence[str]) -> str:
+    """Return how to read the figure, and as many of the warnings and then of the remarks as fit."""
 
-    def where(some: Sequence[Summary]) -> str:
-        return describe_configurations(some, summaries, by) or "every configuration"
+    def fits(*sentences: str) -> bool:
+        return len(wrap(escape(" ".join(sentences)), _CHARACTERS)) <= CAPTION_LINES
 
-    if len({summary.scenario for summary in summaries}) == 1:
-        yield from _on_the_scenario(summaries)
-    seeds = join_words(list(dict.fromkeys(summary.seeds for summary in summaries)), "or")
-    reading = f"Each point summarises the runs with {seeds}, simulated by leadersim."
-    if periods := [period for summary in summaries for period in summary.values("period_s").values()]:
-        reading += f" Availability refers to up to {format_seconds(max(periods))} of a run."
-    yield reading
-    if axis.is_connected:
-        yield "Bands reach from the lowest to the highest value. Lines are shifted sideways so that all show."
+    caption, more = list(_describe_runs(summaries)), "The table has further warnings."
+    if fits(*caption, *warnings):
+        caption, optional, end = [*caption, *warnings], list(_list_remarks(summaries)), ""
     else:
-        yield "Bars reach from the lowest to the highest value."
-    if unsafe := [summary for summary in summaries if summary.unsafe]:
-        titles = dict.fromkeys(finding.title for summary in unsafe for finding in summary.unsafe)
-        yield f"Unsafe, because of {join_words(list(titles), 'or')}: {where(unsafe)}."
-    if any(summary.runs_with("split_brain_time") for summary in summaries):
-        yield "Split brain can raise the availability, since clients of either leader count as served."
-    yield from on_slow_requests(summaries)
-    yield from _caveats(summaries, where)
-    yield from _model_limits(summaries, where)
-    spreads = [panel.spread(summary) for panel in panels for summary in summaries]
+        optional, end = list(warnings), more
+    for sentence in optional:
+        if fits(*caption, sentence, end):
+            caption.append(sentence)
+    return fill(escape(" ".join([*caption, end])), _CHARACTERS)
+
+
+def _describe_runs(summaries: Sequence[Summary]) -> Iterator[str]:
+    seeds = join_words(list(dict.fromkeys(summary.seeds for summary in summaries)), "or")
+    yield f"Simulated by leadersim with {truncate(seeds, 40)}; thin lines span all runs."
+    if periods := [period for summary in summaries for period in summary.values("period_s").values()]:
+        yield f"Availability refers to up to {format_seconds(max(periods))}."
+    stores = {summary.setting("fencing") for summary in summaries} - {"", None}
+    if stores == {"fenced"}:
+        yield "The external store checks fencing tokens."
+    elif stores == {"unfenced"}:
+        yield "The external store has no fencing."
+    spreads = [panel.spread(summary) for panel in choose_panels(summaries) for summary in summaries]
     if any(spread.highest.censored for spread in spreads if spread):
-        yield "↑ marks a lower bound: a run ended before the election or the split brain did."
+        yield "↑ marks a lower bound."
+
+
+def _describe_sweeps(loaded: Sequence[Sweep]) -> Iterator[str]:
+    for sweep in loaded:
+        ranking = sweep.summary
+        if sweep.unfinished:
+            yield report_missing_runs(ranking.runs, sweep.planned).text
+        elif sweep.purpose == "tune" and isinstance(ranking, Comparison) and ranking.best:
+            yield f"Recommended: {ranking.name(ranking.best[0])}."
+
+
+def _describe_refusals(notices: Sequence[Finding]) -> Iterator[str]:
+    if refusals := find_refusals(notices):
+        yield f"Refused by the protocol, and not run: {', '.join(refusal.place for refusal in refusals)}."
+
+
+def _describe(summaries: Sequence[Summary], some: Sequence[Summary]) -> str:
+    return (
+        describe_configurations(some, summaries, find_varied_dimensions(summaries)) or "every configuration"
+    )
+
+
+def _list_warnings(summaries: Sequence[Summary]) -> Iterator[str]:
+    """Yield what the panels do not show, and a reader must know, with the most important first."""
+    where = partial(_describe, summaries)
+    if titles := dict.fromkeys(finding.title for summary in summaries for finding in summary.unsafe):
+        yield f"Unsafe means {join_words(list(titles), 'or')}."
+    yield from _model_limits(summaries, where)
+    yield from _caveats(summaries, where)
     yield from _describe_unmeasured(summaries, where)
-    for label, own in group_by(summaries, lambda summary: summary.protocol).items():
-        system = own[0].system
-        if any(summary.system != system for summary in own):
-            yield f"For example, {where(own[:1])}: {system}"
-        else:
-            yield system if system.startswith(f"{label},") else f"{label}: {system}"
 
 
-def _on_the_scenario(summaries: Sequence[Summary]) -> Iterator[str]:
-    """Yield what happens in the only scenario, for a reader who has nothing but the figure."""
-    faults = dict.fromkeys(row["name"] for row in summaries[0].rows("faults") if row["hits"])
-    if summaries[0].description:
-        yield " ".join(summaries[0].description.split())
-    elif faults:
-        yield f"Faults: {join_words(list(faults))}."
-    if all(summary.setting("fencing") == "fenced" for summary in summaries):
-        yield "The store checks fencing tokens."
+def _list_remarks(summaries: Sequence[Summary]) -> Iterator[str]:
+    """Yield what helps a reader who has nothing but the figure."""
+    if len({summary.scenario for summary in summaries}) == 1:
+        if summaries[0].description:
+            yield " ".join(summaries[0].description.split())
+        elif faults := dict.fromkeys(row["name"] for row in summaries[0].rows("faults") if row["hits"]):
+            yield f"Faults: {join_words(list(faults))}."
+    yield from on_slow_requests(summaries)
 
 
 def _caveats(summaries: Sequence[Summary], where: Callable[[Sequence[Summary]], str]) -> Iterator[str]:
     """Yield what counts against the configurations that have no ring, since a figure travels alone."""
     by_caveat: dict[str, list[Summary]] = {}
     for summary in (summary for summary in summaries if not summary.unsafe):
-        caveats = [f"Warning of {title}" for title in warnings_of(summary).values()]
+        warnings = warnings_of(summary)
+        warnings.pop("fenced-split-brain", None)  # it has a panel
+        caveats = [f"Warning of {title}" for title in warnings.values()]
         if summary.disqualification is not None:
             caveats = [f"Ruled out, because of {summary.disqualification.title}"]
         for caveat in caveats:

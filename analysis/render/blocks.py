@@ -49,10 +49,14 @@ class Table:
 
     The first column names the row, and spaces at the start of its cell indent it. A terminal that is too
     narrow shows the other columns in several tables, each with those that name the row.
+
+    If it `has_groups`, the first column names groups of rows instead, and the second names the row. A
+    terminal and a page show each group under its name.
     """
 
     columns: Sequence[Column]
     rows: Sequence[Sequence[str]]
+    has_groups: bool = False
 
     @property
     def has_header(self) -> bool:

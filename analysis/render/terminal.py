@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import io
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from analysis.formatting import fill_lines
@@ -40,6 +41,8 @@ _PROSE_MAX = 100
 """Longer lines of prose are hard to read, however wide the terminal."""
 _TIE = "\ue000"
 """Stands for a space at which a line must not be broken. rich breaks lines even at U+00A0."""
+_HEADING = "\ue001"
+"""Holds the place of a heading in a table, since no cell of rich can span columns."""
 _UNBREAKABLE = re.compile(r"(?<=\d) (?=m?s\b)|(?<=[<>]) (?=\d)|(?<=seed) (?=\d)|(?<=seeds) (?=\d)")
 _SHELL_WORD = re.compile(r"""(?:--?[\w-]+ (?!-))?(?:[^\s'"]|'[^']*'|"[^"]*")+""")
 """An argument of a command, together with the option whose value it is."""
@@ -152,9 +155,14 @@ class _Writer:
         return self._console.width if is_brief and not self._look.watched else self._look.width
 
     def _tables(self, table: Table) -> Iterator[str]:
+        headings = {}
+        if table.has_groups:
+            groups = pairwise(["", *(row[0] for row in table.rows)])
+            headings = {index: group for index, (previous, group) in enumerate(groups) if group != previous}
+            table = _with_columns(table, range(1, len(table.columns)))
         room = self._room(table)
         shown = table if self._verbose else _without_optional(table, room)
-        parts = [*map(self._table, _split(_stack_prose(shown, room), room))]
+        parts = [self._table(part, headings) for part in _split(_stack_prose(shown, room), room)]
         if titles := [
             " ".join(column.title.split()) for column in table.columns if column not in shown.columns
         ]:
@@ -162,7 +170,8 @@ class _Writer:
             parts[-1] += self._prose(note, "dim", " " * _INDENT)
         yield from parts
 
-    def _table(self, table: Table) -> str:
+    def _table(self, table: Table, headings: Mapping[int, str]) -> str:
+        """Lay out a table, with `headings` above the rows that have these indexes."""
         from rich import table as rich_table
         from rich.padding import Padding
 
@@ -178,9 +187,13 @@ class _Writer:
             title = "\n".join(_cell(line, column, width) for line in column.title.split("\n"))
             drawn.add_column(title, justify="right" if column.kind == "number" else "left", no_wrap=True)
         are_last = [index == len(widths) - 1 for index in range(len(widths))]
-        for row in table.rows:
+        for index, row in enumerate(table.rows):
+            if index in headings:
+                drawn.add_row(_HEADING)
             drawn.add_row(*map(_cell, row, table.columns, widths, are_last))
         text = self._print(Padding(drawn, (0, 0, 0, _INDENT), expand=False))
+        for heading in headings.values():
+            text = text.replace(f"{' ' * _INDENT}{_HEADING}\n", self._prose(heading, "bold"), 1)
         return text if self._look.unicode else text.translate(_ASCII_BARS)
 
     def findings(self, findings: Sequence[Finding]) -> str:
@@ -254,7 +267,7 @@ def _words(text: str, width: int) -> Iterator[str]:
 
 def _escape_table(table: Table) -> Table:
     columns = [replace(column, title=escape_lines(column.title)) for column in table.columns]
-    return Table(columns, [[escape(cell) for cell in row] for row in table.rows])
+    return Table(columns, [[escape(cell) for cell in row] for row in table.rows], table.has_groups)
 
 
 def _cell(text: str, column: Column, width: int, is_last: bool = False) -> str:
@@ -328,12 +341,20 @@ def _with_columns(table: Table, indexes: Sequence[int]) -> Table:
 
 
 def _without_optional(table: Table, width: int) -> Table:
-    """Leave out optional columns, from the right, until the table fits without wrapping short names."""
+    """Leave out optional columns until the table fits without wrapping short names.
+
+    Empty columns go first, then those with one value throughout, and then the others, each from the right.
+    """
+
+    def count_values(index: int) -> int:
+        cells = {row[index] for row in table.rows} - {""}
+        return 0 if cells == {"-"} else min(2, len(cells))
+
     widths = {
         index: max(_least_width(table, index), min(_natural_width(table, index), _NARROWEST_TEXT))
         for index in range(len(table.columns))
     }
-    for index in reversed(range(len(table.columns))):
+    for index in sorted(reversed(widths), key=count_values):
         if table.columns[index].optional and _total(list(widths.values())) > width:
             del widths[index]
     return _with_columns(table, list(widths))

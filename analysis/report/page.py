@@ -40,8 +40,8 @@ from sim.trace.records import Message
 if TYPE_CHECKING:
     from matplotlib.axes import Axes
 
-MAX_CONFIGURATIONS = 12
-"""The maximum number of configurations that get their own section. Those with the worst verdicts do."""
+MAX_CONFIGURATIONS = 36
+"""So many configurations, those with the worst verdicts, show a run. The others say how to replay one."""
 MAX_CURVES = 12
 MAX_EVENTS = 30
 
@@ -49,19 +49,16 @@ MAX_EVENTS = 30
 def report(source: Source) -> str:
     """Return the page that `leadersim.report` describes."""
     answers: list[Answer] = []
-    configurations: list[Answer] = []
     for sweep in sweeps(source):
         if isinstance(sweep.summary, Comparison):
-            whole, *parts = _comparison(sweep, sweep.summary)
-            answers.append(whole)
-            configurations += parts
+            answers.append(_comparison(sweep, sweep.summary))
         elif incident := of_only_run(sweep):
             answers.append(incident)
         else:
-            answers.append(_configuration(sweep, sweep.summary, sweep._answer(), is_alone=True))
+            answers.append(_configuration(sweep, sweep.summary, sweep._answer()))
     if not answers:
         raise UserError("there are no runs to report on")
-    return html.page(answers, configurations)
+    return html.page(answers)
 
 
 def of_only_run(sweep: Sweep, analysis: Analysis | None = None) -> Answer | None:
@@ -86,26 +83,44 @@ def of_only_run(sweep: Sweep, analysis: Analysis | None = None) -> Answer | None
     return incident_page(picture, answer, details, analysis, replay=run.replay)
 
 
-def _comparison(sweep: Sweep, comparison: Comparison) -> Iterator[Answer]:
-    """Yield the answer for the whole comparison, and then one for each configuration."""
+def _comparison(sweep: Sweep, comparison: Comparison) -> Answer:
+    """Return the plot and the table, followed by a folded section for each row."""
     names = {summary: comparison.name(summary) for summary in sweep.summaries}
     worst = sorted(names, key=lambda summary: rank_of(summary.status))[:MAX_CONFIGURATIONS]
-    is_one_scenario = len({summary.scenario for summary in names}) == 1
+    rows = [
+        Section(name, list(_describe_row(sweep, summary, summary in worst)), folded=True)
+        for summary, name in names.items()
+        if summary.runs
+    ]
     answer = sweep._answer()
-    subject = [*answer.subject, *_faults(sweep.summaries)] if is_one_scenario else answer.subject
+    subject, blocks = list(answer.subject), list(answer.blocks)
+    if len({summary.scenario for summary in names}) == 1:
+        subject += _faults(sweep.summaries)
+        blocks += [block if isinstance(block, Section) else _fold(block) for block in _distributions(names)]
+    blocks.append(Section("Watch or replay a run of each row", rows))
     figures = [_plot("The three results", plots.comparison(sweep)), *answer.figures]
-    plotted = [block if isinstance(block, Section) else _fold(block) for block in _distributions(names)]
-    blocks = [*answer.blocks, *plotted]
-    if len(worst) < len(names):
-        blocks.append(
-            Paragraph(f"The table has {format_count(len(names) - len(worst), 'further configuration')}.")
-        )
-    yield replace(answer, subject=subject, figures=figures, blocks=blocks)
-    for summary, name in names.items():
-        if summary in worst:
-            own = summary._answer()
-            own = replace(own, title=name, subject=own.subject[-1:] if is_one_scenario else own.subject)
-            yield _configuration(sweep, summary, own, is_alone=False)
+    return replace(answer, subject=subject, figures=figures, blocks=blocks)
+
+
+def _describe_row(sweep: Sweep, summary: Summary, shows_run: bool) -> Iterator[Block]:
+    """Yield the worst run of one configuration of a comparison, and then the figures of all its runs."""
+    answer = summary._answer()
+    yield from answer.subject
+    yield Paragraph(f"The worst run has the seed {summary.worst_seed}.")
+    if command := summary.replay(summary.worst_seed):
+        yield Code(command)
+    if shows_run:
+        try:
+            run = sweep.result(summary=summary)
+        except UserError as error:
+            yield Paragraph(f"This run cannot be shown: {error}")
+        else:
+            yield Lanes(run.metrics, run.close_up)
+            yield from _results(run)
+            yield from events_table(run.metrics.facts, MAX_EVENTS)
+    findings = [Paragraph(str(finding)) for finding in summary.findings if finding.is_serious]
+    yield Section("All runs", [*answer.figures, *findings], folded=True)
+    yield from _settings(sweep, summary)
 
 
 def _faults(summaries: Sequence[Summary]) -> list[Paragraph]:
@@ -114,16 +129,13 @@ def _faults(summaries: Sequence[Summary]) -> list[Paragraph]:
     return [Paragraph(f"Faults: {'; '.join(names)}", minor=True)] if names else []
 
 
-def _configuration(sweep: Sweep, summary: Summary, answer: Answer, is_alone: bool) -> Answer:
-    """Add the only or the worst run of a configuration to its answer, and its settings.
-
-    In a comparison the run is folded away, so that the results of the configurations stay close together.
-    """
+def _configuration(sweep: Sweep, summary: Summary, answer: Answer) -> Answer:
+    """Add the only or the worst run of a configuration to its answer, and its settings."""
     if not summary.runs:
         return answer
     subject, steps = list(answer.subject), answer.steps
     blocks: list[Block] = []
-    if is_alone and summary.runs > 1:
+    if summary.runs > 1:
         subject += _faults([summary])
         blocks += _distributions({summary: ""})
     settings = _settings(sweep, summary)
@@ -134,7 +146,7 @@ def _configuration(sweep: Sweep, summary: Summary, answer: Answer, is_alone: boo
     else:
         if summary.runs > 1:
             heading = f"The worst run: seed {run.seed}"
-            blocks += [Section(heading, [*_results(run), *_run(run)], folded=not is_alone), *settings]
+            blocks += [Section(heading, [*_results(run), *_run(run)]), *settings]
         else:
             blocks += _run(run, settings)
             steps = run._answer().steps

@@ -315,7 +315,7 @@ def _election_columns(compared: Sequence[Runs]) -> list[Compared]:
 def _split_brain_columns(compared: Sequence[Runs]) -> Iterator[Compared]:
     yield Compared("split\nbrain", partial(_runs_with, "split_brain_time"), essential=True)
     if any(map(count_runs_with_rejections, compared)):
-        yield Compared("rejected\nwrites", format_rejections, essential=True)
+        yield Compared("rejected\nwrites", _format_rejections, essential=True)
 
 
 def _downtime_columns(compared: Sequence[Runs]) -> Iterator[Compared]:
@@ -370,7 +370,7 @@ def count_runs_with_rejections(runs: Runs) -> int | None:
     return runs.runs_with("detail.writes.refused") if runs.setting("fencing") == "fenced" else None
 
 
-def format_rejections(runs: Runs) -> str:
+def _format_rejections(runs: Runs) -> str:
     """Return the share of the runs in which fencing rejected a write, "none", or "-" without fencing."""
     return "-" if count_runs_with_rejections(runs) is None else _runs_with("detail.writes.refused", runs)
 

@@ -10,7 +10,14 @@ from analysis.formatting import format_seconds
 from analysis.measures.distribution import Distribution
 from analysis.measures.outage_reasons import OutageReason
 from analysis.render import Block, Column, Paragraph, Table
-from analysis.summary.figures import DOWNTIME, FIGURES, Compared, harm_columns, has_partial_outages
+from analysis.summary.figures import (
+    DOWNTIME,
+    FIGURES,
+    Compared,
+    count_runs_with_rejections,
+    harm_columns,
+    has_partial_outages,
+)
 from analysis.summary.goal import Goal
 from analysis.summary.runs import Runs
 from sim.trace.expectation import PERCENTILES
@@ -75,31 +82,35 @@ def _legend(runs: Runs, counts: Sequence[int]) -> Iterator[str]:
 
 
 def comparison_table(
-    titles: Sequence[str], configurations: Sequence[tuple[Sequence[str], Runs, str]], goals: Sequence[Goal]
+    titles: Sequence[str],
+    configurations: Sequence[tuple[Sequence[str], Runs | None, str]],
+    goals: Sequence[Goal],
+    has_groups: bool,
 ) -> list[Block]:
     """Return a row for each configuration, and the legend.
 
     Args:
         titles: The titles of the columns that name a configuration.
-        configurations: The cells of each in those columns, its runs, and its verdict in words.
+        configurations: The cells of each in those columns, its runs if any, and its verdict in words.
         goals: Figures that must be shown, because the ranking uses them.
+        has_groups: As for `Table`.
     """
-    summaries = [runs for _, runs, _ in configurations]
+    summaries = [runs for _, runs, _ in configurations if runs is not None]
     shown = [column for figure in FIGURES for column in figure.compared(summaries)]
     for goal in goals:
         if all(column.goal != goal for column in shown):
             shown.append(Compared(_title(goal.label), goal.text, goal))
     shown += harm_columns(summaries)
     columns = [Column(_title(title), names_row=True) for title in titles]
-    columns += [
-        Column(figure.title, "number", optional=not (figure.essential or figure.goal in goals))
-        for figure in shown
-    ]
+    for figure in shown:
+        is_needed = figure.essential and any(figure.cell(runs) != "-" for runs in summaries)
+        columns.append(Column(figure.title, "number", optional=not (is_needed or figure.goal in goals)))
     rows = [
-        [*names, *(figure.cell(runs) for figure in shown), verdict] for names, runs, verdict in configurations
+        [*names, *("" if runs is None else figure.cell(runs) for figure in shown), verdict]
+        for names, runs, verdict in configurations
     ]
     legend = Paragraph(" ".join(_comparison_legend(summaries)), minor=True)
-    return [Table([*columns, Column("verdict")], rows), legend]
+    return [Table([*columns, Column("verdict")], rows, has_groups), legend]
 
 
 def _title(words: str) -> str:
@@ -115,7 +126,9 @@ def _comparison_legend(summaries: Sequence[Runs]) -> Iterator[str]:
         yield f"Downtime and availability are means over runs of up to {period}, {since}."
         yield "Downtime adds up all outages of a run."
     yield from on_slow_requests(summaries)
-    if any(summary.runs_with("split_brain_time") for summary in summaries):
+    if any(map(count_runs_with_rejections, summaries)):
+        yield "Split brain and writes that fencing rejected are shares of the runs."
+    elif any(summary.runs_with("split_brain_time") for summary in summaries):
         yield "Split brain is given as the share of the runs that had any."
     if any(map(has_partial_outages, summaries)):
         yield "Downtime is that of the average client; some were not served for longer."

@@ -1,0 +1,120 @@
+"""The cases of a comparison, and the conditions under which their figures hold.
+
+A *case* is a scenario with one value for each varied setting. Protocols are ranked within a case, and cases
+never against each other. Nobody chooses their faults or their latency, fast clocks shorten a failover, and a
+short timeout wins wherever no fault shows what it costs. `tune` is there to choose a timeout.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+
+from analysis.compare.dimensions import find_varied_dimensions
+from analysis.formatting import format_count
+from analysis.grouping import group_by
+from analysis.render import Finding
+from analysis.summary.summary import Summary
+from sim.trace.wording import join_words
+
+Scenarios = Mapping[Summary, Mapping[str, object]]
+"""The keys and values of each configuration's scenario."""
+NOT_RUN = "not run"
+_CONDITIONS = (("protocol", "timeout"), ("protocol", "nodes"), ("network", "latency"), ("clocks", "drift"))
+
+
+@dataclass(frozen=True, slots=True)
+class Case:
+    """A scenario with one value for each varied setting.
+
+    Attributes:
+        scenario: The name of the scenario, or "" if all cases have the same.
+        title: Its title, or "" likewise.
+        settings: The values that set it apart from other cases, such as "drift=10%".
+        by_protocol: The configuration of each protocol, or None if that protocol could not run it.
+    """
+
+    scenario: str
+    title: str
+    settings: Sequence[str]
+    by_protocol: Mapping[str, Summary | None]
+
+    @property
+    def summaries(self) -> list[Summary]:
+        """The configurations that ran."""
+        return [summary for summary in self.by_protocol.values() if summary is not None]
+
+
+def describe_cases(cases: Sequence[Case]) -> str:
+    """Return the heading for cases of one scenario: its name, its title and the settings that they share."""
+    first = cases[0]
+    name = first.scenario if first.title == first.scenario else f"{first.scenario}: {first.title}"
+    shared = [setting for setting in first.settings if all(setting in case.settings for case in cases)]
+    return ", ".join(filter(None, (name, *shared)))
+
+
+class Cases:
+    """The configurations of a sweep, arranged for a table, a plot or a page.
+
+    Attributes:
+        protocols: The labels of the protocols, including those that refused every case.
+        each: The cases, by scenario and then by varied value.
+        headline: What was compared, and under which conditions.
+    """
+
+    def __init__(
+        self, summaries: Sequence[Summary], scenarios: Scenarios, notices: Sequence[Finding]
+    ) -> None:
+        groups = group_by(summaries, lambda summary: (summary.scenario, *summary.varied.items())).values()
+        refusing = [notice.fields.get("protocol") for notice in find_refusals(notices)]
+        labels = [summary.protocol for summary in summaries]
+        self.protocols = list(dict.fromkeys([*labels, *(str(label) for label in refusing if label)]))
+        names = list(dict.fromkeys(summary.scenario for summary in summaries))
+        varied = [dimension for dimension in find_varied_dimensions(summaries) if dimension.is_setting]
+        conditions = {group[0]: _find_conditions(group, scenarios) for group in groups}
+        usual = _find_usual(list(conditions.values()))
+
+        def position(group: Sequence[Summary]) -> list[int]:
+            return [names.index(group[0].scenario), *(by.values.index(by.text_of[group[0]]) for by in varied)]
+
+        self.each: list[Case] = []
+        for group in sorted(groups, key=position):
+            first = group[0]
+            own = [f"{key}={value}" for key, value in conditions[first].items() if usual.get(key) != value]
+            settings = dict.fromkeys([*(by.label(by.text_of[first]) for by in varied), *own])
+            scenario, title = (first.scenario, first.title) if len(names) > 1 else ("", "")
+            by_protocol = dict.fromkeys(self.protocols) | {summary.protocol: summary for summary in group}
+            self.each.append(Case(scenario, title, list(settings), by_protocol))
+
+        self.headline = summaries[0].title if len(names) == 1 else format_count(len(names), "scenario")
+        if usual:
+            self.headline += f", with {join_words([f'{key}={value}' for key, value in usual.items()])}"
+        if any(usual.items() - own.items() for own in conditions.values()):
+            self.headline += " unless stated"
+
+
+def find_refusals(notices: Sequence[Finding]) -> list[Finding]:
+    """Return the findings on combinations that did not run, because a protocol refused them."""
+    return [notice for notice in notices if notice.code == "setting-refused"]
+
+
+def _find_conditions(group: Sequence[Summary], scenarios: Scenarios) -> dict[str, str]:
+    """Return those of `_CONDITIONS` that have the same single value in all these configurations."""
+    conditions = {}
+    for section, key in _CONDITIONS:
+        blocks = [scenarios.get(summary, {}).get(section) for summary in group]
+        first, *others = (block.get(key) if isinstance(block, Mapping) else None for block in blocks)
+        if isinstance(first, str | int | float) and all(other == first for other in others):
+            conditions[key] = str(first)
+    return conditions
+
+
+def _find_usual(conditions: Sequence[Mapping[str, str]]) -> dict[str, str]:
+    """Return the values that most cases have, provided that each of the others can state its own."""
+    counts = Counter(pair for own in conditions for pair in own.items())
+    return {
+        key: value
+        for (key, value), count in counts.items()
+        if 2 * count > len(conditions) and all(key in own for own in conditions)
+    }

@@ -1,0 +1,144 @@
+"""The panels of a comparison's plot, and how they are drawn as bars if no setting is on the x axis."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from functools import partial
+from statistics import fmean
+from textwrap import fill
+from typing import NamedTuple
+
+from matplotlib.axes import Axes
+from matplotlib.figure import Figure
+
+from analysis.compare.cases import NOT_RUN, Case
+from analysis.compare.three_results import Spread, election_time, per_run
+from analysis.formatting import format_percent, format_share
+from analysis.measures.distribution import Observed, format_observed
+from analysis.plots.style import ANOMALY, FAINT, INK, SOFT, line_style, truncate
+from analysis.summary.figures import availability_title, count_runs_with_rejections
+from analysis.summary.summary import Summary
+from sim.escaping import escape
+
+SPLIT_BRAIN_HATCH = "//////"
+BAR_INCHES = 0.19
+_FEWEST_ROWS = 4
+"""The height that the title of a case needs, in bars."""
+
+
+class Panel(NamedTuple):
+    """One result. `scale` converts it to the unit of its axis, and `tainted` is its part in split brain."""
+
+    title: str
+    axis_label: str
+    spread: Callable[[Summary], Spread | None]
+    format: Callable[[Observed], str] = format_observed
+    scale: float = 1
+    tainted: Callable[[Summary], float] = lambda _: 0
+
+
+def choose_panels(summaries: Sequence[Summary]) -> list[Panel]:
+    """Return the three results, and the writes that fencing rejected if there were any."""
+    panels = [
+        Panel("Election time", "median (s)", election_time),
+        Panel("Split brain", "mean per run (s)", partial(per_run, metric="split_brain_time"), _format_time),
+        Panel(
+            availability_title(summaries).replace("\n", " ").capitalize(),
+            "mean (%)",
+            partial(per_run, metric="availability"),
+            lambda share: format_percent(share.value),
+            scale=100,
+            tainted=measure_service_in_split_brain,
+        ),
+    ]
+    if any(map(count_runs_with_rejections, summaries)):
+        panels.append(
+            Panel("Fencing rejected writes", "share of the runs (%)", _measure_rejections, _format_runs, 100)
+        )
+    return panels
+
+
+def measure_service_in_split_brain(summary: Summary) -> float:
+    """Return the part of the mean availability that was spent in split brain, as a fraction of the time."""
+    return fmean(summary.values("served_in_split_brain").values() or [0])
+
+
+def _measure_rejections(summary: Summary) -> Spread | None:
+    count = count_runs_with_rejections(summary)
+    if count is None:
+        return None
+    share = count / summary.runs
+    return Spread(Observed(share), share, Observed(share))
+
+
+def _format_time(time: Observed) -> str:
+    return format_observed(time) if time.value else "none"
+
+
+def _format_runs(share: Observed) -> str:
+    return format_share(share.value) if share.value else "none"
+
+
+def count_rows(case: Case) -> int:
+    """Return the height of a case in bars, with the gap to the next."""
+    return max(_FEWEST_ROWS, len(case.by_protocol) + 1)
+
+
+def draw_bars(figure: Figure, panels: Sequence[Panel], cases: Sequence[Case]) -> None:
+    """Draw a group of bars for each case in each panel, with a bar for each protocol."""
+    axes = figure.subplots(1, len(panels), sharey=True)
+    height = count_rows(cases[0])
+    middles = [(index + 0.5) * height for index in range(len(cases))]
+    labels = {}
+    for middle, case in zip(middles, cases, strict=True):
+        for number, (protocol, summary) in enumerate(case.by_protocol.items()):
+            y = middle + number - (len(case.by_protocol) - 1) / 2
+            labels[y] = _label_bar(protocol, summary)
+            for ax, panel in zip(axes, panels, strict=True):
+                _draw_bar(ax, y, panel, summary, line_style(number)["color"])
+    for ax, panel in zip(axes, panels, strict=True):
+        for middle in middles[::2]:
+            ax.axhspan(middle - height / 2, middle + height / 2, color=FAINT, alpha=0.45, lw=0, zorder=0)
+        ax.set(title=panel.title, xlabel=panel.axis_label, ylim=(height * len(cases), 0))
+        # The values stand to the right of the bars.
+        if panel.scale == 100:
+            ax.set(xlim=(0, 135), xticks=[0, 50, 100])
+        else:
+            ax.set_xlim(0, 1.35 * max(ax.dataLim.x1, 0) or 1)
+        ax.grid(False)
+        ax.yaxis.set_visible(ax is axes[0])
+    axes[0].set_yticks(list(labels), list(labels.values()))
+    axes[0].tick_params(axis="y", length=0)
+    indent = 14 + 5.5 * max(map(len, labels.values()))
+    for middle, case in zip(middles, cases, strict=True):
+        is_ambiguous = any(other.title == case.title and other.scenario != case.scenario for other in cases)
+        parts = case.scenario if is_ambiguous else case.title, ", ".join(case.settings)
+        text = "\n".join(fill(truncate(escape(part), 60), 22) for part in parts if part)
+        axes[0].annotate(
+            text, (0, middle), (-indent, 0), textcoords="offset points",
+            ha="right", va="center", weight="bold",
+        )  # fmt: skip
+
+
+def _label_bar(protocol: str, summary: Summary | None) -> str:
+    label = truncate(escape(protocol))
+    if summary is None or summary.disqualification is None:
+        return label
+    return f"{label} (UNSAFE)" if summary.unsafe else f"{label} (ruled out)"
+
+
+def _draw_bar(ax: Axes, y: float, panel: Panel, summary: Summary | None, color: str) -> None:
+    write = partial(ax.annotate, xytext=(3, 0), textcoords="offset points", va="center", size=8)
+    if summary is None or (spread := panel.spread(summary)) is None:
+        write(NOT_RUN if summary is None else "-", (0, y), color=SOFT).set_in_layout(False)
+        return
+    value, tainted = panel.scale * spread.typical.value, panel.scale * panel.tainted(summary)
+    low, high = panel.scale * spread.lowest, panel.scale * spread.highest.value
+    if value:
+        ax.barh(y, value - tainted, color=color)
+    if tainted:
+        ax.barh(y, tainted, left=value - tainted, fill=False, hatch=SPLIT_BRAIN_HATCH, ec=ANOMALY, lw=0.6)
+    if low < high:
+        ax.plot([low, high], [y, y], color=INK, linewidth=0.7)
+    text = panel.format(spread.typical) + (" ↑" if spread.highest.censored else "")
+    write(text, (high, y), color=INK if value else SOFT).set_in_layout(False)
