@@ -7,8 +7,13 @@ PYTHON ?= python3
 
 setup: .venv/.installed-user ## create .venv with the command leadersim in .venv/bin
 
-demo: .venv/.installed-user ## run a leader crash, print what happened, leave the files in out/
-	$(BIN)/leadersim run scenarios/basics/leader-crash.yaml --trace summary --out out
+demo: .venv/.installed-user ## compare Raft, a lease and ZooKeeper under six faults; the picture and a page go to out/
+	@rm -rf out/demo
+	$(BIN)/leadersim compare comparison --seeds 10 --protocol raft,lease,zookeeper \
+	  --protocol 'raft-log={protocol: raft, workload: {name: database-primary, rate: 2/s}}' -o out/demo
+	$(BIN)/leadersim report out/demo -o out/comparison.svg
+	$(BIN)/leadersim report out/demo -o out/comparison.html
+	@echo "Open out/comparison.html to see the picture, and to watch a run of each row."
 	@echo "Now break it yourself, in the browser: $(BIN)/leadersim play"
 
 test: .venv/.installed-dev ## run the tests that take less than a second each (three minutes)

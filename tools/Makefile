@@ -18,3 +18,5 @@ wheel: installed ## build dist/*.whl; test it and `make setup` beside a user's o
 
 pictures: installed ## draw the pictures of the README from new runs (a minute)
 	cd .. && $(BIN)/python -m tools.pictures
+	$(MAKE) -C .. demo
+	cp ../out/comparison.svg ../docs/pictures/

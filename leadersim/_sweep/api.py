@@ -107,7 +107,7 @@ def compare(
     Example:
         >>> import leadersim
         >>> protocols = {"Raft": "raft", "Lease": {"name": "lock-server", "ttl": "3s"}}
-        >>> result = leadersim.compare("answer-leader-crash", protocols, seeds=5)
+        >>> result = leadersim.compare("server-down", protocols, seeds=3)
         >>> result.summary.best[0].protocol
         'Raft'
     """

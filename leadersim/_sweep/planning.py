@@ -96,7 +96,7 @@ def plan(
     grid = configurations(listed, chosen, values, overrides, refused, skipped, trusted, purpose == "tune")
     names = list(dict.fromkeys(configuration.scenario.name for configuration in grid))
     if purpose == "tune":
-        _check_tunable(names, goal)
+        _check_tunable(names, goal, values)
         _, protocol, own = chosen[0] if len(chosen) == 1 else Choice("", "")
         source, unvaried = each_of(listed)[0], (*own, *overrides)
         grid = tuple(as_candidate(each, source, unvaried, protocol or None, trusted) for each in grid)
@@ -119,8 +119,13 @@ def plan(
     return SweepPlan(grid, seeds, arguments, purpose, goal, notices)
 
 
-def _check_tunable(scenarios: Sequence[str], goal: str) -> None:
-    """Raise UserError for a goal that should be high, or for several scenarios."""
+def _check_tunable(scenarios: Sequence[str], goal: str, vary: Collection[str]) -> None:
+    """Raise UserError for a goal that should be high, for a varied drift, or for several scenarios."""
+    if any("drift" in path.split(".") or path.endswith("clock.rate") for path in vary):
+        raise UserError(
+            "drift cannot be tuned: wrong clocks shorten a failover, so the worst would win; "
+            "set one drift, or vary it in a comparison"
+        )
     if split_percentile(goal)[0] == "availability":
         raise UserError("the lowest availability is the worst; to maximise it, minimise downtime")
     if len(scenarios) > 1:

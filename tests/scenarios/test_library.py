@@ -41,10 +41,10 @@ def test_scenario_passes_with_its_own_seed(name: str) -> None:
 
     assert scenario.name == Path(name).stem
     assert scenario.description.endswith(".")
-    assert scenario.preconditions
+    assert scenario.preconditions or name.startswith("comparison/")
     assert not re.search("^seed: [0-9]+$", FILES[name].read_text("utf-8"), re.MULTILINE), "say why this seed"
     assert result.verdict.reasons == ()
-    assert result.verdict.expectations or name.startswith("yearly/")  # `year` cannot check any
+    assert result.verdict.expectations or name.startswith(("yearly/", "comparison/"))  # these check none
     assert_passed_means_safe(result)
     if FILES[name].is_relative_to(FOLDER):
         assert_screen_fits(result)

@@ -17,16 +17,18 @@ def compare(**flags: Any) -> Exit:
     """Compare protocols under the same faults and seeds, and rank them by downtime.
 
     \b
-    leadersim compare answer-leader-crash --protocol raft,etcd-cluster,kubernetes
-    leadersim compare leader-crash --protocol raft,mine:SPEC --seeds 1000
-    leadersim compare drift-and-latency --protocol ZooKeeper=zookeeper \\
-        --protocol 'Lease={name: lock-server, ttl: 10s}' \\
-        --vary faults.0.clock.rate=0%,-10%,-50% -o plot.svg
+    leadersim compare comparison --protocol raft,lease,zookeeper --seeds 10
+    leadersim compare partitioned-leader --protocol raft,lease,zookeeper \\
+        --vary drift=0%,10%,30% --seeds 10 -o plot.svg
+    leadersim compare crashed-leader --protocol raft,mine:SPEC \\
+        --protocol 'short={name: lease, timeout: 2s}' \\
+        --protocol 'log={protocol: raft, workload: database-primary}'
 
     A name keeps those settings of the scenario that the protocol has, and a mapping replaces them all.
     The scenario's `expect:` and `preconditions:` are left out.
-    Every protocol is shown, but only those that pass and recover in every run are ranked. The command fails
-    if there is none, or if a protocol violates one of its own guarantees.
+    Each scenario and varied value is ranked by itself, among the protocols that pass and recover in every
+    run and never have split brain. The command fails if there is none, or if a protocol violates one of its
+    own guarantees.
     """
     request = Request.of(**flags)
     need_paths(request)

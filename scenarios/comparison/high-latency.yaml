@@ -1,0 +1,12 @@
+# yaml-language-server: $schema=../scenario.schema.json
+schema: 2
+name: high-latency
+title: The leader crashes on a slow network
+description: The leader crashes, and every message is slow, as between continents.
+warm_up: auto
+duration: 30s
+protocol: {name: raft, nodes: 3, timeout: 4s, pre_vote: true, check_quorum: true}
+network: {latency: 100ms}
+workload: {name: external-store, rate: 2/s, work: 450ms, fenced: true}
+faults:
+  - {at: 1s..5s, crash: leader}
