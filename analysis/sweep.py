@@ -25,6 +25,7 @@ from analysis.summary.summary import Candidate, Summary
 from analysis.summary.varied import NOT_VARIED, NUMBER_MAX, SETTINGS, SUFFIXES, Number, cells
 from analysis.verdict import judge
 from sim.errors import TraceError, UserError
+from sim.interface import Argument
 from sim.trace.expectation import PERCENTILES, Condition, split_percentile
 from sim.untrusted.file_kinds import run_folders
 
@@ -224,7 +225,9 @@ class Sweep(Displayed):
             UserError: A sweep does not keep this table.
         """
         if name not in STORED:
-            raise UserError(f"a sweep keeps no {name}; run one of its seeds with --trace full")
+            raise UserError(
+                f"a sweep keeps no {name}; run one of its seeds with {Argument.TRACE.given('full')}"
+            )
         owners = [summary for summary in self.summaries for _ in summary.rows(name)]
         rows = [row for summary in self.summaries for row in summary.rows(name)]
         return self._frame(owners, rows, sweep_files.columns(name))
@@ -398,7 +401,8 @@ def read_sweep(folder: Path, tables: Collection[str] = STORED) -> Sweep:
     description, parts = sweep_files.describe(folder), sweep_files.parts(folder)
     if len(sweep_files.disjoint(parts)) < len(parts):
         raise TraceError(
-            f"{folder}: some of its files contain the same runs; run the sweep with --resume to repair it"
+            f"{folder}: some of its files contain the same runs; "
+            f"run the sweep with {Argument.RESUME.given(True)} to repair it"
         )
     try:
         scenarios = {

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 from analysis.measures.columns import TABLES, Columns, Row
 from sim.errors import TraceError, one_line
+from sim.interface import Argument
 from sim.untrusted.files import entries, open_file, read_file
 
 if TYPE_CHECKING:
@@ -80,7 +81,7 @@ def describe(folder: Path) -> dict[str, Any]:
     if description.get("version") != VERSION:
         raise TraceError(
             f"{path}: sweep version {description.get('version')}; this leadersim reads version {VERSION}. "
-            "Run the sweep again with a new --out folder to renew it"
+            f"Run the sweep again with a new {Argument.OUT} folder to renew it"
         )
     return description
 

@@ -20,7 +20,7 @@ from analysis.measures.metrics import METRICS
 from protocols import registry
 from protocols.api import ProtocolSpec
 from sim.engine.recorder import LEVELS
-from sim.errors import ScenarioError, UserError
+from sim.errors import ScenarioError, UserError, shorten_traceback
 from sim.scenario.common_settings import FULL_PATHS
 from sim.scenario.expectations import read_figure
 from sim.scenario.model import SEED_MAX, Scenario
@@ -47,7 +47,7 @@ Seeds = int | Iterable[int]
 
 
 def checked(function: Callable[P, R]) -> Callable[P, R]:
-    """Make a function raise `UserError` for a missing, unknown or invalid argument."""
+    """Make a function check its arguments, and raise any `UserError` with a short traceback."""
     signature = inspect.signature(function)
 
     @wraps(function)
@@ -56,7 +56,11 @@ def checked(function: Callable[P, R]) -> Callable[P, R]:
             bound = _bind(signature, args, kwargs)
         except UserError as error:
             raise UserError(f"{function.__name__}(): {error}") from None
-        return function(*bound.args, **bound.kwargs)
+        try:
+            return function(*bound.args, **bound.kwargs)
+        except UserError as error:
+            shorten_traceback(error)
+            raise
 
     return call
 

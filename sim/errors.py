@@ -8,6 +8,7 @@ from pathlib import Path
 from types import FrameType
 
 from sim.escaping import escape
+from sim.interface import Given
 
 OUT_OF_MEMORY = "out of memory; use a shorter duration, fewer nodes or lower event rates"
 """The message that the user sees for a MemoryError."""
@@ -29,6 +30,18 @@ class UserError(LeadersimError):
     def __str__(self) -> str:
         """Return the message as one line. It may quote untrusted files, so control characters are escaped."""
         return escape(super().__str__())
+
+    def _render_traceback_(self) -> list[str]:
+        """Return what IPython shows instead of a traceback: the user's own lines, and the message."""
+        from linecache import getline
+        from traceback import walk_tb
+
+        lines = [
+            f"line {line}: {getline(frame.f_code.co_filename, line).strip()}"
+            for frame, line in walk_tb(self.__traceback__)
+            if is_user_code(frame)
+        ]
+        return [*lines, f"{type(self).__name__}: {self}"]
 
 
 class TraceError(UserError):
@@ -64,7 +77,7 @@ class Problem:
     """One error in a scenario.
 
     Attributes:
-        file: The file, or the argument or constructor that is wrong, such as `--set seed=x` or `Crash()`.
+        file: The file, or the argument or constructor that is wrong, such as `protocol='x'` or `Crash()`.
         line: The line, counted from 1.
         column: The column, counted from 1.
         path: The dotted path of the key, such as "faults.2.crash". It is empty for the file as a whole.
@@ -85,7 +98,7 @@ class Problem:
     is_refusal: bool = False
 
     def __str__(self) -> str:
-        has_no_lines = self.file.startswith(("--", "<mapping>")) or self.file.endswith("()")
+        has_no_lines = isinstance(self.file, Given) or self.file == "<mapping>" or self.file.endswith("()")
         where = self.file if has_no_lines else f"{self.file}:{self.line}:{self.column}"
         return escape(f"{where}: {self.path}: {self.message}" if self.path else f"{where}: {self.message}")
 
@@ -111,6 +124,12 @@ class ScenarioError(UserError):
 
 class SweepLost(LeadersimError):
     """Work cannot continue, because its worker processes died or cannot be reached."""
+
+
+def shorten_traceback(error: UserError) -> None:
+    """Drop the frames and causes of an error, unless it passed through the user's code."""
+    if not list_user_places(error):
+        error.__traceback__ = error.__cause__ = None
 
 
 def one_line(error: BaseException) -> str:

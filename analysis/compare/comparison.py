@@ -36,6 +36,7 @@ from analysis.summary.goal import Goal
 from analysis.summary.layout import comparison_table
 from analysis.summary.summary import SUMMARY_METRICS, Summary, estimate_as_dict
 from analysis.verdict import ACCEPTED, decide
+from sim.interface import Argument
 from sim.trace.expectation import PERCENTILES
 from sim.trace.wording import join_words
 
@@ -400,7 +401,7 @@ class Comparison(Displayed):
         elif is_any_sound and self._is_too_few:
             text = (
                 f"A recommendation needs {self._needed} runs of each setting, and there were "
-                f"{self._runs:,}. Raise --seeds."
+                f"{self._runs:,}. Raise {Argument.SEEDS}."
             )
         else:
             text = self._describe_ranking(self.summaries)

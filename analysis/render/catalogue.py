@@ -18,6 +18,7 @@ from analysis.formatting import (
     format_seconds,
     format_share,
 )
+from sim.interface import Argument
 from sim.trace.wording import join_words
 
 
@@ -84,7 +85,7 @@ def fill(template: str, fields: Mapping[str, object]) -> str:
     >>> fill("{nodes:and} made {count:write|writes}.", {"nodes": ["n1", "n2", "n3"], "count": 1200})
     'n1, n2 and n3 made 1,200 writes.'
     """
-    return _Slots().vformat(template, (), fields)
+    return _Slots().vformat(template, (), {**fields, **Argument.__members__})
 
 
 _FORMATS: dict[str, Callable[[Any], str]] = {

@@ -11,6 +11,7 @@
 #   {code:title}            stale writes, from the code of a finding
 #   {value:measured}        the value as it is, or "not measured" for None
 #   {notice:sentence}       text from a protocol, with a capital if it begins with an ordinary word
+#   {SECONDS}               --for on the command line and `seconds` in Python; likewise any `Argument`
 #   {runs:,}                1,200, and any other format of Python
 #
 # Words that a user has chosen, such as the name of a fault, go into a cell of a table or behind a colon.
@@ -327,7 +328,7 @@ not-finished:
 too-few-cases:
   severity: inconclusive
   title: too few test cases
-  one: The search found no counterexample, but ran only {cases:test case|test cases}, and needs {needed} to pass. Raise --for or --cases.
+  one: The search found no counterexample, but ran only {cases:test case|test cases}, and needs {needed} to pass. Raise {SECONDS} or {CASES}.
   about: >-
     A bug that one test case in thirty shows can escape a search of fewer than 100. Most bugs are much rarer, so
     search for as long as you can afford.
@@ -346,7 +347,7 @@ search-interrupted:
 deadline-unconfirmed:
   severity: inconclusive
   title: an unconfirmed liveness violation
-  one: A test case missed its recovery deadline, and the time ran out before that was confirmed. Raise --for.
+  one: A test case missed its recovery deadline, and the time ran out before that was confirmed. Raise {SECONDS}.
   about: A missed deadline counts as a bug only if the test case also misses a much longer one, which takes time to simulate.
 no-election-in-search:
   severity: inconclusive
@@ -1167,14 +1168,14 @@ guessed-timers:
   severity: detail
   title: guessed timers
   one: >-
-    The files do not give {keys:and}, so the usual values are guessed. Give the real ones with --set.
+    The files do not give {keys:and}, so the usual values are guessed. Give the real ones with {SETTINGS}.
   about: >-
     Most controllers set their timers in code. The real failover can take several times as long as with the usual
     values. In Go, search for LeaseDuration; a manager of controller-runtime without it has 15s, 10s and 2s.
 guessed-size:
   severity: detail
   title: guessed sizes
-  one: The files do not give the number of {keys:or}. Give it with --set.
+  one: The files do not give the number of {keys:or}. Give it with {SETTINGS}.
   about: No rule can tell that a number is too small while it is a guess.
 absent-voters:
   severity: warning
@@ -1430,7 +1431,7 @@ rarely-seen:
 imprecise-estimate:
   severity: note
   title: an imprecise estimate
-  one: The relative error is up to {error:.0%}. To reduce it, add --max-incidents {incidents}.
+  one: The relative error is up to {error:.0%}. To reduce it, set {MAX_INCIDENTS} to {incidents}.
   about: >-
     Some confidence intervals are notably wider than `--relative-error` asks for. Four times as many
     incidents halve their width.
@@ -1488,7 +1489,7 @@ counterexample-not-shrunk:
   title: a counterexample that was not shrunk
   one: >-
     This counterexample was not fully shrunk, so much of it may have no part in the failure. To shrink it,
-    repeat the search with a longer --for, or with --cases.
+    repeat the search with a higher {SECONDS}, or with {CASES}.
   about: >-
     The time ran out, or the search was interrupted, before shrinking had finished. The counterexample is the
     simplest failing case that had been found by then. With --cases alone, shrinking has no time limit.

@@ -28,6 +28,7 @@ from analysis.render.faults import (
 from analysis.render.finding import violation_code
 from analysis.render.lanes import first_anomalies
 from protocols.api import SECOND
+from sim.interface import is_command_line
 from sim.trace.records import (
     AnomalyDetected,
     Crashed,
@@ -76,7 +77,9 @@ def events_table(facts: Facts, limit: int | None, brief: bool = False) -> list[B
         blocks.append(Paragraph(f"The time before {end} is the warm-up.", minor=True))
     if len(shown) < len(found):
         text = f"These are the {len(shown)} most serious of {len(found):,} events."
-        blocks.append(Paragraph(text if brief else f"{text} --verbose shows all.", minor=True))
+        if is_command_line() and not brief:
+            text += " --verbose shows all."
+        blocks.append(Paragraph(text, minor=True))
     return blocks
 
 

@@ -52,6 +52,7 @@ from analysis.summary.rows import findings_in
 from analysis.summary.runs import Runs
 from analysis.summary.varied import Number
 from analysis.verdict import ACCEPTED, decide
+from sim.interface import is_command_line
 from sim.trace.expectation import Condition
 from sim.trace.wording import join_words
 
@@ -385,7 +386,8 @@ class Summary(Runs, Displayed):
         if warning is None:
             return "Nothing unsafe happened."
         if warning.severity is Severity.ERROR:
-            return "Nothing unsafe happened, and the error is allowed by `expect:` or --safety."
+            allowing = "`expect:` or --safety" if is_command_line() else "`expect:`"
+            return f"Nothing unsafe happened, and the error is allowed by {allowing}."
         if warning.severity is Severity.INCONCLUSIVE:
             return "Nothing unsafe happened, but the scenario may not have tested what it was meant to."
         return f"Nothing unsafe happened, but there is a warning: {warning.title}."

@@ -27,6 +27,7 @@ from leadersim._check.systems.base import (
 from leadersim._check.systems.coordination import ConsensusSystem, LeaseSystem
 from protocols.api import SECOND
 from sim.errors import UserError
+from sim.interface import Argument
 from sim.syntax.base import nearest
 from sim.trace.wording import join_words
 
@@ -121,7 +122,7 @@ def _refuse_unused(files: ParsedFiles, given: Options) -> None:
     for name, (users, title) in _USERS_OF_OPTIONS.items():
         if getattr(given, name) and systems and systems.isdisjoint(users):
             raise UserError(
-                f"--{name.replace('_', '-')} applies only to {title}, which the files do not configure"
+                f"{Argument[name.upper()]} applies only to {title}, which the files do not configure"
             )
 
 

@@ -24,6 +24,7 @@ from leadersim._check.systems.registry import system_of
 from leadersim._check.systems.zookeeper import ZooKeeperClients
 from protocols.api import Remark
 from sim.errors import ScenarioError
+from sim.interface import Argument
 
 MEMBERS_MAX = 15
 _NOT_SIMULATED = ("members-on-one-machine", "single-endpoint", "duplicate-member")
@@ -152,7 +153,7 @@ def deployment_of(election: ConfiguredElection, metrics: Sequence[EtcdMetrics]) 
     if election.system == "sentinel":
         system = system.changed({"replicas": numbers["replicas"]})
         replicas = format_count(election.numbers["replicas"].number, "replica")
-        assumed.append(f"{replicas} of the master (--replicas)")
+        assumed.append(f"{replicas} of the master ({Argument.REPLICAS})")
     return _validated(Deployment(election, system, settings, tuple(guessed), tuple(assumed), tuple(notes)))
 
 
@@ -165,7 +166,9 @@ def _on_its_network(
     """
     options = election.options
     trips = [(rtt_ns, str(scrape.location)) for scrape in metrics for rtt_ns in scrape.round_trip_ns.values()]
-    rtt_ns, source = max(trips) if trips and not options.rtt else (options.rtt or system.rtt_ns, "--rtt")
+    rtt_ns, source = (
+        max(trips) if trips and not options.rtt else (options.rtt or system.rtt_ns, str(Argument.RTT))
+    )
     network = f"a round trip of {format_duration(rtt_ns)} ({source})"
     disks = [(scrape.fsync, scrape.location) for scrape in metrics if scrape.fsync]
     if disks and not options.fsync:
@@ -173,7 +176,7 @@ def _on_its_network(
         return replace(system, rtt_ns=rtt_ns, fsync=histogram), [network, f"the fsync times of {file}"]
     p99_ns = options.fsync or system.fsync
     assert isinstance(p99_ns, int)
-    disk = f"an fsync p99 of {format_duration(p99_ns)} (--fsync)"
+    disk = f"an fsync p99 of {format_duration(p99_ns)} ({Argument.FSYNC})"
     return replace(system, rtt_ns=rtt_ns, fsync=p99_ns), [network, disk]
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import shlex
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import closing
@@ -31,8 +32,9 @@ from leadersim._check.deployment import Deployment, deployments_of
 from leadersim._check.election import FileFinding, Options, ParsedFiles
 from leadersim._check.readers import read
 from leadersim._check.runner import ExperimentRunner
-from leadersim._check.statements import join_settings, suggest_options
+from leadersim._check.statements import join_settings, suggest_settings
 from sim.errors import UserError
+from sim.interface import is_command_line
 from sim.syntax.quantities import positive_duration
 from sim.syntax.yaml_document import to_yaml
 from sim.trace.wording import join_words
@@ -148,7 +150,7 @@ class Check:
             "status": self.status,
             "findings": [finding.as_dict() for finding in self.findings],
             "elections": list(map(formats.election_as_dict, self._assessments)),
-            "set": self._suggest_options(is_complete=True),
+            "set": _as_options(self._suggest_settings(is_complete=True)),
         }
 
     def as_markdown(self) -> str:
@@ -187,28 +189,23 @@ class Check:
                 write_text(paths[-1], to_yaml(values))
         return paths
 
-    def _suggest_options(self, is_complete: bool) -> list[str]:
-        """Return the options that answer all findings, or those of the elections that do not pass."""
-        options: list[str] = []
+    def _suggest_settings(self, is_complete: bool) -> list[str]:
+        """Return the settings that answer all findings, or those of the elections that do not pass."""
+        settings: list[str] = []
         for election in self._files.elections:
             if is_complete or any(
                 finding.missing and finding.verdict != "pass" for finding in election.findings
             ):
                 keys = (key for finding in election.findings for key in finding.missing)
-                options += suggest_options(election, keys, is_only=len(self._files.elections) == 1)
-        return list(dict.fromkeys(options))
+                settings += suggest_settings(election, keys, is_only=len(self._files.elections) == 1)
+        return list(dict.fromkeys(settings))
 
     def _screens(self, with_charts: bool = False) -> list[Answer]:
         return [] if self._detail == "findings" else list(screen.screens(self._assessments, with_charts))
 
     def _ending(self) -> Answer:
         """Return the options to add, and the verdict."""
-        blocks: list[Block] = []
-        if options := self._suggest_options(self._is_verbose):
-            blocks = [
-                Paragraph("These values are guesses. Correct them, and add them to the command:"),
-                Code(" \\\n".join(options)),
-            ]
+        blocks = _ask_for_corrections(self._suggest_settings(self._is_verbose))
         status = self.status if self.status in LABELS else "fail"
         conclusion = Conclusion(status, LABELS.get(self.status, "ERROR"), " ".join(self._totals()))
         return Answer(blocks=blocks, conclusion=conclusion.qualify(self.findings))
@@ -315,6 +312,20 @@ def check(
     with closing(ExperimentRunner(jobs)) as runner:
         result._simulate(runner)
     return result
+
+
+def _ask_for_corrections(guesses: list[str]) -> list[Block]:
+    if not guesses:
+        return []
+    if is_command_line():
+        where, code = "command", " \\\n".join(_as_options(guesses))
+    else:
+        where, code = "call", f"settings={dict(guess.rsplit('=', 1) for guess in guesses)}"
+    return [Paragraph(f"These values are guesses. Correct them, and add them to the {where}:"), Code(code)]
+
+
+def _as_options(settings: list[str]) -> list[str]:
+    return [f"--set {shlex.quote(setting)}" for setting in settings]
 
 
 def _list_paths(files: Files) -> list[str | Path]:

@@ -20,6 +20,7 @@ from leadersim._check.systems.zookeeper import ZooKeeperClients
 from leadersim._run.rules import finding_of
 from protocols.api import BrokenRule
 from sim.errors import ScenarioError
+from sim.interface import Argument
 
 
 def lint(deployment: Deployment) -> list[FileFinding]:
@@ -86,7 +87,7 @@ def _absent_voters(deployment: Deployment, quorum: int) -> FileFinding:
     code = "absent-voters"
     if running.number <= quorum:
         code = "too-few-voters" if running.number < quorum else "no-spare-voter"
-    where = str(running.location or "--members")
+    where = str(running.location or Argument.MEMBERS)
     found = deployment.finding(
         code, members=deployment.size_text, quorum=quorum, running=running.number, where=where
     )
@@ -100,7 +101,7 @@ def _single_server(deployment: Deployment) -> Iterator[FileFinding]:
         return
     if "failsafe_mode" not in deployment.guessed:
         code = "single-server-with-failsafe" if election.values.get("failsafe_mode") else "single-server"
-        yield deployment.finding(code, where=str(servers.known.location or "--set"))
+        yield deployment.finding(code, where=str(servers.known.location or Argument.SETTINGS))
 
 
 def _leaving(deployment: Deployment) -> Iterator[FileFinding]:

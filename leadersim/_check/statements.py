@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Annotated, Literal
@@ -13,6 +12,7 @@ from leadersim._check.election import ConfiguredElection
 from protocols.api import SECOND
 from protocols.sentinel.parameters import PERSISTENCE
 from sim.errors import UserError
+from sim.interface import Argument
 from sim.syntax import yaml_document
 from sim.syntax.base import Duration, Model, PositiveDuration
 from sim.syntax.quantities import write_duration
@@ -98,20 +98,26 @@ class Statement:
     key: str
     value: int
 
+    @property
+    def origin(self) -> str:
+        """The statement as the caller has passed it."""
+        return Argument.SETTINGS.given(self.text)
+
     @classmethod
     def parse(cls, text: str) -> Statement:
         """Return the statement in a text such as `shop/manager.lease_duration=60s`, or raise UserError."""
         path, _, written = text.partition("=")
         election, _, key = path.strip().rpartition(".")
+        origin = Argument.SETTINGS.given(text)
         if not written:
-            raise UserError(f"--set {text}: expected [ELECTION.]KEY=VALUE, such as lease_duration=60s")
+            raise UserError(f"{origin}: expected [ELECTION.]KEY=VALUE, such as lease_duration=60s")
         if key in ("rtt", "fsync", "session_timeout", "health_check"):
-            raise UserError(f"--set {text}: use the option --{key.replace('_', '-')}")
-        value = yaml_document.parse_value(written, yaml_document.Document("--set", {}))
+            raise UserError(f"{origin}: use {Argument[key.upper()]} instead")
+        value = yaml_document.parse_value(written, yaml_document.Document(origin, {}))
         try:
             facts = _Facts.model_validate({key: value})
         except ValidationError as error:
-            raise UserError(f"--set {text}: {error.errors()[0]['msg']}") from None
+            raise UserError(f"{origin}: {error.errors()[0]['msg']}") from None
         return cls(text, election, key, facts.values.get(key, getattr(facts, key)))
 
 
@@ -121,12 +127,12 @@ def join_settings(settings: Iterable[str], members: int | None, replicas: int | 
     return *(f"{key}={count}" for key, count in counts.items() if count), *settings
 
 
-def suggest_options(election: ConfiguredElection, keys: Iterable[str], is_only: bool) -> Iterator[str]:
-    """Yield the options that state the present guesses for some keys. The only election needs no name."""
+def suggest_settings(election: ConfiguredElection, keys: Iterable[str], is_only: bool) -> Iterator[str]:
+    """Yield each `key=value` that states the present guess for a key. The only election needs no name."""
     prefix = "" if is_only else f"{election.name}."
     for key in keys:
         if key not in election.disputed:  # any one value would contradict a file
-            yield f"--set {shlex.quote(f'{prefix}{key}={_format_value(election, key)}')}"
+            yield f"{prefix}{key}={_format_value(election, key)}"
 
 
 def _format_value(election: ConfiguredElection, key: str) -> str:

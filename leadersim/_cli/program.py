@@ -23,6 +23,7 @@ from leadersim._cli.output.console import Exit, Output, color_option, discard, s
 from leadersim._cli.output.notices import printing_notices
 from leadersim._cli.suggestions import command_hint, unknown_option_message
 from sim.errors import OUT_OF_MEMORY, BusyLoop, ScenarioError, SweepLost, UserError
+from sim.interface import command_line
 
 COMMANDS = {
     # Help section -> command -> summary. A command is the function of that name in commands/NAME.py.
@@ -175,7 +176,7 @@ def status(arguments: Sequence[str]) -> int:
     if "_LEADERSIM_COMPLETE" in os.environ:
         cli.main(list(arguments), prog_name="leadersim")  # prints the completions and exits
     try:
-        with redirect_stdout(cast(TextIO, Output(sys.stdout or io.StringIO()))):
+        with command_line(), redirect_stdout(cast(TextIO, Output(sys.stdout or io.StringIO()))):
             code = _invoke(list(arguments))
             sys.stdout.flush()
     except KeyboardInterrupt:

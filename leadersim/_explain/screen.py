@@ -33,6 +33,7 @@ from leadersim._explain.step import ChainStep
 from leadersim._explain.story import Story
 from leadersim._run.replay_command import flags, quoted
 from protocols.api import SECOND
+from sim.interface import is_command_line
 from sim.invariants import PROPERTIES
 from sim.scenario import Scenario
 from sim.trace.wording import join_words
@@ -227,7 +228,7 @@ def _what_happened(incident: Result, explained: Explained, verbose: bool) -> Ite
     yield Paragraph(" ".join(sentences))
     if steps := [step for step in story.steps if verbose or not step.is_raw]:
         yield _chain(incident, steps)
-    if explained.blame is Blame.BUG and len(steps) < len(story.steps):
+    if is_command_line() and explained.blame is Blame.BUG and len(steps) < len(story.steps):
         yield Paragraph(
             "--verbose adds the messages, timers and saved records behind these steps.", minor=True
         )

@@ -20,6 +20,7 @@ from leadersim._run.replay_command import quoted
 from leadersim._steps.replay import load_steps, replay
 from protocols import registry
 from sim.errors import ScenarioError, UserError
+from sim.interface import Argument
 from sim.rng.streams import Stream
 from sim.scenario import Scenario
 from sim.scenario.components import ProtocolBlock
@@ -93,7 +94,9 @@ class Corpus:
         """Note the files that were neither `run` nor skipped when the search reached its limit."""
         if left := [path for path in self._paths() if path not in run and path not in self._skipped_files]:
             files = str(left[0]) if len(left) == 1 else f"{left[0]} and {len(left) - 1:,} more"
-            self.skip(files, "the search reached its limit first; raise --cases or --for")
+            self.skip(
+                files, f"the search reached its limit first; raise {Argument.CASES} or {Argument.SECONDS}"
+            )
 
     def own(self) -> Iterator[Trial]:
         """Yield past counterexamples, then the user's scenarios, then the rest of the folder."""

@@ -33,6 +33,7 @@ from leadersim._run.replay_command import quoted
 from leadersim._steps.replay import Replay
 from sim.attempt import EXCEPTION
 from sim.errors import UserError
+from sim.interface import Argument, is_command_line
 from sim.steps.file import has_steps
 from sim.syntax.yaml_document import to_yaml
 from sim.trace.wording import join_words
@@ -261,7 +262,9 @@ class FuzzResult(Displayed):
             conclusion = self._nothing_found()
             steps = [Step("continue", command=self.command)]
             if self.coverage and not (self.ok or self.coverage.random):  # it would start all over
-                steps = [Step("next", "Repeat the search with a higher --for or --cases.")]
+                steps = [
+                    Step("next", f"Repeat the search with a higher {Argument.SECONDS} or {Argument.CASES}.")
+                ]
         elif self.failures:
             sections = list(failure_sections(self.failures))
             blocks = [*sections, *apart, *self._skipped()]
@@ -359,7 +362,8 @@ class FuzzResult(Displayed):
             return
         blocks: list[Block] = [Table([Column()], [[line] for line in self.skipped[:LINES]])]
         if len(self.skipped) > LINES:
-            text = f"These are the first {LINES} of {len(self.skipped):,}. --json lists all."
+            whole = "--json" if is_command_line() else "`skipped`"
+            text = f"These are the first {LINES} of {len(self.skipped):,}. {whole} lists all."
             blocks.append(Paragraph(text, minor=True))
         yield Section("Skipped", blocks)
 

@@ -19,6 +19,7 @@ from leadersim._arguments import Choice, Source, parsed
 from leadersim._run import replay_command as replay
 from protocols.api import SECOND
 from sim.errors import Problem, ScenarioError, UserError
+from sim.interface import Argument
 from sim.syntax import quantities
 from sim.syntax.trust import Trusted
 from sim.syntax.yaml_document import SIZE_MAX, decode
@@ -164,7 +165,7 @@ def configurations(
                 grid.append(Configuration(scenario, name, varied, known, changes, text, notices))
         except ScenarioError as error:
             for problem in error.problems:
-                problems.setdefault(_as_given(problem, varied, own), {})[label] = None
+                problems.setdefault(_as_given(problem, varied, protocol, own), {})[label] = None
             if refused is not None and _refusal(label, varied, error) not in refused:
                 refused.append(_refusal(label, varied, error))
     may_continue = is_search or all(problem.is_refusal for problem in problems)
@@ -230,7 +231,7 @@ def _naming(problem: Problem, having: Collection[str], protocols: Sequence[Choic
 def _combinations(vary: Mapping[str, Sequence[str]]) -> list[Varied]:
     empty = next((path for path, values in vary.items() if not values), None)
     if empty is not None:
-        raise UserError(f"--vary {empty}: no values, so there is nothing to run")
+        raise UserError(f"{Argument.VARY.given(empty)}: no values, so there is nothing to run")
     return [dict(zip(vary, values, strict=True)) for values in product(*vary.values())]
 
 
@@ -253,7 +254,7 @@ def _numbers(path: str, texts: Sequence[str]) -> dict[str, Number]:
         values = [float(value) for value in values]
     for same in group_by(dict.fromkeys(texts), dict(zip(texts, values, strict=True)).get).values():
         if len(same) > 1:
-            raise UserError(f"--vary {path}: {same[0]} and {same[1]} are the same value")
+            raise UserError(f"{Argument.VARY} {path}: {same[0]} and {same[1]} are the same value")
     return {text: Number(value, unit) for text, value in zip(texts, values, strict=True)}
 
 
@@ -279,14 +280,16 @@ def _refusal(protocol: str, varied: Varied, error: ScenarioError) -> Finding:
     return Finding("setting-refused", fields, place=" ".join([protocol, *settings(varied)]).strip())
 
 
-def _as_given(problem: Problem, varied: Varied, of_protocol: Sequence[str]) -> Problem:
-    """Attribute a problem to `--vary` or `--protocol` instead of `--set`, if their value caused it."""
-    argument = problem.file.removeprefix("--set ")
-    if argument in settings(varied):
-        return replace(problem, file=f"--vary {argument}")
-    if argument in of_protocol:
-        return replace(problem, file=f"--protocol {argument.removeprefix('protocol=')}")
-    return problem
+def _as_given(problem: Problem, varied: Varied, protocol: str, of_protocol: Sequence[str]) -> Problem:
+    """Attribute a problem to the argument of the sweep that caused it, instead of that of `load`."""
+    origins: dict[str, str] = {Argument.PROTOCOL.given(protocol): Argument.PROTOCOLS.given(protocol)}
+    for setting in of_protocol:
+        origins[Argument.OVERRIDES.given(setting)] = Argument.PROTOCOLS.given(
+            setting.removeprefix("protocol=")
+        )
+    for setting in settings(varied):
+        origins[Argument.OVERRIDES.given(setting)] = Argument.VARY.given(setting)
+    return replace(problem, file=origins.get(problem.file, problem.file))
 
 
 def _check(grid: Sequence[Configuration]) -> None:

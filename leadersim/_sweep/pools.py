@@ -40,6 +40,7 @@ from leadersim._sweep.worker import CODE, code_version
 from leadersim.errors import SweepLost
 from sim.engine import run_limits
 from sim.errors import UserError, install_command, one_line
+from sim.interface import Argument
 from sim.untrusted.files import read_file
 
 A = TypeVar("A")
@@ -328,7 +329,7 @@ class DaskPool(_Workers):
     """
 
     def __init__(self, scheduler: str, code: UserCode) -> None:
-        self._option = f"--scheduler {scheduler}"
+        self._option = Argument.SCHEDULER.given(scheduler)
         if code.defined:
             raise UserError(f"{self._option}: the workers cannot be sent {_MOVE_IT}")
         with ExitStack() as stack:
@@ -409,7 +410,7 @@ class DaskPool(_Workers):
 
 def _connect(scheduler: str, stack: ExitStack) -> Any:
     """Return a Dask client. Closing `stack` closes it, and restores the levels of Dask's loggers."""
-    option = f"--scheduler {scheduler}"
+    option = Argument.SCHEDULER.given(scheduler)
     try:
         from distributed import Client
     except ImportError as error:

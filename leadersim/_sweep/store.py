@@ -27,6 +27,7 @@ from analysis.sweep import STORED
 from analysis.sweep_files import Span
 from leadersim._sweep.grid import Configuration
 from sim.errors import TraceError, UserError
+from sim.interface import Argument
 from sim.untrusted.files import delete, entries, lock, write_atomically, write_text
 
 if TYPE_CHECKING:
@@ -156,7 +157,8 @@ def check_resumable(
 ) -> None:
     """Raise UserError unless the work that is saved in a directory is to be resumed, and is the same."""
     if not resume:
-        raise UserError(f"{folder} holds {what} already; continue with --resume, or use another directory")
+        resuming = Argument.RESUME.given(True)
+        raise UserError(f"{folder} holds {what} already; continue with {resuming}, or use another directory")
     for name, value in identity.items():
         if saved.get(name) != value:
             raise UserError(f"{folder}: cannot be resumed: {_difference(name, saved.get(name), value)}")

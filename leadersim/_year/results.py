@@ -28,6 +28,7 @@ from leadersim._year.strata import Incidents, measure, metric_of
 from leadersim._year.table import table
 from protocols.api import SECOND
 from sim.errors import UserError
+from sim.interface import Argument
 from sim.run import topology_of
 from sim.syntax.trust import Trusted
 from sim.trace.wording import join_words
@@ -357,7 +358,8 @@ class Year(Displayed):
         ]
         if max_incidents < sum(wanted):
             raise UserError(
-                f"--max-incidents: found {max_incidents}, expected at least {sum(wanted)} to sample each of "
+                f"{Argument.MAX_INCIDENTS}: found {max_incidents}, "
+                f"expected at least {sum(wanted)} to sample each of "
                 f"the {len(wanted)} kinds of incident"
             )
         with self._runner.running(self.scenario):

@@ -28,6 +28,7 @@ from leadersim._sweep.user_code import UserCode
 from leadersim._sweep.worker import CODE, ChunkResult, Work, make_payload
 from leadersim._year.strata import Incidents, measure
 from sim.errors import UserError, one_line
+from sim.interface import Argument
 from sim.scenario import Scenario
 from sim.untrusted.files import entries, lock, open_file, write_text
 
@@ -46,7 +47,7 @@ class IncidentRunner:
         resume: bool = False,
     ) -> None:
         if resume and out is None:
-            raise UserError("--resume needs --out, the directory of the year to continue")
+            raise UserError(f"{Argument.RESUME} needs {Argument.OUT}, the directory of the year to continue")
         self._jobs, self._scheduler, self._out, self._resume = jobs, scheduler, out, resume
         self._seconds_per_run = 0.01
         self._pool = Pool()

@@ -17,6 +17,7 @@ from protocols import registry as protocols
 from protocols.api import ProtocolSpec, Remark, find_main_timer, timer_fields
 from protocols.registry import BUILT_IN, SERVER_ELECTIONS
 from sim.errors import Problem, ScenarioError, UserError
+from sim.interface import Argument
 from sim.scenario.common_settings import derives_timers, expand_path, translate_nodes
 from sim.scenario.components import find_protocol, list_keys
 from sim.scenario.expectations import parse_conditions
@@ -237,11 +238,11 @@ def _withdraw_allowances(document: Document, protocol: str, metrics: Mapping[str
 
 def _switch_protocol(document: Document, name: str, trust: Trust) -> tuple[str, ...]:
     """Replace the protocol by `name`. Drop the parameters that it does not have, and return their names."""
-    argument, column = f"--protocol {name}", len("--protocol ") + 1
+    argument = Argument.PROTOCOL.given(name)
     try:
         spec = find_protocol(name, trust)
     except ValueError as error:
-        raise ScenarioError([*document.problems, Problem(argument, 1, column, "", str(error))]) from None
+        raise ScenarioError([*document.problems, Problem(argument, 1, 1, "", str(error))]) from None
     written = _copy_protocol_block(document)
     known = list(list_keys(spec))
     if translate_nodes(spec, 1):
@@ -256,7 +257,7 @@ def _switch_protocol(document: Document, name: str, trust: Trust) -> tuple[str, 
         known = [key for key in known if key not in unfit]
     kept = {key: value for key, value in written.items() if key in known}
     document.values["protocol"] = {**kept, "name": name}
-    document.places[("protocol", "name")] = Place(1, 1, 1, column, argument)
+    document.places[("protocol", "name")] = Place(1, 1, 1, 1, argument)
     document.places.setdefault(("protocol",), Place(1, 1, 1, 1, argument))
     document.refused -= {("protocol",), ("protocol", "name")}
     return tuple(key for key in written if key not in known)
@@ -289,8 +290,8 @@ def _override(document: Document, argument: str) -> None:
         ScenarioError: The argument has no `=`, the value is not YAML, or the path cannot exist.
     """
     dotted, equals, written = argument.partition("=")
-    shown, key_column = f"--set {argument}", len("--set ") + 1
-    column = key_column + len(f"{dotted}=")
+    shown = Argument.OVERRIDES.given(argument)
+    column = 1 + len(f"{dotted}=")
     path = parse_path(argument)
     if not equals or "" in path:
         raise ScenarioError([Problem(shown, 1, 1, "", "expected path=value, such as seed=7")])
@@ -305,15 +306,15 @@ def _override(document: Document, argument: str) -> None:
     except ValidationError as error:
         (detail,) = error.errors()
         raise ScenarioError(
-            [Problem(shown, 1, key_column, ".".join(map(str, detail["loc"])), detail["msg"])]
+            [Problem(shown, 1, 1, ".".join(map(str, detail["loc"])), detail["msg"])]
         ) from None
     # Errors in the new value must point at the argument, and no longer at the file.
     document.refused = {at for at in document.refused if at[: len(path)] != path}
     document.places = {at: place for at, place in document.places.items() if at[: len(path)] != path}
     for length in range(1, len(path)):
-        document.places.setdefault(path[:length], Place(1, key_column, 1, column, shown))
+        document.places.setdefault(path[:length], Place(1, 1, 1, column, shown))
     for at, place in value.places.items():
-        document.places[at] = Place(1, key_column, 1, column + place.value_column - 1, shown)
+        document.places[at] = Place(1, 1, 1, column + place.value_column - 1, shown)
 
 
 def _copy_protocol_block(document: Document) -> dict[str, Any]:

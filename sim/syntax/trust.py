@@ -11,6 +11,7 @@ from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from sim.interface import Argument
 from sim.untrusted.files import is_below, resolve
 
 Trusted = bool | Collection[str]
@@ -91,5 +92,5 @@ class Trust:
 
     def _require_trust(self, refusal: str) -> None:
         if self.trusted is not True:
-            raise ValueError(f"{refusal}: --trust")
+            raise ValueError(f"{refusal}: {Argument.TRUSTED.given(True)}")
         self.used = True

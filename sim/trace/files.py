@@ -78,7 +78,7 @@ def _check_header(path: Path, line: bytes) -> None:
     if header.get("version") != VERSION:
         raise TraceError(
             f"{path}:1: trace version {header.get('version')!r}; this leadersim reads version {VERSION}. "
-            "Run the scenario again with --out to renew it"
+            "Run the scenario again and save it"
         )
 
 

@@ -237,7 +237,7 @@ class Applications:
     def _make_fencing_error(self, problem: str, fix: str) -> CannotBeFenced:
         return CannotBeFenced(
             f"{self._world.protocol.name} {problem}, so its writes cannot be fenced; "
-            f"use --set workload.fenced=false, or {fix}"
+            f"set workload.fenced=false, or {fix}"
         )
 
     def _on_followed(self, name: str, reason: str) -> None:

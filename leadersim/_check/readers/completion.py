@@ -114,12 +114,12 @@ def assign_statements(clusters: list[list[Draft]], statements: list[Statement], 
         if is_strict and statement.election and not named:
             names = [first.name for first, *_ in clusters]
             raise UserError(
-                f"--set {statement.text}: no election has this name{nearest(statement.election, names)}"
+                f"{statement.origin}: no election has this name{nearest(statement.election, names)}"
             )
         if is_strict and not fitting and any(first.settings for first, *_ in named):
             keys = dict.fromkeys(key for first, *_ in named for key in _list_keys(first))
             raise UserError(
-                f"--set {statement.text}: no election here has this key{nearest(statement.key, keys)}"
+                f"{statement.origin}: no election here has this key{nearest(statement.key, keys)}"
             )
 
 
@@ -224,7 +224,7 @@ def _state_settings(draft: Draft) -> None:
         if not (statement := draft.statements.get(key)):
             continue
         if statement.value % SCALES.get(setting.unit, 1):
-            raise UserError(f"--set {statement.text}: expected a whole number of {setting.unit}")
+            raise UserError(f"{statement.origin}: expected a whole number of {setting.unit}")
         if setting.location is None:
             draft.settings[key] = replace(setting, value=statement.value, origin="stated")
             if (written := draft.written.get(key)) and written.value != statement.value:

@@ -27,6 +27,7 @@ from leadersim._check.readers.processes import (
 from leadersim._check.readers.programs import KnownProgram, Version, identify_program
 from protocols.api import SECOND
 from protocols.lease.kubernetes import KubernetesParameters, check
+from sim.interface import Argument
 
 TIMERS = ("lease_duration", "renew_deadline", "retry_period")
 
@@ -89,7 +90,7 @@ def find_other_workloads(processes: list[ConfiguredProcess], drafts: list[Draft]
         if process.workload and not process.workload.is_job and process.location not in places:
             draft = _start_draft(process)
             draft.is_latent = process.workload in accounted or not process.workload.may_write_leases
-            reason = "it may hold a Lease, but shows no election; give its timers with --set"
+            reason = f"it may hold a Lease, but shows no election; give its timers with {Argument.SETTINGS}"
             found.append(_read(draft.refuse("skipped", reason, missing=TIMERS), identify_program(""), []))
             places.add(process.location)
             accounted.add(process.workload)

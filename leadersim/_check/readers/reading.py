@@ -16,6 +16,7 @@ from leadersim._check.readers.processes import ConfiguredProcess, find_processes
 from leadersim._check.readers.rewrites import mark_rewrites
 from leadersim._check.statements import Statement
 from leadersim._symptoms import symptoms_in_file
+from sim.interface import Argument
 from sim.untrusted.file_kinds import FileKind, mismatch
 
 READERS = (etcd.read, kubernetes.read, zookeeper.read, hashicorp.read, patroni.read, sentinel.read)
@@ -121,7 +122,7 @@ def _explain_absence(file: InputFile, containers: list[Draft]) -> str:
     if names := [draft.name for draft in containers if draft.location.file == file.name]:
         return (
             f"no election was found in the containers {', '.join(names[:5])}; if one elects, give its "
-            f"timers, as in `--set {names[0]}.lease_duration=15s`"
+            f"timers, as in `{Argument.SETTINGS.given(f'{names[0]}.lease_duration=15s')}`"
         )
     if file.root and not (file.root["kind"] or file.root["services"]):
         return (

@@ -12,6 +12,7 @@ from typing import Any
 
 from leadersim._check.systems.base import FaultCase, FaultRow, FigureName, System
 from protocols.api import MS, SECOND
+from sim.interface import Argument
 from sim.syntax.quantities import write_duration
 from sim.workloads.replicated_database import MISSED_CHECKS
 
@@ -83,7 +84,7 @@ class DatabaseSystem(System):
             routing = f"follow a health check every {self.health_check_ns / SECOND:g} s"
         return [
             f"{CLIENTS} clients that write {WRITES_PER_SECOND // CLIENTS} times a second each",
-            f"they {routing} (--health-check)",
+            f"they {routing} ({Argument.HEALTH_CHECK})",
             "replicas keep up unless a fault delays them",
         ]
 

@@ -16,6 +16,7 @@ from leadersim._check.systems.coordination import (
 )
 from protocols.api import MS, SECOND
 from protocols.zookeeper.parameters import CURATOR
+from sim.interface import Argument
 from sim.syntax.quantities import write_duration
 
 CLIENTS = 2
@@ -68,7 +69,7 @@ class ZooKeeper(ConsensusSystem):
 
     def assumptions(self) -> list[str]:
         """Return how to check the clients."""
-        return ["no clients (for an election among them, give their --session-timeout)"]
+        return [f"no clients (for an election among them, give their {Argument.SESSION_TIMEOUT})"]
 
     def block(self) -> dict[str, Any]:
         """Leave out the bounds on sessions."""

@@ -11,6 +11,7 @@ from analysis.render import Block, Code, Column, Paragraph, Section, Table
 from leadersim._fuzz.services.search import Coverage, Failure, request_of
 from protocols.api import SECOND
 from sim.faults import fault_name
+from sim.interface import is_command_line
 from sim.syntax.yaml_document import to_yaml
 from sim.trace.wording import join_words
 
@@ -93,7 +94,7 @@ def not_failures(coverage: Coverage) -> Iterator[Section]:
     blocks: list[Block] = []
     if rows:
         advice = '`service(tolerates=[...])` can promise "reset", "partition", "pause" and "restart".'
-        if not coverage.files:
+        if is_command_line() and not coverage.files:
             advice += " With --out FILE, a case of each kind is saved beside FILE, for `run` and `explain`."
         blocks += [Table([Column("cases", "number"), Column()], rows), Paragraph(advice, minor=True)]
     if coverage.exceptions:

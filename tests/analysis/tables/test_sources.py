@@ -138,7 +138,7 @@ def test_a_failover_that_did_not_end_has_no_duration(metric: str) -> None:
 
 def test_what_was_not_recorded_is_refused_with_the_remedy(swept: Path) -> None:
     """An empty table would suggest that nothing happened."""
-    with pytest.raises(UserError, match="sweep keeps no messages; run one of its seeds with --trace full"):
+    with pytest.raises(UserError, match="sweep keeps no messages; run one of its seeds with trace='full'"):
         tables.messages(swept)
     with pytest.raises(UserError, match="operations are kept at trace level summary or full, not digest"):
         tables.operations(run("leader-crash", overrides=SHORT))
@@ -160,7 +160,7 @@ def test_damage_is_named_with_its_file(folder: Path, swept: Path, tmp_path: Path
     assert problem("".join([*lines[:5], lines[5][:-9]])).startswith(f"{damaged}:6: not a record: ")
     assert problem(lines[0].replace(str(VERSION), "1")) == (
         f"{damaged}:1: trace version 1; this leadersim reads version {VERSION}. "
-        "Run the scenario again with --out to renew it"
+        "Run the scenario again and save it"
     )
     assert problem("".join([lines[0], *lines[2:]])) == f"{damaged}: the first record is not run_started"
     assert problem("{}").endswith(":1: not a leadersim trace")
@@ -193,7 +193,7 @@ def test_damage_of_a_sweep_is_named_with_its_file(tmp_path: Path) -> None:
     description.write_text(json.dumps(saved | {"version": 1}))
     assert _problem(out) == (
         f"{description}: sweep version 1; this leadersim reads version {sweep_files.VERSION}. "
-        "Run the sweep again with a new --out folder to renew it"
+        "Run the sweep again with a new `out` folder to renew it"
     )
     description.write_text("[]")
     assert _problem(out) == f"{description}: not the description of a sweep"

@@ -21,6 +21,7 @@ from leadersim._cli import status
 from leadersim._play.playground import Playground
 from leadersim.errors import UserError
 from protocols.api import MS, SECOND
+from sim.interface import command_line
 from tests.support.paths import ROOT
 
 Run = Callable[..., tuple[int, str, str]]
@@ -344,9 +345,11 @@ def test_fsyncs_beyond_the_last_bucket_are_simulated_as_its_bound(tmp_path: Path
 
 
 def test_python_gives_what_the_command_prints(run: Run) -> None:
-    result = leadersim.check("a.yaml")
+    with command_line():  # apart from the names of arguments
+        result = leadersim.check("a.yaml")
+        shown = f"{result}\n"
 
-    assert (f"{result}\n", result.status) == (run("a.yaml")[1], "pass")
+    assert (shown, result.status) == (run("a.yaml")[1], "pass")
     assert result.figures.set_index("figure").value["survives.coordinator_latency"] == 4.9
     with pytest.raises(UserError, match="rtt: found"):
         leadersim.check("a.yaml", rtt="fast")

@@ -154,7 +154,7 @@ def test_a_statement_without_a_name_is_for_the_elections_that_lack_the_value() -
         ("lease_duration", "KEY=VALUE"),
         ("tick_time=2s", "no election here has this key"),
         ("shop/manger.members=2", "did you mean 'shop/manager'"),
-        ("rtt=5ms", "--rtt"),
+        ("rtt=5ms", "`rtt`"),
     ],
 )
 def test_a_wrong_statement_is_refused(setting: str, said: str) -> None:

@@ -81,9 +81,9 @@ def test_replay_repeats_every_flag_that_changes_what_happens() -> None:
 @pytest.mark.parametrize(
     ("protocols", "vary", "message"),
     [
-        ([], {"network.los": ["1%"]}, "--vary network.los=1%: network.los: unknown key"),
-        ([], {"network.loss": ["1%", "much"]}, "--vary network.loss=much: network.loss: "),
-        (["rafd"], {}, "--protocol rafd: "),
+        ([], {"network.los": ["1%"]}, "vary={'network.los': ['1%']}: network.los: unknown key"),
+        ([], {"network.loss": ["1%", "much"]}, "vary={'network.loss': ['much']}: network.loss: "),
+        (["rafd"], {}, "protocols=['rafd']: "),
     ],
 )
 def test_wrong_cells_are_refused_by_the_option_that_made_them(
@@ -101,8 +101,8 @@ def test_mistakes_of_all_cells_are_told_at_once() -> None:
         configurations([TOY], vary={"network.loss": ["a", "b"], "protocol.nodes": ["3", "5"]})
 
     assert [problem.file for problem in refused.value.problems] == [
-        "--vary network.loss=a",
-        "--vary network.loss=b",
+        "vary={'network.loss': ['a']}",
+        "vary={'network.loss': ['b']}",
     ]
 
 

@@ -198,7 +198,7 @@ def test_left_overs_of_a_killed_client_are_removed(tmp_path: Path) -> None:
 def test_directory_of_a_sweep_is_not_overwritten(tmp_path: Path) -> None:
     """Only --resume touches it."""
     SweepStore(tmp_path, {"leadersim": "1"}, resume=False).close()
-    with pytest.raises(UserError, match="continue with --resume"):
+    with pytest.raises(UserError, match="continue with resume=True"):
         SweepStore(tmp_path, {"leadersim": "1"}, resume=False)
 
 
@@ -252,7 +252,7 @@ def test_runs_are_never_counted_twice(tmp_path: Path) -> None:
         made.configurations[0], Span(0, 1, 3), {table: rows[1:3] for table, rows in batch.rows.items()}
     )
 
-    with pytest.raises(TraceError, match=r"contain the same runs; .* --resume to repair it"):
+    with pytest.raises(TraceError, match=r"contain the same runs; .* resume=True to repair it"):
         leadersim.runs(tmp_path)
     batches = list(run_sweep(made, made.store(tmp_path, resume=True), jobs=1))
     assert [row["seed"] for batch in batches for row in batch.rows["runs"]] == [0, 1, 2, 3]

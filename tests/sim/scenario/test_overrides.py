@@ -11,6 +11,7 @@ from leadersim._run.loading import from_dict, loads
 from protocols import registry
 from protocols.api import MS, ProtocolSpec, parameter
 from sim.errors import ScenarioError
+from sim.interface import command_line
 from sim.rng.distributions import Constant, Uniform
 from sim.scenario import Scenario
 from sim.syntax.selectors import Selector
@@ -59,7 +60,7 @@ def with_set(*overrides: str, protocol: str | None = None) -> Scenario:
 
 def wrong(*overrides: str, protocol: str | None = None) -> list[str]:
     """Return what is wrong, a line each."""
-    with pytest.raises(ScenarioError) as refused:
+    with command_line(), pytest.raises(ScenarioError) as refused:
         with_set(*overrides, protocol=protocol)
     assert all(each.line >= 1 and each.column >= 1 for each in refused.value.problems)
     return str(refused.value).splitlines()
@@ -163,7 +164,7 @@ def test_mistakes_of_file_and_command_line_come_together() -> None:
     """The mistakes of the file and of the command line are reported together, in a stable order."""
     text = SMALL.replace("crash: n1", "crash: n8")
 
-    with pytest.raises(ScenarioError) as refused:
+    with command_line(), pytest.raises(ScenarioError) as refused:
         loads(text, "x.yaml", ["seed=x", "oops"])
 
     assert [str(each).partition(": ")[0] for each in refused.value.problems] == [
@@ -177,7 +178,7 @@ def test_a_wrong_value_in_place_of_an_unreadable_one_is_reported() -> None:
     """The file's own mistake is told, and so is the one that came in its place."""
     text = SMALL + "seed: 010\n"
 
-    with pytest.raises(ScenarioError) as refused:
+    with command_line(), pytest.raises(ScenarioError) as refused:
         loads(text, "x.yaml", ["seed=x"])
 
     assert [str(each).partition(": found")[0] for each in refused.value.problems] == [
@@ -220,7 +221,7 @@ def test_broken_rules_are_refused_unless_unsafe() -> None:
     )
     short = text.replace("nodes: 5", "nodes: 5, ttl: 5ms")
 
-    with pytest.raises(ScenarioError) as refused:
+    with command_line(), pytest.raises(ScenarioError) as refused:
         loads(short, "x.yaml")
 
     assert str(refused.value) == (

@@ -124,7 +124,7 @@ def test_a_folder_of_scenarios_may_contain_the_file(tmp_path: Path) -> None:
 
 
 def test_a_file_in_another_folder_needs_trust(tmp_path: Path) -> None:
-    with pytest.raises(ScenarioError, match="--trust"):
+    with pytest.raises(ScenarioError, match="trusted=True"):
         with_file(tmp_path, FILE, "protocol.config=../patroni.yml")
 
 

@@ -1,0 +1,95 @@
+"""How errors and advice name an argument: `overrides` in Python, and `--set` on the command line.
+
+>>> print(Argument.OVERRIDES.given("nodes=7"))
+overrides={'nodes': '7'}
+>>> with command_line():
+...     print(Argument.OVERRIDES.given("nodes=7"))
+--set nodes=7
+
+Worker processes do not know who has called, so a message from inside a run names a key of the scenario.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from enum import Enum, auto
+
+_is_command_line = False
+
+
+class Given(str):
+    """An argument with its value, as the caller would write it. Unlike a file, it has no lines."""
+
+
+class Argument(Enum):
+    """An argument of the public functions that is also an option. `str` gives the caller's name for it."""
+
+    CASES = auto()
+    FSYNC = auto()
+    HEALTH_CHECK = auto()
+    MAX_INCIDENTS = auto()
+    MEMBERS = auto()
+    OUT = auto()
+    OVERRIDES = auto()
+    PROTOCOL = auto()
+    PROTOCOLS = auto()
+    REPLICAS = auto()
+    RESUME = auto()
+    RTT = auto()
+    SCHEDULER = auto()
+    SECONDS = auto()
+    SEEDS = auto()
+    SESSION_TIMEOUT = auto()
+    SETTINGS = auto()
+    TRACE = auto()
+    TRUSTED = auto()
+    VARY = auto()
+
+    def __str__(self) -> str:
+        keyword = self.name.lower()
+        if _is_command_line:
+            return _RENAMED.get(self, f"--{keyword.replace('_', '-')}")
+        return f"`{keyword}`"
+
+    def given(self, value: str | int) -> Given:
+        """Return the argument with a value, which is True for a flag and `path=value` for a setting."""
+        if _is_command_line:
+            return Given(self if value is True else f"{self} {value}")
+        return Given(f"{self.name.lower()}={self._convert(value)!r}")
+
+    def _convert(self, value: str | int) -> object:
+        path, equals, text = str(value).partition("=")
+        match self:
+            case Argument.OVERRIDES | Argument.SETTINGS:
+                return {path: text} if equals else [value]
+            case Argument.VARY:
+                return {path: [text] if equals else []}
+            case Argument.PROTOCOLS:
+                return [value]
+        return value
+
+
+_RENAMED = {
+    Argument.OVERRIDES: "--set",
+    Argument.PROTOCOLS: "--protocol",
+    Argument.SECONDS: "--for",
+    Argument.SETTINGS: "--set",
+    Argument.TRUSTED: "--trust",
+}
+
+
+def is_command_line() -> bool:
+    """Return whether the caller is the command `leadersim`, for advice that has no counterpart in Python."""
+    return _is_command_line
+
+
+@contextmanager
+def command_line() -> Iterator[None]:
+    """Name options instead of arguments in this block, in all threads."""
+    global _is_command_line
+    before, _is_command_line = _is_command_line, True
+    try:
+        yield
+    finally:
+        _is_command_line = before
