@@ -282,6 +282,9 @@ def _find_untested(metrics: Metrics) -> Iterator[Finding]:
         for fault in facts.listed_faults:
             if fault.is_missed:
                 yield Finding("fault-missed", {"fault": fault.name})
+    names = {fault.fault: fault.name for fault in facts.listed_faults}
+    for index, reason in facts.end.idle_faults:
+        yield Finding("fault-without-effect", {"fault": names[index], "reason": reason})
     if facts.run.level == "off":
         yield Finding("invariants-not-checked")
     for reads in facts.of(ReadsChecked):
@@ -294,11 +297,17 @@ def _find_untested(metrics: Metrics) -> Iterator[Finding]:
 
 
 def _has_cut_off_leader(facts: Facts) -> bool:
-    """Return whether a leader outlived the start of its replacement, so that its clock could matter."""
-    unplanned = (change for change in facts.leader_changes if not change.planned)
+    """Return whether a failed leader kept its role while another could be elected, when clocks matter."""
     ends_ns = {(each.node, each.term): each.to_ns for each in facts.leaderships}
-    has_outlived = any(ends_ns[change.old.node, change.old.term] > change.onset_ns for change in unplanned)
-    return has_outlived or bool(facts.split_brain)
+    for change in facts.leader_changes:
+        end_ns = ends_ns[change.old.node, change.old.term]
+        if (
+            not change.planned
+            and end_ns > change.onset_ns
+            and facts.timeline.electable_ns(change.onset_ns, end_ns)
+        ):
+            return True
+    return bool(facts.split_brain)
 
 
 def _caveats(facts: Facts) -> Iterator[Finding]:

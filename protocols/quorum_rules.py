@@ -113,6 +113,8 @@ class QuorumRules:
     never_elected: tuple[str, ...] = ()
     setting: str = ""
 
+    servers_have_leader: ClassVar[bool] = True
+    """Whether the servers of a service have a leader of their own. If not, `service leader` selects any."""
     _CANDIDATE: ClassVar[str] = "server that may lead"
 
     def is_quorum(self, view: ClusterView, node: str, servers: Set[str]) -> bool:
@@ -248,6 +250,8 @@ class IndependentServers(QuorumRules):
     """
 
     needed: int
+
+    servers_have_leader = False
 
     def is_quorum(self, view: ClusterView, node: str, servers: Set[str]) -> bool:
         """Return whether there are `needed` servers.

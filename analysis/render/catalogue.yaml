@@ -463,6 +463,14 @@ split-brain-at-end:
   one: The split brain was still going on when the run ended.
   many: The split brain was still going on at the end in {runs:,} of {total:,} runs.
   about: Its duration is only a lower bound. It may last until someone restarts a node.
+fault-without-effect:
+  severity: warning
+  title: a fault without any effect
+  one: "This fault had no effect: {fault}. {reason}"
+  many: "This fault had no effect in {runs:,} of {total:,} runs: {fault}. {reason}"
+  about: >-
+    The fault touched nothing that this protocol uses, so the run does not show how the protocol copes with it, and is not
+    ranked. `partition: [leader, others]`, `isolate: leader` and `crash: service leader` suit every protocol.
 no-fault-struck:
   severity: warning
   title: no fault struck

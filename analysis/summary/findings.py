@@ -17,7 +17,13 @@ from analysis.summary.rows import findings_in
 from analysis.summary.runs import Runs
 from sim.trace.expectation import VIOLATION_PREFIX
 
-UNTESTED = ("no-fault-struck", "first-leader-late", "ended-too-early", "nothing-written")
+UNTESTED = (
+    "no-fault-struck",
+    "fault-without-effect",
+    "first-leader-late",
+    "ended-too-early",
+    "nothing-written",
+)
 """The warnings that the runs may not have tested what they were meant to."""
 UNSAFE_SETTINGS = ("unsafe-settings", "stale-leader-after-partition", "no-safety-margin")
 """The broken rules that keep a configuration out of every ranking, unless its store checks fencing tokens."""
@@ -104,6 +110,8 @@ def _is_redundant(finding: Finding, found: Sequence[Finding], runs: Runs) -> boo
     """Return whether a finding adds nothing to what the rest of a summary shows."""
     if finding.code == "same-term":
         return any(other.metric == VIOLATION_PREFIX + "election_safety" for other in found)
+    if finding.code == "fault-without-effect":  # a random selector may have chosen better in other runs
+        return bool(finding.fields.get("runs", 1) <= runs.runs // 2)
     if finding.code == "drift-untested":
         return any(other.code == "worst-case-drift" for other in found)
     if finding.code == "failover-impossible":  # only the most common reason is shown

@@ -680,6 +680,8 @@ class RowContender(TcpContender):
 class PrimaryAndStandby(IndependentServers):
     """A contender needs the database that is the primary. Its standby answers no statement."""
 
+    servers_have_leader = True
+
     def has_quorum(self, view: ClusterView, node: str) -> bool:
         """Return whether the node reaches a running primary."""
         return not (view.connected_servers(node) & view.running).isdisjoint(view.primaries)

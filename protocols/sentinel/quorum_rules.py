@@ -16,6 +16,7 @@ class SentinelRules(QuorumRules):
 
     needed: int
 
+    servers_have_leader = False
     _CANDIDATE = "replica that may be promoted"
 
     def is_quorum(self, view: ClusterView, node: str, servers: Set[str]) -> bool:

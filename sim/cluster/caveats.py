@@ -17,7 +17,9 @@ from typing import Any
 from protocols.api import MS
 from sim import accuracy
 from sim.accuracy import Condition, Election, Target, Trait
+from sim.cluster.cluster import Cluster
 from sim.cluster.fault_notes import find_notes
+from sim.cluster.idle_faults import find_idle_faults
 from sim.cluster.topology import Topology
 from sim.engine.network.spec import LinkSpec
 from sim.faults.base import Fault
@@ -65,8 +67,9 @@ class _Disturbance:
     fault: Fault | None = None
 
 
-def add_caveats(topology: Topology, records: list[Record]) -> list[Record]:
-    """Return the records of a run, with the `deviations` and `notes` in its `RunEnded`."""
+def add_caveats(cluster: Cluster) -> list[Record]:
+    """Return the records of a run, with the `deviations`, `notes` and `idle_faults` in its `RunEnded`."""
+    topology, records = cluster.topology, cluster.trace.events
     if not records or type(records[-1]) is not RunEnded:  # an exception has ended it
         return records
     run, scenario = _History(topology, records), topology.scenario
@@ -85,7 +88,12 @@ def add_caveats(topology: Topology, records: list[Record]) -> list[Record]:
             scenario, get_start(records), disturbance.fault, disturbance.targets, has_stale_writes
         )
     )
-    ended = replace(records[-1], deviations=tuple(met.items()), notes=tuple(dict.fromkeys(notes)))
+    ended = replace(
+        records[-1],
+        deviations=tuple(met.items()),
+        notes=tuple(dict.fromkeys(notes)),
+        idle_faults=tuple(find_idle_faults(cluster)),
+    )
     return [*records[:-1], ended]
 
 

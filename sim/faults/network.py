@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import combinations, product
 from typing import TYPE_CHECKING, Annotated, Any, Literal, Self
@@ -45,7 +45,7 @@ class Partition(Fault):
 
     def begin(self, on: ActiveFault) -> None:
         """Cut the links between different groups."""
-        on.cut(between_groups(on.groups), self.mode)
+        on.cut(between_groups(_separate_nested(on.groups)), self.mode)
 
     @classmethod
     def describe(cls, entry: Mapping[str, Any]) -> str:
@@ -55,7 +55,7 @@ class Partition(Fault):
 
     def describe_event(self, on: ActiveFault) -> str:
         """Return a clause such as "n1 was partitioned from n2 and n3"."""
-        first, *others = (group for group in on.groups if group)
+        first, *others = (group for group in _separate_nested(on.groups) if group)
         if self.partition[1:] == (_OTHERS,):
             return were(first, "partitioned from the others")
         sides = [
@@ -64,7 +64,14 @@ class Partition(Fault):
         return were(first, f"partitioned from {' and from '.join(sides)}")
 
 
-def between_groups(groups: Sequence[Sequence[str]]) -> list[Pair]:
+def _separate_nested(groups: Sequence[Nodes]) -> Iterator[Nodes]:
+    """Yield each group without those that lie within it, as Raft's leader does in `[leader, servers]`."""
+    for group in groups:
+        nested = {node for other in groups if set(other) < set(group) for node in other}
+        yield tuple(node for node in group if node not in nested)
+
+
+def between_groups(groups: Iterable[Sequence[str]]) -> list[Pair]:
     """Return the links between nodes that have no group in common."""
     of: dict[str, set[int]] = {}  # node -> its groups
     for number, group in enumerate(groups):

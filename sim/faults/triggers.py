@@ -184,6 +184,8 @@ class Trigger(Model):
 
         if self.event == "saved":
             _each_record(world, on_event)
+        elif world.servers == world.contenders:  # their leader is the service leader too
+            world.trace.listen(EVENTS[self.event.removeprefix("service_")], on_event)
         else:
             world.trace.listen(EVENTS[self.event], on_event)
 

@@ -61,10 +61,8 @@ class SelectorContext:
 
     @property
     def service_leader(self) -> Nodes:
-        """The leader of the servers, if there is one. A service's only server needs no election."""
-        servers, leader = self.world.servers, self.world.service_leader()
-        if len(servers) == 1 and servers != self.world.contenders:
-            return servers
+        """The leader of the servers, if there is one."""
+        leader = self.world.service_leader()
         return () if leader is None else (leader,)
 
     @property
@@ -90,13 +88,27 @@ class SelectorContext:
         return self._choose_servers((len(self.world.servers) - 1) // 2, leader)
 
     def _choose_servers(self, size: int, leader: bool | None) -> Nodes:
-        """Return `size` servers: with the leader (True), without it (False), or any (None)."""
-        if not size:
-            return ()
-        leading = self.world.service_leader()
-        fixed = () if leading is None or not leader else (leading,)
-        others = [node for node in self.world.servers if leader is None or node != leading]
-        return (*fixed, *self.stream.subset(others, min(len(others), size - len(fixed))))
+        """Return `size` servers: with the leader (True), without it (False), or any (None).
+
+        Where the contenders are clients of a service, "the leader" means both theirs and that of the servers.
+        """
+        servers = self.world.servers
+        if leader is None:
+            return self._draw(servers, size, avoided=self.named)
+        if not leader:
+            others = tuple(node for node in servers if node not in self.leader)
+            return self._draw(others, size, avoided=(*self.named, *self.service_leader))
+        contender = tuple(node for node in self.leader if node not in servers)
+        leading = self.service_leader[:size]
+        others = tuple(node for node in servers if node not in leading)
+        return (*contender, *leading, *self._draw(others, size - len(leading), avoided=self.named))
+
+    def _draw(self, nodes: Nodes, size: int, avoided: Nodes) -> Nodes:
+        """Return up to `size` of the nodes at random, with as few of the avoided ones as possible."""
+        preferred = [node for node in nodes if node not in avoided]
+        spare = [node for node in avoided if node in nodes]
+        drawn = self.stream.subset(preferred, min(len(preferred), size))
+        return tuple(dict.fromkeys((*drawn, *spare)))[:size]
 
 
 WORDS: dict[str, Callable[[SelectorContext], Nodes]] = {
@@ -128,7 +140,17 @@ WORDS: dict[str, Callable[[SelectorContext], Nodes]] = {
     # The node of the event that triggered the fault; with `when:` only.
     "that node": lambda context: (context.event_node,) if context.event_node else (),
 }
-_RESOLVED_LAST = {"others", "another follower"}
+_ROUNDS = {
+    "minority with the leader": 1,
+    "majority with the leader": 1,
+    "minority without the leader": 2,
+    "majority without the leader": 3,
+    "minority": 4,
+    "majority": 5,
+    "another follower": 6,
+    "others": 7,
+}
+"""The order in which the words of one fault are resolved, after all others. Each avoids the earlier nodes."""
 EACH = {"each contender": "contenders", "each server": "servers"}
 """The words that make a fault's rate apply per node, and the role of those nodes."""
 ROLE_OF_WORD = {
@@ -186,7 +208,7 @@ def spread_to_machines(nodes: Nodes, machines: Mapping[str, Nodes], is_hit: Call
 def resolve_all(
     selectors: tuple[Selector, ...], context: SelectorContext, spreads_to: Callable[[Node], bool]
 ) -> tuple[Nodes, ...]:
-    """Resolve all selectors of one fault. `others` and `another follower` are resolved after the rest.
+    """Resolve all selectors of one fault, in the order of `_ROUNDS`.
 
     Each gains the other nodes on its machines for which `spreads_to` is true. A node that the fault selects
     elsewhere stays there, so that a partition can still separate two nodes of one machine.
@@ -197,9 +219,9 @@ def resolve_all(
     def is_hit(node: str) -> bool:
         return node not in selected and spreads_to(world.nodes[node])
 
-    early = [i for i, selector in enumerate(selectors) if _RESOLVED_LAST.isdisjoint(selector.parts)]
-    late = [i for i, selector in enumerate(selectors) if _RESOLVED_LAST.intersection(selector.parts)]
-    for due in (early, late):
+    rounds = [max(_ROUNDS.get(part, 0) for part in selector.parts) for selector in selectors]
+    for current in sorted(set(rounds)):
+        due = [i for i, number in enumerate(rounds) if number == current]
         found = {i: resolve(selectors[i], context) for i in due}
         selected.update(node for i in due if "all" not in selectors[i].parts for node in found[i])
         groups |= {i: spread_to_machines(nodes, world.machines, is_hit) for i, nodes in found.items()}
@@ -235,8 +257,9 @@ def _parse_part(value: object, names: Names | None, words: tuple[str, ...]) -> s
     if not isinstance(value, str):
         raise ValueError(f"found {describe(value)}, expected nodes such as leader, a follower, or n1")
     text = " ".join(value.split())
-    if text in ROLES:
-        if names is not None and not getattr(names.group, text):
+    role = ROLE_OF_WORD.get(text, text) if text in words else text
+    if role in ROLES:
+        if names is not None and not getattr(names.group, role):
             raise ValueError(f"found '{text}', but this scenario has none (clients come with a workload)")
     elif text.startswith(_REGION):
         _check_region(text.removeprefix(_REGION), names)
@@ -262,7 +285,9 @@ def find_default_name(name: str, names: Names | None, words: tuple[str, ...] = (
             return known[name]
         if DEFAULT_NAME.fullmatch(name):
             nodes = ", ".join((describe_nodes(names), *names.given.values()))
-            raise ValueError(f"found '{name}', expected one of the nodes {nodes}")
+            is_peer_to_peer = names.group.servers == names.group.contenders
+            hint = "; `service leader` suits every protocol" if is_peer_to_peer and name[0] == "s" else ""
+            raise ValueError(f"found '{name}', expected one of the nodes {nodes}{hint}")
     near = nearest(name, (*words, *ROLES, *known)) or "; expected a name such as n1, or words such as leader"
     raise ValueError(f"found '{name}', which names no node{near}")
 

@@ -37,6 +37,19 @@ def test_drift_is_needed_beside_the_partition_and_a_longer_session_is_no_cure() 
 
 
 @pytest.mark.slow
+def test_a_bound_on_drift_is_told_as_a_rule_since_each_election_changes_the_rates() -> None:
+    scenario = {
+        "protocol": {"name": "lock-server", "ttl": "4s"},
+        "clocks": {"drift": "30%"},
+        "duration": "10s",
+    }
+    explanation = leadersim.explain(scenario | {"faults": [{"at": "2s", "isolate": "leader"}]})
+    steps = [step for step in explanation.as_dict()["chain"] if step["key"].endswith("drift")]
+
+    assert [step["fields"] for step in steps] == [{"bound": "30%"}]
+
+
+@pytest.mark.slow
 def test_latency_is_a_cause_without_any_fault_and_a_longer_timeout_cures_it() -> None:
     environment = {"network": {"latency": "100ms"}, "clocks": {"drift": "50ppm"}}
     explanation = leadersim.explain(RAFT | environment | {"protocol": "raft", "duration": "10s"})

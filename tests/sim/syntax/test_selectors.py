@@ -76,9 +76,16 @@ def test_service_leader_is_one_of_the_servers() -> None:
     assert word("service leader") == ("n2",)
     assert word("leader", service) == ("n1",)
     assert word("service leader", service) == ("s3",)
-    assert drawn("majority with the leader", service) == {("s3", "s1"), ("s3", "s2")}
+    assert drawn("majority with the leader", service) == {("n1", "s3", "s1"), ("n1", "s3", "s2")}
     assert drawn("minority without the leader", service) == {("s1",), ("s2",)}
     assert word("all", service) == ("n1", "n2", "s1", "s2", "s3")
+
+
+def test_a_single_server_is_the_majority_and_its_leader_is_in_the_minority() -> None:
+    lease = Stage("n1", "s1", servers=("s1",))
+
+    assert word("minority with the leader", lease) == ("n1",)
+    assert word("majority without the leader", lease) == ("s1",)
 
 
 def test_a_random_selector_can_choose_each_of_its_nodes() -> None:
@@ -156,6 +163,22 @@ def test_another_follower_excludes_the_nodes_already_selected() -> None:
 
     assert all(one != other for one, other in pairs)
     assert {other for _, other in pairs} == {("n1",), ("n3",), ("n4",), ("n5",)}
+
+
+@pytest.mark.parametrize(
+    ("one", "other", "count"),
+    [
+        ("majority", "minority", 5),
+        ("majority", "minority with the leader", 5),
+        ("minority", "majority without the leader", 5),
+        ("majority", "minority without the leader", 5),
+        ("majority", "leader", 4),
+    ],
+)
+def test_sides_of_one_fault_do_not_overlap(one: str, other: str, count: int) -> None:
+    sides = (together(Selector((one,)), Selector((other,)), seed=seed) for seed in range(20))
+
+    assert {len({*left, *right}) for left, right in sides} == {count}
 
 
 def test_every_word_is_tested() -> None:

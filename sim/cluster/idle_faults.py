@@ -1,0 +1,81 @@
+"""Find the faults that could have no effect with the protocol of a run.
+
+One scenario serves all protocols, but a fault that deposes Raft's leader may touch nothing that a lease uses.
+That must not look as if the lease had withstood it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence, Set
+
+from sim.engine.world import World
+from sim.faults.base import Fault
+from sim.faults.network import Bridge, Cut, Degrade, Flap, Partition, Ring
+from sim.faults.process import Restart
+from sim.syntax.selectors import resolve_static
+from sim.trace.records import FaultStarted, LinksCut, LinksHealed, Record, Started
+
+_EMPTY_WITH_FEW_SERVERS = {"minority", "minority without the leader"}
+
+
+def find_idle_faults(world: World) -> Iterator[tuple[int, str]]:
+    """Yield the index of each entry of `faults:` that struck only in vain, and the reason as a sentence."""
+    occurrences: dict[int, list[FaultStarted]] = {}
+    for record in world.trace.events:
+        if type(record) is FaultStarted and not record.custom:
+            occurrences.setdefault(record.fault, []).append(record)
+    for index, fault in enumerate(world.scenario.faults):
+        if index in occurrences and (reason := _explain_idleness(world, fault, occurrences[index])):
+            yield index, reason
+
+
+def _explain_idleness(world: World, fault: Fault, occurrences: Sequence[FaultStarted]) -> str:
+    """Return why no occurrence of a fault had an effect, or "" if one may have had."""
+    hits, records = [record for record in occurrences if not record.missed], world.trace.events
+    times_ns = {hit.at_ns for hit in hits}
+    if isinstance(fault, Restart) and _has_started_nobody(world, fault, times_ns):
+        return "It selected no node that was down; give the crash a `restart_after` instead."
+    if not hits:
+        words = {part for selector in fault.selectors for part in selector.parts}
+        if len(world.servers) < 3 and words & _EMPTY_WITH_FEW_SERVERS:
+            return "Fewer than three servers have no minority; select `a follower` or `a server`."
+        return ""
+    targets = {node for hit in hits for node in hit.targets}
+    match fault:
+        case Ring() | Bridge() if not _is_any_link_cut(records, times_ns):
+            return "There are too few servers for a partition of this shape."
+        case Partition() | Cut() | Flap() if not _is_any_link_cut(records, times_ns):
+            return "Its sides are the same nodes here; use `others` for one of them."
+        case Ring() | Bridge() if not world.machines and _are_unconnected(world, set(world.servers)):
+            return "It divides the servers, which never talk to each other."
+        case Partition() | Cut() | Flap() | Degrade() if _are_unconnected(world, targets):
+            return "These nodes never talk to each other; `others` includes both contenders and servers."
+    return ""
+
+
+def _is_any_link_cut(records: Sequence[Record], times_ns: Set[int]) -> bool:
+    """Return whether a link was cut at one of these times. One that was cut before gets no new record."""
+    count = 0
+    for record in records:
+        if type(record) is LinksCut:
+            count += len(record.links)
+        elif type(record) is LinksHealed:
+            count -= len(record.links)
+        if count and record.at_ns in times_ns:
+            return True
+    return False
+
+
+def _are_unconnected(world: World, nodes: Set[str]) -> bool:
+    """Return whether these are only a service's clients or only its servers, who sent each other nothing."""
+    role = set(world.servers if nodes.isdisjoint(world.contenders) else world.contenders)
+    if world.servers == world.contenders or not nodes <= role:
+        return False
+    return not any(link.sent for pair, link in world.network.links.items() if role.issuperset(pair))
+
+
+def _has_started_nobody(world: World, fault: Restart, times_ns: Set[int]) -> bool:
+    """Return whether a word such as `leader` chose other nodes for a restart than it had for the crash."""
+    if world.protocol.daemons or resolve_static(fault.restart, world.group, world.regions) is not None:
+        return False  # a daemon starts without a record, and `restart: all` may be a precaution
+    return not any(type(record) is Started and record.at_ns in times_ns for record in world.trace.events)

@@ -1,0 +1,66 @@
+"""One fault has the same meaning under every protocol, or the run says that it had no effect."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+import leadersim
+from analysis.summary.findings import disqualification
+from sim.trace.records import Crashed
+
+RAFT, LEASE = {"name": "raft", "nodes": 3}, {"name": "lock-server", "ttl": "4s"}
+REDLOCK = {"name": "redlock", "ttl": "2s"}
+
+
+def run(protocol: object, *faults: dict[str, Any]) -> leadersim.Result:
+    timed = [fault if "when" in fault else {"at": f"{at}s", **fault} for at, fault in enumerate(faults, 2)]
+    return leadersim.run({"protocol": protocol, "duration": "8s", "faults": timed})
+
+
+@pytest.mark.parametrize("protocol", [LEASE, REDLOCK, "redis-sentinel"])
+def test_servers_without_an_election_have_a_service_leader(protocol: object) -> None:
+    result = run(protocol, {"crash": "service leader", "restart_after": "1s"})
+
+    assert [record.node for record in result.records if type(record) is Crashed] == ["s1"]
+
+
+def test_the_election_of_rafts_leader_is_that_of_its_service_leader() -> None:
+    result = run(RAFT, {"when": {"event": "service_leader_elected"}, "delay": "1s", "crash": "that node"})
+
+    assert result.metrics["leader_changes"] == 1
+
+
+@pytest.mark.parametrize("protocol", [RAFT, LEASE])
+@pytest.mark.parametrize(
+    "sides", [["leader", "servers"], ["all", "leader"], ["minority with the leader", "majority"]]
+)
+def test_these_partitions_depose_any_leader(protocol: object, sides: list[str]) -> None:
+    result = run(protocol, {"partition": sides})
+
+    assert result.metrics["leader_changes"] == 1
+    assert disqualification(result.summary.findings) is None
+
+
+@pytest.mark.parametrize(
+    ("protocol", "faults", "is_idle"),
+    [
+        (LEASE, [{"partition": ["leader", "followers"]}], True),
+        (LEASE, [{"crash": "minority"}], True),
+        (LEASE, [{"bridge": "a follower"}], True),
+        (REDLOCK, [{"ring": True}], True),
+        (RAFT, [{"partition": ["contenders", "servers"]}], True),
+        (RAFT, [{"crash": "leader"}, {"restart": "leader"}], True),
+        (RAFT, [{"crash": "leader"}, {"restart": "followers"}], False),
+        (RAFT, [{"partition": ["a follower", "another follower"]}], False),
+        (RAFT, [{"isolate": "n1", "for": "2s"}, {"partition": ["n1", "n2"]}], False),
+        ("redis-sentinel", [{"partition": ["leader", "followers"]}], False),  # it stops the replication
+    ],
+)
+def test_a_fault_that_touches_nothing_keeps_a_run_from_being_ranked(
+    protocol: object, faults: list[dict[str, Any]], is_idle: bool
+) -> None:
+    found = [each for each in run(protocol, *faults).summary.findings if each.code == "fault-without-effect"]
+
+    assert (disqualification(found) is not None) == is_idle
