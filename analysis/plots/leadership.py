@@ -83,10 +83,11 @@ def lanes(source: Source, ax: Axes | None = None) -> Axes:
     legend: dict[str, Artist | None] = dict.fromkeys(("leader", "follower", "candidate"))
 
     def span(row: float, interval: Period, height: float, fill: str, hatch: str = "") -> None:
-        width_ns: float = interval.to_ns - interval.from_ns
+        from_ns = max(0, interval.from_ns)  # what happened in the warm-up is drawn at the left edge
+        width_ns: float = interval.to_ns - from_ns
         if row < 1:  # a short outage must stay visible in a long run
             width_ns = max(width_ns, facts.duration_ns / 400)
-        left, width = interval.from_ns / 1e9, width_ns / 1e9
+        left, width = from_ns / 1e9, width_ns / 1e9
         ax.barh(row, width, height, left, color=fill, hatch=hatch, edgecolor="white", linewidth=0, zorder=2)
 
     for part in (part for part in parts(run.records) if part.condition != "not started"):
@@ -109,7 +110,7 @@ def lanes(source: Source, ax: Axes | None = None) -> Axes:
         ("lost writes", ">", [mark.at_ns for mark in anomalies if mark.code == "lost-write"]),
         ("anomaly or violation", "x", [mark.at_ns for mark in anomalies if mark.code != "lost-write"]),
     ):
-        if times_s := [at_ns / 1e9 for at_ns in times_ns]:
+        if times_s := [max(0, at_ns) / 1e9 for at_ns in times_ns]:
             (legend[name],) = ax.plot(times_s, [0.17] * len(times_s), marker, color=ANOMALY, markersize=5)
     legend["fault"] = swatch("", FAINT) if strikes(run.records) else None
     handles = {name: handle for name, handle in legend.items() if name and handle}

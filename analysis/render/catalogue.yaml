@@ -306,7 +306,8 @@ fault-missed:
   many: "This fault hit no node in {runs:,} of {total:,} runs, and so tested nothing there: {fault}."
   about: >-
     The selector of a fault matched no node when it struck, as `leader` does while there is none; let it strike
-    later. Or it never struck, because the event for which it waits did not come, or the run had ended. For a fault that
+    later, or add `warm_up: auto` if it came before the first leader. Or it never struck, because the event for which
+    it waits did not come, or came only in the warm-up, or the run had ended. For a fault that
     is too rare to strike in any run, use `leadersim year`.
 invariants-not-checked:
   severity: inconclusive

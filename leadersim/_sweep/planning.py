@@ -146,8 +146,8 @@ def _unequal_timeouts(grid: Sequence[Configuration]) -> Iterator[Finding]:
 
 def _fixed_times(scenario: Scenario) -> Iterator[Finding]:
     """Yield a finding if a fault strikes at the same phase of the protocol's timers in every run."""
-    if scenario.warm_up == "auto" and not scenario.protocol.spec.schedule:
-        return  # its length varies, which shifts all timers but a schedule on the wall clock
+    if scenario.warm_up == "auto":
+        return  # its length varies, and with it the phase
     times = [fault.fixed_at for fault in scenario.faults if fault.fixed_at and fault.category in _SUDDEN]
     if times:
         ends = times[0], times[0] + min(times[0], 5 * SECOND)

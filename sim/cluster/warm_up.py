@@ -7,7 +7,8 @@ the same number in the engine, in the records and on every screen, and nothing h
     |----------------|---------+-----------------|
     processes start  0       `at`            `duration`
 
-Faults, triggers and the figures of the service begin at 0. The checks of safety see the whole run.
+Faults, triggers and the figures of the service begin at 0. The checks of safety see the whole run. The nodes'
+clocks count from the start of the warm-up, so a protocol never sees a negative time.
 """
 
 from __future__ import annotations
@@ -56,12 +57,12 @@ def plan_warm_up(scenario: Scenario, links: Iterable[LinkSpec], timer_ns: int) -
     parameters, disk, nodes = scenario.protocol.parameters, scenario.disk, scenario.nodes
     lease_ns = _find_longest_ns(parameters, "lease")
     election_ns = _find_longest_ns(parameters, "election_timeout")
+    if schedule := scenario.protocol.spec.schedule:  # the lock is taken anew for each job
+        lease_ns, _ = schedule(parameters)
     if not lease_ns:
         election_ns = max(election_ns, getattr(parameters, "longest_timer", 0)) or timer_ns
     # A lease is free at the start, but a cautious protocol lets one expire before it grants the first.
     timers_ns = lease_ns + _ELECTION_ROUNDS * election_ns + _FIXED_WAITS_NS
-    if schedule := scenario.protocol.spec.schedule:  # nobody leads until the first job is due
-        timers_ns += schedule(parameters)[0]
     latency_ns = max((_add_slow_ns(link.latency, link.extra_latency) for link in links), default=0)
     message_ns = latency_ns + _add_slow_ns(disk.write, disk.fsync, nodes.service_time)
     shortest_ns = _add_slow_ns(nodes.start) + timers_ns + _MESSAGE_DELAYS * message_ns

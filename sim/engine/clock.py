@@ -17,7 +17,7 @@ STOPPED_PPB = -BILLION
 """The rate error of a frozen clock."""
 
 WALL_EPOCH_NS = 1_700_000_000 * BILLION
-"""The wall-clock time at the time 0 of a run, before each node's offset is added."""
+"""The wall-clock time at the start of a run, before each node's offset is added."""
 
 _NEVER = 1 << 62  # later than any run
 _UNSET = LONG_AGO_NS  # the deadline of a timer that is not running
@@ -56,11 +56,11 @@ class Clock:
 
     def wall(self) -> int:
         """Return the wall clock, in nanoseconds since 1970."""
-        return WALL_EPOCH_NS + self._kernel.start_ns + self.wall_offset_ns + self.now()
+        return WALL_EPOCH_NS + self.wall_offset_ns + self.now()
 
     def error_ns(self) -> int:
         """Return how far the wall clock is ahead of true time."""
-        return self.wall() - WALL_EPOCH_NS - self._kernel._now
+        return self.wall() - WALL_EPOCH_NS - self._kernel.elapsed_ns
 
     def step(self, by_ns: int) -> None:
         """Step the wall clock."""

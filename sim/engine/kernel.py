@@ -68,6 +68,11 @@ class Kernel(Environment):
         for name, event_class in _EVENT_CLASSES:
             setattr(self, name, MethodType(event_class, self))
 
+    @property
+    def elapsed_ns(self) -> int:
+        """The time since the start, including any warm-up. A node's clock shows this if it is right."""
+        return self._now - self.start_ns
+
     def call_at(self, time_ns: int, function: Call, argument: object = None) -> None:
         """Call `function(argument)` at `time_ns`, an integer that is not in the past."""
         if time_ns.__class__ is not int or time_ns < self._now:

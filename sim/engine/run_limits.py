@@ -161,13 +161,13 @@ class RunLimits:
 
         def check() -> None:
             if kept() > RECORDS_MAX:
-                expected = max(kept(), kept() * duration_ns // max(1, trace.now - start_ns))
+                expected = max(kept(), kept() * duration_ns // max(1, trace.kernel.elapsed_ns))
                 _refuse("keep", expected, "records", duration_ns)
             if self.events > EVENTS_MAX:
                 _refuse("need", self.events, "events", duration_ns)
 
         def extrapolate(_: object) -> None:
-            elapsed_ns, events, records = trace.now - start_ns, self.events - self._reserved, kept()
+            elapsed_ns, events, records = trace.kernel.elapsed_ns, self.events - self._reserved, kept()
             if events > _SAMPLE_EVENTS and events * duration_ns > EVENTS_MAX * elapsed_ns:
                 _refuse("need", events * duration_ns // elapsed_ns, "events", duration_ns)
             if records > _SAMPLE_RECORDS and records * duration_ns > RECORDS_MAX * elapsed_ns:
@@ -184,7 +184,7 @@ class RunLimits:
 
 def _double_past_next_event(kernel: Kernel) -> int:
     """Return the time after doubling the elapsed time until an event precedes it, and changes a count."""
-    elapsed_ns = 2 * (kernel._now - kernel.start_ns)
+    elapsed_ns = 2 * kernel.elapsed_ns
     while kernel.queue and kernel.start_ns + elapsed_ns <= kernel.queue[0][0]:
         elapsed_ns *= 2
     return kernel.start_ns + elapsed_ns

@@ -76,7 +76,6 @@ class JobScheduler(Application):
         self._parameters = parameters
         self._tick = self.host.timer("next job", self._check)
         self._next_job = 0
-        self._start_ns = world.kernel.start_ns
 
     def start(self, term: int) -> None:
         """Ask which job ran last."""
@@ -93,7 +92,7 @@ class JobScheduler(Application):
         clock_ns, last_job = self._read_clock_ns(), reply.result
         if last_job is None:
             # A real schedule has no beginning for which a clock that is behind would have to wait.
-            last_job = min(self._start_ns, clock_ns) // self._parameters.interval
+            last_job = min(0, clock_ns // self._parameters.interval)
         last_skipped = (clock_ns - self._parameters.catch_up) // self._parameters.interval
         self._next_job = max(last_job, last_skipped) + 1
         self._schedule_next()
@@ -167,7 +166,7 @@ class ScheduleChecker(AnomalyChecker):
         super().__init__(world, SPEC.anomalies)
         self._parameters = parameters
         self._ran: dict[int, tuple[NodeId, int]] = {}
-        self._first_job = 1  # the first that can be late or missed
+        self._first_job = self._find_last_job(0) + 1  # the first that can be late or missed
         half_pace_delay_ns = parameters.interval + parameters.late_after
         self._deliveries = Deliveries(world, RESOURCE, parameters.interval, half_pace_delay_ns)
 
@@ -176,14 +175,19 @@ class ScheduleChecker(AnomalyChecker):
         """The usual round trip between the executor and the most distant contender."""
         return max(self.world.network.slow_round_trip_ns(node, RESOURCE) for node in self.world.contenders)
 
+    def _find_due_ns(self, job: int) -> int:
+        return self.world.kernel.start_ns + job * self._parameters.interval
+
+    def _find_last_job(self, due_by_ns: int) -> int:
+        return (due_by_ns - self.world.kernel.start_ns) // self._parameters.interval
+
     def on_read(self, term: int) -> None:
         """Begin to wait for jobs when the first leader reaches the executor."""
         if self.first_read_ns is None:
             # The leader awaits the reply, and then opens connections for the jobs that were due before it.
             connected_ns = self.world.now + 3 * self._round_trip_ns
-            self._first_job = connected_ns // self._parameters.interval + 1
-            if self.world.scenario.warm_up:  # its end, and not the first leader, starts the measurement
-                self._first_job = 1
+            if not self.world.scenario.warm_up:  # or else its end starts the measurement
+                self._first_job = self._find_last_job(connected_ns) + 1
             self._deliveries.expect(connected_ns + self._parameters.interval + self._parameters.work)
         super().on_read(term)
 
@@ -204,11 +208,11 @@ class ScheduleChecker(AnomalyChecker):
 
     def _has_caught_up(self) -> bool:
         """Return whether the first leader has had the time to start the jobs that were due before it."""
-        first_ns = self._first_job * self._parameters.interval + self._parameters.work
+        first_ns = self._find_due_ns(self._first_job) + self._parameters.work
         return self.world.now > first_ns + self.world.scenario.client_timeout_ns
 
     def _check_time(self, node: NodeId, term: int, job: int) -> None:
-        late_ns = self.world.now - job * self._parameters.interval - self._parameters.work
+        late_ns = self.world.now - self._find_due_ns(job) - self._parameters.work
         self.measure("late_start", max(0, late_ns))
         self.measure("early_start", max(0, -late_ns))
         if late_ns > self._parameters.late_after + self._round_trip_ns // 2:
@@ -220,12 +224,12 @@ class ScheduleChecker(AnomalyChecker):
         """Count the jobs that never ran, except those that are still to come."""
         allowed_ns = self._parameters.work + self._parameters.late_after + self._round_trip_ns // 2
         due_ns = min(self.world.scenario.duration_ns, self.world.now - allowed_ns)
-        last = due_ns // self._parameters.interval
+        last = self._find_last_job(due_ns)
         if self._ran and not self._deliveries.is_overdue():  # the scheduler is at work, even if it is behind
             last = min(last, max(self._ran))
         for job in range(self._first_job, last + 1):
             if job not in self._ran:
-                since_ns = job * self._parameters.interval
+                since_ns = self._find_due_ns(job)
                 self.count("jobs_missed", RESOURCE, "", -1, f"job {job} never ran", since_ns=since_ns)
             if job % self.world.kernel.check_every == 0:
                 self.world.kernel.check_limits()

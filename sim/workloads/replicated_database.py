@@ -98,7 +98,9 @@ class DatabaseClient(StickyClient):
         looking = [command for command in self._open.values() if command.waiting or command.attempts > 1]
         if looking and self._reaches(self._host.id, primary):
             gives_up_ns = max(command.invoked_at for command in looking) + self._parameters.deadline
-            world.leader_events.on_store_requested(primary, 0, patience_ns=gives_up_ns - world.now)
+            world.leader_events.on_store_requested(
+                primary, world.kernel.start_ns, patience_ns=gives_up_ns - world.now
+            )
 
     def submit(self, command: tuple[object, ...]) -> int:
         """Begin a write. Every primary counts as waiting for it, wherever the client sends it.

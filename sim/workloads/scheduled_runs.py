@@ -28,17 +28,16 @@ class SkippedRuns(AnomalyChecker):
         world.trace.listen("led", self._on_led)
 
     def _on_led(self, node: NodeId, term: int) -> None:
-        nearest_run = (self.world.now + self._interval_ns // 2) // self._interval_ns
+        nearest_run = (self.world.kernel.elapsed_ns + self._interval_ns // 2) // self._interval_ns
         self._begun.add(nearest_run)
 
     def close(self) -> None:
         """Count the runs that were due within the duration, except one that may still be taking the lock."""
         world = self.world
         end_ns = min(world.scenario.duration_ns, world.now - world.scenario.client_timeout_ns)
-        first = 0 if world.scenario.warm_up else min(self._begun, default=0)
-        for due_ns in range(first * self._interval_ns, end_ns, self._interval_ns):
-            run = due_ns // self._interval_ns
-            if run not in self._begun:
+        from_ns = 0 if world.scenario.warm_up else min(self._begun, default=0) * self._interval_ns
+        for run, due_ns in enumerate(range(world.kernel.start_ns, end_ns, self._interval_ns)):
+            if due_ns >= from_ns and run not in self._begun:
                 detail = f"no node began the run that was due at {due_ns / 1e9:g} s"
                 self.count(MISSED, "", "", -1, detail, since_ns=due_ns)
             if run % world.kernel.check_every == 0:

@@ -207,7 +207,8 @@ class ServiceOutput(io.RawIOBase):
         """Buffer `data`, and print each completed line if output is shown."""
         if self.shown and current is not None and _stderr is not None:
             *lines, self._partial_line = (self._partial_line + bytes(data)).split(b"\n")
-            when = f"{vars(current).get('now', 0) / SECOND:9.3f} s  {current.id}  "
+            now_ns = vars(current).get("start_ns", 0) + vars(current).get("now", 0)
+            when = f"{now_ns / SECOND:9.3f} s  {current.id}  "
             with running(None):  # a pager may block this
                 _stderr.writelines(f"{when}{line.decode(errors='replace')}\n" for line in lines)
         return len(data)

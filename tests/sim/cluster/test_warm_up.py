@@ -1,0 +1,104 @@
+"""A warm-up moves the time 0 of a run, and changes nothing that happens in it."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+import leadersim
+from analysis.render.lanes.data import parts
+from protocols import registry
+from protocols.api import SECOND
+from sim.errors import ScenarioError
+from sim.trace.records import FaultStarted
+
+MODELS = [name for name in registry.BUILT_IN if name != "patroni"]
+WORKLOADS = ["database-primary", "job-scheduler", "rate-limiter", "config-updates", "distributed-lock"]
+SLOW_RAFT = {"name": "raft", "nodes": 3, "timeout": "2s"}
+
+
+def run(**keys: object) -> leadersim.Result:
+    defaults = {"warm_up": "auto", "duration": "5s", "protocol": SLOW_RAFT}
+    network = {"latency": {"uniform": ["1ms", "5ms"]}}
+    return leadersim.run(leadersim.from_dict({**defaults, "network": network, **keys}))
+
+
+def list_codes(result: leadersim.Result) -> list[str]:
+    return [finding.code for finding in result.summary.findings]
+
+
+@pytest.mark.parametrize(
+    "keys",
+    [
+        *({"protocol": name} for name in ("raft", "zookeeper", "shedlock")),
+        *({"protocol": {"name": "lease", "timeout": "2s"}, "workload": name} for name in WORKLOADS),
+        {"protocol": "raft", "nodes": {"start": "1s"}, "clocks": {"drift": "1%", "ntp": {"every": "1s"}}},
+    ],
+    ids=str,
+)
+def test_the_run_is_that_without_a_warm_up_with_later_faults(keys: dict[str, object]) -> None:
+    warm = run(**keys, warm_up="2.5s", duration="2s", faults=[{"at": "1s", "pause": "n1", "for": "0.5s"}])
+    cold = run(**keys, warm_up="0s", duration="4.5s", faults=[{"at": "3.5s", "pause": "n1", "for": "0.5s"}])
+    shifted = [(type(record), record.at_ns + 5 * SECOND // 2) for record in warm.records]
+    assert shifted == [(type(record), record.at_ns) for record in cold.records]
+    assert warm.metrics["startup_time"] == cold.metrics["startup_time"]
+
+
+@pytest.mark.parametrize("protocol", MODELS)
+def test_auto_suffices(protocol: str) -> None:
+    first_ns = run(protocol=protocol, duration="1ms").metrics.facts.first_leader_ns
+    assert first_ns is not None
+    assert first_ns < 0
+
+
+def test_auto_lets_a_fixed_time_meet_every_phase_of_the_renewals() -> None:
+    lease, crash = (
+        {"name": "lease", "timeout": "6s", "poll_interval": "200ms"},
+        {"at": "1s", "crash": "leader"},
+    )
+    times = [
+        run(protocol=lease, faults=[crash], seed=seed).metrics["election_time"] or 0 for seed in range(12)
+    ]
+    assert max(times) - min(times) > 1  # the last renewal was between 0 and 2 s before the crash
+
+
+def test_figures_and_lanes_leave_out_the_warm_up() -> None:
+    result = run(workload={"name": "database-primary", "rate": "2/s", "clients": 1, "arrival": "steady"})
+    assert result.metrics.facts.availability.period_ns == 5 * SECOND
+    assert result.tally.ended == 10
+    assert min(part.from_ns for part in parts(result.records)) == 0
+    # Two followers each get and answer 20 heartbeats in a second.
+    assert run(protocol={"name": "raft", "nodes": 3}).metrics["messages_per_second"] == pytest.approx(
+        80, abs=1
+    )
+
+
+def test_the_wait_for_a_leader_after_the_warm_up_is_an_outage() -> None:
+    result = run(warm_up="0.5s", workload="database-primary")
+    (outage,) = result.metrics.facts.outages
+    assert outage.from_ns == 0
+    assert outage.downtime_ns == result.metrics.facts.availability.downtime_ns >= 1.5 * SECOND
+    assert result.metrics["failed_writes"]
+    assert "warm-up-too-short" in list_codes(result)
+
+
+def test_triggers_ignore_the_warm_up() -> None:
+    faults = [{"at": "1s", "stop": "leader"}, {"when": {"event": "leader_elected"}, "crash": "that node"}]
+    first, second = run(protocol={"name": "raft", "nodes": 5}, faults=faults).metrics.facts.of(FaultStarted)
+    assert SECOND == first.at_ns < second.at_ns
+
+
+def test_split_brain_in_the_warm_up_counts_also_in_a_saved_run(tmp_path: Path) -> None:
+    # Each node declares itself the leader long before it hears of the others.
+    result = run(protocol="bully", network={"latency": "2s"}, warm_up="30s")
+    assert result.metrics.facts.split_brain[0].to_ns < 0
+    assert result.metrics["leader_changes"] == 0
+    result.write(tmp_path / "run")
+    assert leadersim.read(tmp_path / "run").summary.findings == result.summary.findings
+
+
+@pytest.mark.parametrize("written", [True, "-1s", "automatic"])
+def test_other_values_are_refused(written: object) -> None:
+    with pytest.raises(ScenarioError, match="expected auto or a duration"):
+        run(warm_up=written)
