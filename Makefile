@@ -8,11 +8,10 @@ PYTHON ?= python3
 setup: .venv/.installed-user ## create .venv with the command leadersim in .venv/bin
 
 demo: .venv/.installed-user ## compare Raft, a lease and ZooKeeper under six faults; the picture and a page go to out/
-	@rm -rf out/demo
+	@mkdir -p out
 	$(BIN)/leadersim compare comparison --seeds 10 --protocol raft,lease,zookeeper \
-	  --protocol 'raft-log={protocol: raft, workload: {name: database-primary, rate: 2/s}}' -o out/demo
-	$(BIN)/leadersim report out/demo -o out/comparison.svg
-	$(BIN)/leadersim report out/demo -o out/comparison.html
+	  --protocol 'raft-log={protocol: raft, workload: {name: database-primary, rate: 2/s}}' \
+	  -o out/comparison.svg -o out/comparison.html
 	@echo "Open out/comparison.html to see the picture, and to watch a run of each row."
 	@echo "Now break it yourself, in the browser: $(BIN)/leadersim play"
 

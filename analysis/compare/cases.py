@@ -12,7 +12,6 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from analysis.compare.dimensions import find_varied_dimensions
-from analysis.formatting import format_count
 from analysis.grouping import group_by
 from analysis.render import Finding
 from analysis.summary.summary import Summary
@@ -51,7 +50,13 @@ def describe_cases(cases: Sequence[Case]) -> str:
     first = cases[0]
     name = first.scenario if first.title == first.scenario else f"{first.scenario}: {first.title}"
     shared = [setting for setting in first.settings if all(setting in case.settings for case in cases)]
-    return ", ".join(filter(None, (name, *shared)))
+    return add_settings(name, shared)
+
+
+def add_settings(name: str, settings: Sequence[str]) -> str:
+    """Return a name with settings, as in "partition (drift=10%)". Either may be empty."""
+    listed = ", ".join(settings)
+    return f"{name} ({listed})" if name and listed else name or listed
 
 
 class Cases:
@@ -87,7 +92,9 @@ class Cases:
             by_protocol = dict.fromkeys(self.protocols) | {summary.protocol: summary for summary in group}
             self.each.append(Case(scenario, title, list(settings), by_protocol))
 
-        self.headline = summaries[0].title if len(names) == 1 else format_count(len(names), "scenario")
+        self.headline = summaries[0].title
+        if len(names) > 1:
+            self.headline = f"{join_words(list(dict.fromkeys(labels)))} in {len(names):,} scenarios"
         if usual:
             self.headline += f", with {join_words([f'{key}={value}' for key, value in usual.items()])}"
         if any(usual.items() - own.items() for own in conditions.values()):

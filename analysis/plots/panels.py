@@ -11,7 +11,7 @@ from typing import NamedTuple
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
-from analysis.compare.cases import NOT_RUN, Case
+from analysis.compare.cases import NOT_RUN, Case, add_settings
 from analysis.compare.three_results import Spread, election_time, per_run
 from analysis.formatting import format_percent, format_share
 from analysis.measures.distribution import Observed, format_observed
@@ -102,7 +102,7 @@ def draw_bars(figure: Figure, panels: Sequence[Panel], cases: Sequence[Case]) ->
         ax.set(title=panel.title, xlabel=panel.axis_label, ylim=(height * len(cases), 0))
         # The values stand to the right of the bars.
         if panel.scale == 100:
-            ax.set(xlim=(0, 135), xticks=[0, 50, 100])
+            ax.set(xlim=(0, 140), xticks=[0, 50, 100])
         else:
             ax.set_xlim(0, 1.35 * max(ax.dataLim.x1, 0) or 1)
         ax.grid(False)
@@ -112,8 +112,8 @@ def draw_bars(figure: Figure, panels: Sequence[Panel], cases: Sequence[Case]) ->
     indent = 14 + 5.5 * max(map(len, labels.values()))
     for middle, case in zip(middles, cases, strict=True):
         is_ambiguous = any(other.title == case.title and other.scenario != case.scenario for other in cases)
-        parts = case.scenario if is_ambiguous else case.title, ", ".join(case.settings)
-        text = "\n".join(fill(truncate(escape(part), 60), 22) for part in parts if part)
+        name = truncate(case.scenario if is_ambiguous else case.title, 60)
+        text = fill(escape(add_settings(name, case.settings)), 24, max_lines=height)
         axes[0].annotate(
             text, (0, middle), (-indent, 0), textcoords="offset points",
             ha="right", va="center", weight="bold",

@@ -190,7 +190,7 @@ def _figure(
         hatched = Patch(fill=False, hatch=SPLIT_BRAIN_HATCH, edgecolor=ANOMALY, linewidth=0.6)
         hatched.set_label("available, but in split brain")
         handles = [*handles, hatched]
-    title, text = fill(truncate(escape(title), 190), 100), _write_caption(summaries, warnings)
+    title, text = fill(truncate(escape(title), 190), 105), _write_caption(summaries, warnings)
     title_inches = 0.34 + 0.2 * title.count("\n")
     longest = max(len(str(handle.get_label())) for handle in handles)
     columns = min(len(handles), max(1, _LEGEND_CHARACTERS // (12 + longest)))
@@ -201,7 +201,7 @@ def _figure(
     height = head + panels_inches + foot
     figure = new_figure(_WIDTH_INCHES, height)
     figure.set_layout_engine("constrained", wspace=0.05, rect=(0, foot / height, 1, panels_inches / height))
-    figure.text(0.005, 1 - 0.05 / height, title, va="top", fontsize=12, fontweight="bold")
+    figure.text(0.005, 1 - 0.05 / height, title, va="top", fontsize=11, fontweight="bold")
     figure.legend(
         handles=handles, loc="upper left", bbox_to_anchor=(0.005, 1 - title_inches / height), ncols=columns,
         fontsize=8, handlelength=3.5, borderpad=0, borderaxespad=0,

@@ -315,7 +315,7 @@ def _election_columns(compared: Sequence[Runs]) -> list[Compared]:
 def _split_brain_columns(compared: Sequence[Runs]) -> Iterator[Compared]:
     yield Compared("split\nbrain", partial(_runs_with, "split_brain_time"), essential=True)
     if any(map(count_runs_with_rejections, compared)):
-        yield Compared("rejected\nwrites", _format_rejections, essential=True)
+        yield Compared("runs with\nrejected\nwrites", _format_rejections, essential=True)
 
 
 def _downtime_columns(compared: Sequence[Runs]) -> Iterator[Compared]:
@@ -337,7 +337,7 @@ def _write_columns(compared: Sequence[Runs]) -> Iterator[Compared]:
     if any(runs.values("failed_writes") for runs in compared):
         yield _mean("failed\nrequests", "failed_writes")
     if any(runs.values("detail.latency.p50") for runs in compared):
-        yield Compared("write\nlatency p50", _latency)
+        yield Compared("write\nlatency\np50", _latency)
 
 
 def availability_title(compared: Sequence[Runs]) -> str:

@@ -127,8 +127,8 @@ def _comparison_legend(summaries: Sequence[Runs]) -> Iterator[str]:
         yield "Downtime adds up all outages of a run."
     yield from on_slow_requests(summaries)
     if any(map(count_runs_with_rejections, summaries)):
-        yield "Split brain and writes that fencing rejected are shares of the runs."
-    elif any(summary.runs_with("split_brain_time") for summary in summaries):
+        yield "Rejected writes are those of an old leader, which fencing stopped."
+    if any(summary.runs_with("split_brain_time") for summary in summaries):
         yield "Split brain is given as the share of the runs that had any."
     if any(map(has_partial_outages, summaries)):
         yield "Downtime is that of the average client; some were not served for longer."

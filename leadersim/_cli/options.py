@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -36,7 +36,7 @@ class Request:
     vary: tuple[str, ...] = ()
     protocols: tuple[Choice, ...] = ()
     overrides: tuple[str, ...] = ()
-    out: Path | None = None
+    outs: tuple[Path, ...] = ()
     jobs: int | None = None
     scheduler: str | None = None
     resume: bool = False
@@ -96,19 +96,24 @@ class Request:
         return self.protocols[0].name if self.protocols else None
 
     @property
+    def out(self) -> Path | None:
+        """The path of --out for a command that takes only one. It raises UserError if there are several."""
+        return _choose_only(self.outs)
+
+    @property
     def document(self) -> Path | None:
         """The page or the Markdown file that --out names, if it does."""
-        return self.out if self.out is not None and is_document(self.out) else None
+        return _choose_only([out for out in self.outs if is_document(out)])
 
     @property
     def plot(self) -> Path | None:
         """The image that --out names, if it does."""
-        return self.out if self.out is not None and is_document(self.out, PLOTS) else None
+        return _choose_only([out for out in self.outs if is_document(out, PLOTS)])
 
     @property
     def folder(self) -> Path | None:
         """The directory that --out names, if it does."""
-        return None if self.document or self.plot else self.out
+        return _choose_only([out for out in self.outs if out not in (self.document, self.plot)])
 
     @property
     def is_many(self) -> bool:
@@ -120,6 +125,14 @@ class Request:
         """Say that files were written, unless the request is quiet."""
         if not self.quiet:
             say(f"wrote {files}")
+
+
+def _choose_only(outs: Sequence[Path]) -> Path | None:
+    if len(outs) > 1:
+        raise UserError(
+            f"--out {outs[1]}: only a sweep takes several, and at most one page, one plot and one directory"
+        )
+    return outs[0] if outs else None
 
 
 def _protocols_in(argument: str) -> Iterator[tuple[str, str]]:
@@ -174,9 +187,9 @@ _OPTIONS = (
         "settings: 'Lease={name: lock-server, ttl: 3s}'. May be repeated.",
     ),
     click.option(
-        "--out", "-o", metavar="PATH", type=click.Path(path_type=Path),
+        "--out", "-o", "outs", metavar="PATH", multiple=True, type=click.Path(path_type=Path),
         help="Write a page (.html), Markdown (.md), the plot of a sweep (.svg, .png, .pdf), or else a "
-        "directory with all results.",
+        "directory with all results. A sweep takes one of each.",
     ),
     click.option("--json", "as_json", is_flag=True, help="Print JSON."),
     click.option("--verbose", "-v", is_flag=True, help="Print every metric; in a sweep, a line per run."),

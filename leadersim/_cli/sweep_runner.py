@@ -78,9 +78,9 @@ class SweepRunner:
         """Plan the sweep, so that invalid input is reported before anything runs."""
         self._request = request
         self.plan = plan_sweep(request, purpose, goal)
-        if request.plot is None:
-            check_out(request.out)
-        else:
+        check_out(request.document)
+        check_out(request.folder)
+        if request.plot is not None:
             check_writable(request.plot)
         if request.resume and request.folder is None:
             raise UserError("--resume needs the directory of the interrupted sweep: --out DIR")
@@ -155,7 +155,7 @@ class SweepRunner:
             "leadersim": self.plan.identity["leadersim"],
             "planned": self.plan.planned,
             "stopped": self.stopped or None,
-            "out": None if self._request.out is None else str(self._request.out),
+            "out": next(map(str, self._request.outs), None),
             **found,
         }
 

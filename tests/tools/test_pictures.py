@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
+import html
 import re
+import shlex
+from pathlib import Path
 
 import pytest
 
-from tools.pictures import comparison, fencing
+from leadersim._cli import status
+from tests.support.paths import ROOT
+from tools.pictures import fencing
 from tools.pictures.svg import FOLDER
 
 
@@ -14,16 +19,34 @@ def test_the_animation_is_current() -> None:
     assert (FOLDER / "fencing.svg").read_text("utf-8") == fencing.draw()
 
 
-def test_the_comparison_has_the_medians_that_its_command_prints() -> None:
-    """The README's screen is itself checked, by tests/golden/test_documents.py."""
-    readme, chart = (path.read_text("utf-8") for path in (comparison.README, FOLDER / "comparison.svg"))
-    printed = re.findall(r"^  (\w+ \d+s) +([\d.]+ s) ", readme, re.MULTILINE)
-    drawn = re.findall(r">(\w+ \d+s)</text>.*?>([\d.]+ s)</text>", chart, re.DOTALL)
-
-    assert len(printed) == readme.count("--protocol")
-    assert drawn == printed
+def read_recipe(file: str) -> list[str]:
+    """Return the arguments of the first command in a file that runs the shipped comparison."""
+    text = (ROOT / file).read_text("utf-8").replace("\\\n", "")
+    return shlex.split(re.findall(r"leadersim (compare comparison .*)", text)[0].replace("out/", ""))
 
 
-@pytest.mark.soak
-def test_the_comparison_is_current() -> None:
-    assert (FOLDER / "comparison.svg").read_text("utf-8") == comparison.draw()
+def test_the_demo_is_the_command_of_the_readme() -> None:
+    assert read_recipe("Makefile") == read_recipe("README.md")
+
+
+@pytest.mark.slow
+def test_the_comparison_is_current_and_its_page_has_a_run_of_each_row(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """Only the texts of the picture are compared, since its layout depends on the version of matplotlib."""
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("COLUMNS", "80")
+
+    assert status([*read_recipe("README.md"), "--jobs", "1"]) == 0
+    now, committed = (
+        re.findall(r">([^<]+)</text>", (folder / "comparison.svg").read_text("utf-8"))
+        for folder in (tmp_path, FOLDER)
+    )
+    page = html.unescape(Path("comparison.html").read_text("utf-8"))
+    replays = re.findall(r"<pre>leadersim (run .*)</pre>", page)
+
+    assert now == committed != []
+    assert capsys.readouterr().out.count("\ncrashed-leader") == 1  # the table is not split
+    assert len(set(replays)) == page.count("<leader-lanes><script") == 6 * 4
+    assert status(shlex.split(replays[-1])) == 0
+    assert "database-primary" in capsys.readouterr().out

@@ -84,7 +84,8 @@ def year(
     if not 0 < relative_error <= 1:
         raise click.BadParameter("expected a percentage such as 10%", param_hint="--relative-error")
     protocols = (protocol,) if protocol else ()
-    request = Request.of(paths=(path,), protocols=protocols, **flags)
+    out = flags.pop("out")
+    request = Request.of(paths=(path,), protocols=protocols, outs=(out,) if out else (), **flags)
     _check_output(request, show)
     folder = request.folder if show is None else None
     runner = IncidentRunner(request.jobs, request.scheduler, folder, request.resume)

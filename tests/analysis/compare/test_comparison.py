@@ -11,8 +11,9 @@ from matplotlib.axes import Axes
 
 import leadersim
 from analysis import plots
+from analysis.compare.cases import NOT_RUN, Cases
 from analysis.compare.dimensions import describe_configurations, find_varied_dimensions
-from analysis.render import Finding, terminal
+from analysis.render import Answer, Column, Finding, Table, terminal
 from analysis.summary.summary import Summary
 from analysis.summary.varied import Number
 from analysis.sweep import Sweep
@@ -20,7 +21,7 @@ from sim.errors import UserError
 from sim.trace.records import Record
 from tests.support.answers import codes
 from tests.support.cli_fakes import S
-from tests.support.handmade_runs import elected
+from tests.support.handmade_runs import crash, elected
 from tests.support.handmade_summaries import failover, summary_of
 
 LATENCY = "network.latency"
@@ -109,7 +110,7 @@ def test_values_that_are_not_adjacent_are_no_range(sweep: Sweep) -> None:
 def test_a_narrow_terminal_has_one_table_and_a_verbose_one_every_column(sweep: Sweep) -> None:
     def headers(verbose: bool) -> list[str]:
         screen = terminal.render(sweep._answer(verbose))
-        return [line for line in screen.splitlines() if line.split()[:1] == ["latency"]]
+        return [line for line in screen.splitlines() if "time p50" in line or line.endswith("verdict")]
 
     (only,) = headers(verbose=False)
     assert {"p50", "brain", "downtime", "verdict"} <= set(only.split())
@@ -165,3 +166,72 @@ def test_the_conclusion_names_a_protocol_that_only_a_warning_keeps_out_of_a_tie(
 
     assert conclusion is not None
     assert Finding("timeout-below-round-trip", RULE).title in conclusion.text
+
+
+def test_fenced_split_brain_is_not_ranked_although_it_has_the_least_downtime() -> None:
+    store: dict[str, Any] = {"needs_quorum_to_serve": False, "resources": ("store",), "fenced": True}
+    split = summary_of(lambda _: [*rival(6), *crash(8 * S, "n1", 1)], 3, "split", **store)
+    slow = summary_of(lambda _: failover(S), 3, "slow", **store)
+    for run in (*split.rows("runs"), *slow.rows("runs")):
+        run["detail.writes.accepted"] = 1  # or both would be ruled out for having written nothing
+    table = Sweep([split, slow], "compare").configurations
+
+    assert table["downtime_s"].tolist() == [0, 1]
+    assert table["ruled_out_by"].tolist() == ["fenced-split-brain", ""]
+    assert table["best"].tolist() == [False, True]
+
+
+def test_the_availability_that_was_spent_in_split_brain_is_hatched() -> None:
+    """The rival leads in three of the nine seconds."""
+    availability = plots.comparison(Sweep([at("A", 10, rival(7))])).figure.axes[2]
+    bars = [(bar.get_width(), bool(bar.get_hatch())) for (bar,) in availability.containers]
+
+    assert bars == [(pytest.approx(200 / 3), False), (pytest.approx(100 / 3), True)]
+
+
+def test_a_refused_combination_is_a_gap_in_the_table_and_in_the_plot() -> None:
+    fields = {"protocol": "B", "vary": {LATENCY: "10ms"}, "reason": "too fast"}
+    summaries = [at("B", 20, failover(S)), at("A", 10, failover(S)), at("A", 20, failover(S))]
+    sweep = Sweep(summaries, "compare", notices=[Finding("setting-refused", fields, place="B at 10ms")])
+    rows, ax = sweep._answer().as_dict()["text"]["figures"][0]["rows"], plots.comparison(sweep)
+
+    assert [row[:2] for row in rows if row[-1] == NOT_RUN] == [["latency=10ms", "B"]]
+    assert np.isnan(drawn(ax, "B")).sum() == 1
+    assert "B at 10ms" in " ".join(ax.figure.texts[-1].get_text().split())
+
+
+def test_a_caption_has_three_lines_and_admits_that_it_left_out_warnings() -> None:
+    summary = at("A", 10, failover(S))
+    summary._notices = tuple(Finding("model-limit", {"notice": f"Figure {n} is off."}) for n in range(20))
+    caption = plots.comparison(Sweep([summary])).figure.texts[-1].get_text()
+
+    assert len(caption.splitlines()) == 3
+    assert caption.endswith("warnings.")
+
+
+def test_a_headline_has_only_conditions_that_hold_or_whose_exceptions_are_stated() -> None:
+    scenarios: Any = {
+        Summary(scenario, protocol): {"protocol": {"timeout": timeout}, "network": {"latency": latency}}
+        for scenario, latency in (("a", "2ms"), ("b", "2ms"), ("c", "90ms"))
+        for protocol, timeout in (("raft", "1s"), ("lease", "4s"))
+    }
+    cases = Cases(list(scenarios), scenarios, ())
+
+    assert "latency=2ms" in cases.headline
+    assert "timeout" not in cases.headline
+    assert [case.settings for case in cases.each] == [[], [], ["latency=90ms"]]
+
+
+@pytest.mark.parametrize(("width", "kept"), [(25, ["constant", "differs"]), (15, ["differs"])])
+def test_a_narrow_table_drops_the_columns_that_say_least(width: int, kept: list[str]) -> None:
+    columns = [Column(title, "number", optional=True) for title in ("empty", "constant", "differs")]
+    table = Table([Column(), *columns], [["a", "-", "1", "2"], ["b", "-", "1", "3"]])
+
+    assert (
+        terminal.render(Answer(figures=[table]), terminal.Look(width=width)).splitlines()[0].split() == kept
+    )
+
+
+def test_tune_does_not_rank_one_drift_against_another() -> None:
+    with pytest.raises(UserError, match="drift"):
+        leadersim.tune("partitioned-leader", {"drift": ["0%", "10%"]}, seeds=1)

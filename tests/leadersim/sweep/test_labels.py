@@ -113,7 +113,7 @@ def test_labels_and_numbers_survive_saving_and_ranges_keep_their_order(tmp_path:
     pd.testing.assert_frame_equal(saved.configurations, made.configurations)
     assert saved.runs["vary.protocol.election_timeout"].sort_values().unique().tolist() == ranges
     assert (set(files["protocol"]), set(files["vary.network.latency_s"])) == ({"A", "B"}, {0.001})
-    assert saved.plot(x="protocol").get_xticklabels()[1].get_text() == "B"
+    assert saved.plot(x="protocol").get_yticklabels()[1].get_text() == "B"
     assert leadersim.compare(TOY, {"A": "raft", "B": Raft(nodes=5)}, resume=True, **options).summary.runs == 4
     with pytest.raises(UserError, match="cannot be resumed"):
         leadersim.compare(TOY, {"A": "raft", "B": Raft(nodes=4)}, resume=True, **options)
