@@ -341,9 +341,14 @@ def ends_in_split_brain(facts: Facts) -> Value:
 
 @metric("detail.early_faults", unit="count")
 def early_faults(facts: Facts) -> Value:
-    """Faults that started before the first effective leader, except those at the very start."""
+    """Faults that started before the first effective leader, except those at the very start.
+
+    Nor does one count that an election triggered, since it has waited for its leader.
+    """
     first_ns = facts.first_leader_ns
     starts = [fault.at_ns for fault in facts.of(FaultStarted) if fault.at_ns > facts.start.at_ns]
+    elections = {led.at_ns for led in facts.of(Led)}
+    starts = [at_ns for at_ns in starts if at_ns not in elections]
     return len(starts) if first_ns is None else sum(at_ns < first_ns for at_ns in starts)
 
 

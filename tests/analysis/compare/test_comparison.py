@@ -235,3 +235,11 @@ def test_a_narrow_table_drops_the_columns_that_say_least(width: int, kept: list[
 def test_tune_does_not_rank_one_drift_against_another() -> None:
     with pytest.raises(UserError, match="drift"):
         leadersim.tune("partitioned-leader", {"drift": ["0%", "10%"]}, seeds=1)
+
+
+def test_a_fault_that_waits_for_the_first_election_does_not_rule_out_raft() -> None:
+    """Raft's leader becomes effective only a round trip after it was elected."""
+    fault = {"when": {"event": "leader_elected"}, "times": 1, "clock": {"of": "leader", "rate": "-1%"}}
+    scenario = {"duration": "2s", "protocol": "raft", "network": {"latency": "2ms"}, "faults": [fault]}
+
+    assert leadersim.run(scenario).summary.disqualification is None
