@@ -83,7 +83,9 @@ def _may_be_due_to_settings(metrics: Metrics) -> bool:
         return True
     if metrics["downtime"] and not facts.outages:
         return True
-    causes = [change.fault for change in facts.leader_changes] + [outage.fault for outage in facts.outages]
+    # The wait for the first leader after a short warm-up needs no cause.
+    outages = [outage for outage in facts.outages if outage.from_ns >= (facts.first_leader_ns or 0)]
+    causes = [change.fault for change in facts.leader_changes] + [outage.fault for outage in outages]
     return None in causes
 
 

@@ -120,6 +120,8 @@ def events(facts: Facts, brief: bool = False) -> list[Event]:
         elif outage.fault:
             name = outage.fault.description or outage.fault.noun
             found.append(replace(event, what=f"an outage began (cause: {name})"))
+        elif facts.start.warm_up_ns and outage.from_ns == 0:
+            found.append(replace(event, what="the warm-up ended during an outage"))
         else:
             found.append(event)
     faults = [_fault(span, by_fault[id(span.start)], facts) for span in facts.faults]

@@ -28,6 +28,7 @@ def file(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return a report of two runs: a short one with all messages, and a hand-made one with incidents."""
     path = tmp_path_factory.mktemp("report") / "report.html"
     short = ["duration=4s", "faults.0.at=1s", "faults.1.at=3s", "faults.1.for=500ms", "workload.rate=20/s"]
+    short += ["warm_up=0s", "faults.0.restart_after=2s"]
     runs = run("leader-crash", trace="full", overrides=short), split_brain()
     path.write_text(report([gather([each]) for each in runs]))  # not as a comparison of the two
     return path
@@ -73,7 +74,7 @@ def test_keyboard_is_enough(browser: Any, file: Path) -> None:
 
 def test_a_violation_can_be_opened(browser: Any, tmp_path: Path) -> None:
     """A violation's excerpt belongs to no leadership, and includes the messages of clients."""
-    result = run("leader-crash", trace="full", overrides=["duration=2s", "faults=[]"])
+    result = run("leader-crash", trace="full", overrides=["warm_up=0s", "duration=2s", "faults=[]"])
     result.records.insert(-1, Violated(result.records[-1].at_ns, "linearizability", (), "", ""))
     file = tmp_path / "violation.html"
     file.write_text(report([result]))
@@ -90,7 +91,7 @@ def test_a_violation_can_be_opened(browser: Any, tmp_path: Path) -> None:
 
 def test_names_of_a_scenario_stay_text(browser: Any, tmp_path: Path) -> None:
     """A trace may hold anything: in the title, in a record, in what a fault is about."""
-    evil = run("leader-crash", trace="full", overrides=["duration=2s", "faults=[]"])
+    evil = run("leader-crash", trace="full", overrides=["warm_up=0s", "duration=2s", "faults=[]"])
     evil.records[0] = RunStarted(0, EVIL, EVIL, 1, 2 * 10**9, (EVIL, *NODES), (EVIL, *NODES), (), (), 10**9)
     path = tmp_path / "evil.html"
     path.write_text(report([evil]))

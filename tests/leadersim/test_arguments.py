@@ -109,8 +109,8 @@ def test_every_form_of_a_scenario_takes_every_form_of_overrides() -> None:
     for form in forms:
         assert leadersim.run(form, seed=0, overrides=mapping).digest == digest
         assert leadersim.sweep(form, seeds=1, overrides=mapping).runs["digest"].tolist() == [digest]
-    changed = leadersim.run(leadersim.load(loaded, settings[:1]), seed=0, overrides={"duration": "9s"})
-    assert changed.replay == "leadersim run leader-crash --seed 0 --set protocol.nodes=3 --set duration=9s"
+    changed = leadersim.run(leadersim.load(loaded, settings[:1]), seed=0, overrides={"duration": "30s"})
+    assert changed.replay == "leadersim run leader-crash --seed 0 --set protocol.nodes=3 --set duration=30s"
 
 
 @pytest.mark.parametrize(

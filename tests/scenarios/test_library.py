@@ -129,7 +129,7 @@ def test_leader_crash_behaves_as_designed() -> None:
     scenario = load(FOLDER / "basics/leader-crash.yaml")
 
     assert [fault.name for fault in scenario.faults] == ["crash", "partition"]
-    assert scenario.duration_ns == 10_000_000_000
+    assert scenario.warm_up == "auto"
     assert [condition.metric for condition in scenario.preconditions] == ["leader_changes"]
 
 
