@@ -56,6 +56,8 @@ AFTER_ANOMALIES = (
 """The figures that every incident has and that are less severe than anomalies, the most severe first."""
 _ABOUT_ONE_RUN = (*UNTESTED, "safety-not-guaranteed", "reads-not-guaranteed")
 """Warnings about what one run shows. The estimates over all incidents take their place."""
+_NOTES = ("fault-effect", "worst-case-drift")
+"""The notes that say what was simulated, and so apply to the estimates too."""
 _SPOILING = ("fault-not-simulated", "workload-overloaded")
 """The inconclusive findings that no other incident can settle, because they make the figures wrong."""
 VIOLATIONS = (
@@ -282,7 +284,7 @@ def _judged(metrics: Metrics, figures: Row) -> Row:
 def _counts_in_a_year(finding: Finding) -> bool:
     if finding.severity is Severity.INCONCLUSIVE:
         return finding.code in _SPOILING
-    return (finding.is_serious or finding.code == "fault-effect") and finding.code not in _ABOUT_ONE_RUN
+    return (finding.is_serious or finding.code in _NOTES) and finding.code not in _ABOUT_ONE_RUN
 
 
 def metric_of(figure: str) -> str:

@@ -15,7 +15,7 @@ from sim.scenario import Scenario
 from sim.scenario.hardware import Clocks
 from sim.syntax.quantities import write_duration
 
-_NOTABLE_DRIFT_PPB = BILLION // 1000
+NOTABLE_DRIFT_PPB = BILLION // 1000
 """Twice the most that NTP corrects, and far more than a sound oscillator has."""
 
 
@@ -39,7 +39,7 @@ def describe_adverse_settings(
         yield f"packet loss of {100 * loss:.3g}%"
     if any(link.bytes_per_second for link in links):
         yield "limited bandwidth"
-    if (drift_ppb := _find_largest_drift_ppb(scenario.clocks)) > _NOTABLE_DRIFT_PPB:
+    if (drift_ppb := _find_largest_drift_ppb(scenario.clocks)) > NOTABLE_DRIFT_PPB:
         yield f"clock drift of up to {100 * drift_ppb / BILLION:.3g}%"
     if scenario.disk.stalls is not None:
         yield "disk stalls"

@@ -13,6 +13,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
+from sim.cluster.adverse_settings import NOTABLE_DRIFT_PPB
 from sim.faults import Fault
 from sim.faults.network import Heal, ResetConnections
 from sim.faults.process import Restart
@@ -42,6 +43,8 @@ def find_excuse(world: World, faults: Sequence[Fault], property: str, nodes: tup
         return ""
     tolerated = tolerated_by(world, () if property in OF_OWN_WRITES else nodes)  # no deadline stops a write
     happened: set[str] = set()
+    if any(world.nodes[name].clock.worst_ppb > NOTABLE_DRIFT_PPB for name in world.roles):
+        happened.add("clock")
     for record in world.trace.events:
         if type(record) is FaultStarted and not record.missed:
             happened |= _kinds_of(faults[record.fault], record, world)

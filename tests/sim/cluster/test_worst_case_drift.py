@@ -9,7 +9,7 @@ import pytest
 import leadersim
 from protocols.api import MS
 from sim.scenario.hardware import Drift
-from sim.trace.records import ClockChanged
+from sim.trace.records import ClockChanged, Violated
 from tests.support.world import S, World
 
 PERCENT = 10_000_000
@@ -79,3 +79,15 @@ def test_a_run_says_whether_the_drift_could_do_harm(fault: dict[str, Any], code:
 
 def test_a_bound_of_zero_changes_nothing() -> None:
     assert run("0%").records == run("0%", clocks={"drift": {"all": "0%"}}).records
+
+
+@pytest.mark.slow
+def test_a_hosted_program_is_safe_within_its_margin_and_not_blamed_beyond_it() -> None:
+    program = "tests.leadersim.hosted.cases.drift_margin:SPEC"
+    within, beyond = (run(drift, {"at": "3s", **CUT_OFF}, protocol=program) for drift in ("10%", "15%"))
+    violations = [record for record in beyond.records if type(record) is Violated]
+
+    assert (within.metrics["leader_changes"], within.metrics["split_brain_time"]) == (1, 0)
+    assert beyond.metrics["split_brain_time"] > 0
+    assert violations
+    assert all(violation.broken_assumption for violation in violations)
