@@ -102,7 +102,7 @@
     waits: It waits quietly until another node is back.
   answer: campaigns
   action: Crash the second leader
-  watch: Watch the timer and the term of the last node.
+  watch: Watch the term and the votes of the last node.
   notice: >-
     A leader needs a majority of all nodes, a quorum, and not only of those that are up. So nobody leads until a second
     node is back, and no acknowledged write is lost: Raft gives up availability to stay safe. To survive two crashes
@@ -144,7 +144,7 @@
   part: What goes wrong
   protocols:
     own: [Lease, {}]
-    etcd: [etcd, {name: etcd, ttl: 3s}]
+    etcd: [etcd, {name: etcd, timeout: 3s}]
   prompt: The leader freezes for 6 s while it prepares a write. What happens when it wakes up?
   choices:
     dropped: It sees that its lease has expired, and drops the write.

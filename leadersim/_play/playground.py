@@ -68,11 +68,11 @@ ALTERNATIVES: dict[str, tuple[str, dict[str, Any]]] = {
     # The key in the URL -> the title on the page, and the `protocol:` block.
     "raft": ("Raft", {"name": "raft"}),
     "check-quorum": ("Raft + CheckQuorum", {"name": "raft", "pre_vote": True, "check_quorum": True}),
-    "lease": ("Lease", {"name": "lock-server", "ttl": "10s", "rate_bound": "1%"}),
+    "lease": ("Lease", {"name": "lease", "timeout": "10s"}),
     "kubernetes": ("Kubernetes", {"name": "kubernetes"}),
-    "zookeeper": ("ZooKeeper", {"name": "zookeeper", "session_timeout": "10s"}),
+    "zookeeper": ("ZooKeeper", {"name": "zookeeper", "timeout": "10s"}),
 }
-"""The protocols that the page offers in addition to the file's own."""
+"""The protocols that the page offers in addition to the file's own. They get its `timeout`, if it has one."""
 
 
 @dataclass(frozen=True)
@@ -110,10 +110,14 @@ class Playground:
         offered: dict[str, tuple[str, dict[str, Any]]] = {}
         offered[own_key] = (ALTERNATIVES[own_key][0] if own_key in ALTERNATIVES else name, {})
         nodes = len(Topology(self.own).group.contenders)
+        written = self.own.written.get("protocol")
+        timeout = written.get("timeout") if isinstance(written, Mapping) else None
         for key, (title, block) in ALTERNATIVES.items():
             # Two contenders suit a lock, but two that elect each other cannot replace their leader.
             has_servers = any(role.name == "server" for role in registry.get(block["name"]).roles)
             sized = {**block, "nodes": nodes if has_servers else max(nodes, 3)}
+            if timeout:
+                sized["timeout"] = timeout
             if key != own_key and self._can_run(sized):
                 offered[key] = title, sized
         return offered

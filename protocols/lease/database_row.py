@@ -479,6 +479,10 @@ class Database(TcpServer):
         return began if self.parameters.time == "transaction" else self.host.wall()
 
     def _commit(self, row: Row) -> None:
+        if self.row.owner not in (None, row.owner):
+            self.host.note("lease_observed", self.row.owner, 0)
+        if row.owner is not None:
+            self.host.note("lease_observed", row.owner, max(0, row.expires_at - self.host.wall()))
         self.row = row
         self._locked = True
         self.host.save(row)

@@ -7,7 +7,7 @@ description: >-
   server s1 has made one of them the leader, which does all the work. Its lane in the timeline is the thick one.
 duration: 10s
 names: {r1: database}
-protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
+protocol: {name: lock-server, timeout: 3s}
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: distributed-lock, hold: [200ms, 400ms], resign: false}
 preconditions: [detail.writes.accepted >= 10]

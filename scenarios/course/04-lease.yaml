@@ -3,12 +3,12 @@ schema: 2
 name: 04-lease
 title: How does a lease work?
 description: >-
-  A lease is a lock with a time limit, its TTL. One node acquires it from a lock server for 3 s, and renews it every
-  second. The other node asks for it every second.
+  A lease is a lock with a time limit, its TTL, and here it is a row on a database server. One node claims it for 3 s,
+  and renews it every second. The other node asks for it every second.
 duration: 12s
 seed: 4  # any seed will do, but the messages are easier to read if n1 leads first
-names: {s1: lock-server}
-protocol: {name: lock-server, nodes: 2, ttl: 3s, poll_interval: 1s}
+names: {s1: lease-db}
+protocol: {name: lease, nodes: 2, timeout: 3s, poll_interval: 1s}
 network: {latency: {uniform: [1ms, 5ms]}}
 faults:
   - {at: 3.5s, crash: leader, restart_after: 8s}

@@ -6,7 +6,7 @@ description: >-
   Three nodes run Raft. The first leader has crashed and stays down for 12 s, and the other two nodes have elected a
   successor.
 duration: 24s
-protocol: {name: raft, nodes: 3, election_timeout: [1s, 2s], heartbeat_interval: 100ms}
+protocol: {name: raft, nodes: 3, timeout: 1s}
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: database-primary, rate: 10/s}
 faults:

@@ -7,7 +7,7 @@ description: >-
   looks exactly like one that has crashed. Here the data is in Raft's replicated log, where a write is committed, or
   final, once a majority has stored it.
 duration: 16s
-protocol: {name: raft, nodes: 5, election_timeout: [1s, 2s], heartbeat_interval: 100ms}
+protocol: {name: raft, nodes: 5, timeout: 1s}
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: database-primary, rate: 10/s}
 faults:

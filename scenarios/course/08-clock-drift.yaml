@@ -3,12 +3,12 @@ schema: 2
 name: 08-clock-drift
 title: What if the clock of a lease holder is slow?
 description: >-
-  The holder of a 3 s lease is cut off from the lock server, but still reaches the store. It cannot renew the lease,
-  so it stops by itself just before the server gives the lease away. Each of the two measures the 3 s on its own
-  clock.
+  The holder of a 3 s lease is cut off from the server that granted it, but still reaches the store. It cannot renew
+  the lease, so it stops by itself just before the server gives the lease away. Each of the two measures the 3 s on
+  its own clock.
 duration: 16s
-names: {s1: lock-server}
-protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
+names: {s1: lease-db}
+protocol: {name: lease, timeout: 3s}
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: external-store, rate: 10/s}
 faults:

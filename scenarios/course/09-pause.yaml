@@ -6,7 +6,7 @@ description: >-
   A careful leader checks that its lease of 3 s is still valid, then prepares a write, and then sends it to the store.
   But a process can freeze at any moment, for a garbage collection or while its virtual machine is moved.
 duration: 16s
-protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
+protocol: {name: lease, timeout: 3s}
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: external-store, rate: 2/s, work: 499ms}
 faults:

@@ -6,8 +6,8 @@ description: >-
   A paused leader wakes up and writes (the red line), although it has been replaced. With fencing, each new leader
   gets a higher number, its token, and sends it along with every request.
 duration: 16s
-names: {s1: lock-server}
-protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
+names: {s1: lease-db}
+protocol: {name: lease, timeout: 3s}
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: external-store, rate: 2/s, work: 499ms, fenced: true}
 faults:

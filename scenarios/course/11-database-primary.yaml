@@ -6,8 +6,8 @@ description: >-
   Clients send their updates to the primary, which holds a lease. It reads a row from shared storage, changes it, and
   writes it back. The clients rely on every update that it has acknowledged.
 duration: 16s
-names: {s1: lock-server, r1: storage}
-protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
+names: {s1: lease-db, r1: storage}
+protocol: {name: lease, timeout: 3s}
 network: {latency: {uniform: [100us, 500us]}}
 workload: {name: database-primary, rate: 10/s, clients: 1, arrival: steady, keys: 5, work: 200ms}
 faults:

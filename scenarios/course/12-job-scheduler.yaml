@@ -6,8 +6,8 @@ description: >-
   A job, such as sending an invoice, is due twice a second. Three schedulers share a lease, so that only one of them
   starts it. A new leader catches up on the jobs that nobody has started.
 duration: 16s
-names: {s1: lock-server, r1: executor}
-protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
+names: {s1: lease-db, r1: executor}
+protocol: {name: lease, timeout: 3s}
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: job-scheduler, interval: 500ms, work: 499ms}
 faults:

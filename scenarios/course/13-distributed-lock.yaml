@@ -7,7 +7,7 @@ description: >-
   expire, here after 3 s, or a crashed holder would block the others forever. So it is really a lease.
 duration: 16s
 names: {s1: lock-server, r1: file}
-protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
+protocol: {name: lock-server, timeout: 3s}
 network: {latency: {uniform: [100us, 500us]}}
 workload: {name: distributed-lock, hold: [1s, 1s], gap: 1ms, resign: false}
 faults:

@@ -7,7 +7,7 @@ description: >-
   Raft elects that leader, but the configurations do not go through its log.
 duration: 16s
 names: {r1: registry}
-protocol: {name: raft, nodes: 3, election_timeout: [1s, 2s], heartbeat_interval: 100ms}
+protocol: {name: raft, nodes: 3, timeout: 1s}
 network: {latency: {uniform: [100us, 500us]}}
 workload: {name: config-updates, interval: 500ms}
 faults:

@@ -7,7 +7,7 @@ description: >-
   counts the requests in its own memory. Two clients each send more than the limit.
 duration: 16s
 names: {r1: backend}
-protocol: {name: raft, nodes: 3, election_timeout: [1s, 2s], heartbeat_interval: 100ms}
+protocol: {name: raft, nodes: 3, timeout: 1s}
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: rate-limiter, limit: 5, rate: 20/s}
 faults:

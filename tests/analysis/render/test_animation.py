@@ -127,8 +127,8 @@ def test_a_slow_holder_still_counts_on_a_lease_that_the_server_has_given_away() 
     old, new = result.metrics.facts.leaderships
     both = running(shown, (new.from_ns + 100 * MS) // 1000)
 
-    assert both["lock-server", "lease", new.node] == 3 * S
-    assert ("lock-server", "lease", old.node) not in both
+    assert both["lease-db", "lease", new.node] == 3 * S
+    assert ("lease-db", "lease", old.node) not in both
     assert (old.node, "lease", "") in both
     assert sum(is_stale for *_, is_stale in shown["writes"]) == result.metrics["stale_writes"]
     assert {outcome for _, outcome, _ in shown["kinds"]} == {"delivered", "cut"}
