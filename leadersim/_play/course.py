@@ -42,9 +42,11 @@ class Lesson:
         before: How the first setup differs from the file. By default, it lacks the file's last fault.
         after: How the setup after the action differs from the file.
         protocols: The title and the `protocol:` block of each tab. The file's own has an empty block.
+        workloads: The `workload:` block of each tab that does not use the file's.
         harm: The code of the finding that the lesson is about, which becomes the headline.
         offers_fencing: Whether the page has the switch for fencing tokens.
-        rows: For a table that compares the protocols: what each `needs`, and its most important `server`.
+        compares: A folder of examples. Each is a row of a table, which has a column for each protocol.
+        needs: What each protocol of that table needs.
     """
 
     part: str
@@ -58,9 +60,11 @@ class Lesson:
     before: dict[str, Any] | None = None
     after: dict[str, Any] = field(default_factory=dict)
     protocols: dict[str, tuple[str, dict[str, Any]]] = field(default_factory=lambda: {"own": ("", {})})
+    workloads: dict[str, dict[str, object]] = field(default_factory=dict)
     harm: str = ""
     offers_fencing: bool = True
-    rows: dict[str, dict[str, Any]] = field(default_factory=dict)
+    compares: str = ""
+    needs: dict[str, str] = field(default_factory=dict)
 
     def for_page(self, own: dict[str, Any]) -> dict[str, Any]:
         """Return `Lesson` of page/src/play/setup.ts, given the setup of the file."""
@@ -77,14 +81,7 @@ class Lesson:
             "offers_fencing": self.offers_fencing,
             "before": own | before,
             "after": own | self.after,
-            "rows": [
-                {
-                    "protocol": key,
-                    "needs": row["needs"],
-                    "cells": _cells(own | {"protocol": key}, row["server"]),
-                }
-                for key, row in self.rows.items()
-            ],
+            "needs": self.needs,
         }
 
 
@@ -92,20 +89,6 @@ def _source(path: str) -> str:
     """Return the text of a source file, given its path in a checkout."""
     package, _, within = path.partition("/")
     return (_PACKAGES[package] / within).read_text("utf-8")
-
-
-def _cells(setup: dict[str, Any], server: str | None) -> dict[str, dict[str, Any] | None]:
-    """Return the setup for each column of the comparison. Its fault is timed like that of the file."""
-
-    def under(kind: str, who: str) -> dict[str, Any]:
-        return setup | {"faults": [setup["faults"][0] | {"of": None, "kind": kind, "who": [who]}]}
-
-    return {
-        "Leader crashes": under("crash", "leader"),
-        "Leader pauses": under("pause", "leader"),
-        "Leader pauses, with fencing": under("pause", "leader") | {"fenced": True},
-        "Election server crashes": under("crash", server) if server else None,
-    }
 
 
 @cache

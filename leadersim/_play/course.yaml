@@ -259,28 +259,29 @@
 
 16-comparison:
   part: Choosing
+  compares: comparison
   protocols:
-    raft: [Raft, {name: raft, nodes: 3, election_timeout: [1s, 2s], heartbeat_interval: 100ms}]
-    etcd: [etcd, {name: etcd, ttl: 4s}]
-    zookeeper: [ZooKeeper, {name: zookeeper, session_timeout: 4s}]
-    row: [Database row, {name: lease, ttl: 4s, renew_interval: 1s, poll_interval: 250ms}]
-    own: [Lease, {}]
-  prompt: Without fencing tokens, which of them keep the data safe when the leader pauses?
+    raft: [Raft, {}]
+    lease: [Lease, {name: lease, timeout: 4s}]
+    zookeeper: [ZooKeeper, {name: zookeeper, timeout: 4s}]
+    raft-log: [Raft with its own log, {}]
+  workloads:
+    raft-log: {name: database-primary, rate: 2/s}
+  needs:
+    raft: 2 of 3 nodes
+    lease: its one database
+    zookeeper: 2 of 3 servers
+    raft-log: 2 of 3 nodes
+  prompt: A leader is paused, and wakes up after it has been replaced. Which approaches need fencing tokens?
   choices:
-    consensus: Raft, etcd and ZooKeeper, because they use consensus.
-    raft: Only Raft.
-    none: None of them.
-  answer: raft
-  action: Measure all five
+    lease: Only the lease, because the others use consensus.
+    services: The lease and ZooKeeper, but never Raft.
+    all: All three, if the leader writes to a separate store.
+  answer: all
+  action: Measure them under six faults
   watch: Watch the table fill, and compare its columns.
   notice: >-
-    Only Raft keeps the data in its own log. The others just elect a node, and escape harm after a pause only by luck.
-    After a crash, the timeout decides the downtime. A row or a lease is the simplest to run, but its one server takes
-    the leader down with it.
+    No election can stop a write that has passed its check. Raft does without tokens only if the data is in its own
+    log. After a crash, the timeout decides the downtime. The lease is the simplest to run, but it stops with its one
+    database, and has little margin for a slow clock.
   code: [leadersim/examples/raft.py, leadersim/examples/zookeeper.py, leadersim/examples/lease.py]
-  rows:
-    raft: {needs: no other service, server: null}
-    etcd: {needs: three etcd servers, server: service leader}
-    zookeeper: {needs: three ZooKeeper servers, server: service leader}
-    row: {needs: one database, server: s1}
-    own: {needs: one lock server, server: s1}

@@ -35,7 +35,7 @@ from sim.cluster.topology import Topology
 from sim.errors import BusyLoop, ScenarioError, UserError
 from sim.faults import FAULTS
 from sim.scenario import Fault, Scenario
-from sim.scenario.loading import library
+from sim.scenario.loading import folder, library
 from sim.syntax.quantities import write_duration
 from sim.syntax.times import is_time_of_day, write_time_of_day
 from sim.syntax.trust import Trusted
@@ -46,6 +46,7 @@ Setup = Mapping[str, Any]
 
 Times are in seconds. `timeouts` has the changed ones of each protocol: {key: {name: [one or two numbers]}}.
 `of` is the index of a fault in the file, or null for a new one. Any other null keeps the file's value.
+In a lesson with a table, `row` may name one of `Playground.rows`, whose file then replaces the lesson's.
 """
 
 FREE_PLAY = "free-play"
@@ -95,6 +96,17 @@ class Playground:
     def lesson(self) -> Lesson | None:
         """The lesson about this file, unless options have changed what its text describes."""
         return None if self.overrides or self.protocol else lessons().get(self.path.resolve())
+
+    @cached_property
+    def rows(self) -> dict[str, Playground]:
+        """The examples under which the lesson compares its protocols, by their names."""
+        if not self.lesson or not self.lesson.compares:
+            return {}
+        return {
+            path.stem: Playground(path)
+            for path in library()
+            if path.parent == folder() / self.lesson.compares
+        }
 
     def named(self, name: str) -> Playground:
         """Return this playground if the name is its own or empty, and otherwise that of a shipped example."""
@@ -150,20 +162,23 @@ class Playground:
             _, protocol = self.protocols[setup["protocol"]]
             if len(setup["faults"]) > MAX_FAULTS:
                 raise UserError(f"this page takes at most {MAX_FAULTS} faults; use `leadersim run`")
-            faults = [self._fault(fault) for fault in setup["faults"]]
+            source = self.rows[setup["row"]] if setup.get("row") else self
+            faults = [source._fault(fault) for fault in setup["faults"]]
             changes: dict[str, Any] = {"faults": faults, **({"protocol": protocol} if protocol else {})}
             for name, numbers in setup.get("timeouts", {}).get(setup["protocol"], {}).items():
                 offered = {each["name"]: each for each in _timeouts(self._topology(setup["protocol"]))}
                 changes[f"protocol.{name}"] = _written_timeout(offered[name], numbers)
             if setup["fenced"] is not None:
                 changes["workload.fenced"] = bool(setup["fenced"])
+            if self.lesson and setup["protocol"] in self.lesson.workloads:
+                changes["workload"] = self.lesson.workloads[setup["protocol"]]
             # The file's conditions hold only for its own run. In a lesson, they would call harm "expected".
             if self.lesson or {**setup, "seed": self.own.seed} != self._untouched():
                 changes |= {"preconditions": [], "expect": {}}
         except (KeyError, IndexError, TypeError, ValueError, AttributeError) as error:
             raise UserError(f"not a setup of this page: {error!r}") from None
         try:
-            return self._load(changes)
+            return source._load(changes)
         except ScenarioError as error:  # file positions and keys mean nothing on the page
             raise UserError("; ".join(problem.message for problem in error.problems)) from None
 
@@ -208,6 +223,14 @@ class Playground:
             "notes": {key: _store_note(topology) for key, topology in topologies.items()},
             "setup": self._untouched(),
             "lesson": self.lesson.for_page(self._untouched()) if self.lesson else None,
+            "rows": [
+                {
+                    "title": row.own.title,
+                    "description": row.own.description,
+                    "setup": row._untouched() | {"row": name},
+                }
+                for name, row in self.rows.items()
+            ],
             "menu": menu() if is_in_course else [],
             "free_play": FREE_PLAY,
         }
@@ -325,7 +348,7 @@ def _shown(answer: Answer) -> dict[str, Any]:
 
 
 def _outcome(summary: Summary) -> dict[str, Any]:
-    """Return the harm that was found in a run, and its stale writes, split brain and downtime."""
+    """Return the harm of a run, and its stale and rejected writes, split brain and downtime."""
     stale, split, downtime = (
         sum(summary.values(name).values()) for name in ("stale_writes", "split_brain_time", "downtime")
     )
@@ -336,6 +359,7 @@ def _outcome(summary: Summary) -> dict[str, Any]:
             {"code": code, "severity": finding.severity, "title": finding.title}
             for code, finding in serious.items()
         ],
+        "rejected_writes": sum(summary.values("detail.writes.refused").values()),
         "values": [stale, split, downtime],
         "texts": [
             format_value(stale, "count"),

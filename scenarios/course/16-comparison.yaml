@@ -3,15 +3,17 @@ schema: 2
 name: 16-comparison
 title: Which approach should you choose?
 description: >-
-  Here a database gets its primary from a lease of 4 s. It could also use etcd, ZooKeeper or a database row, which is
-  a lease kept in an SQL table, each with the same timeout. Or it could run Raft itself, with a timeout of 1 to 2 s.
-duration: 24s
-protocol: {name: lock-server, ttl: 4s, poll_interval: 250ms}
-network: {latency: {uniform: [1ms, 5ms]}}
-workload: {name: database-primary, rate: 10/s, clients: 1, arrival: steady, work: 150ms}
+  Raft, a lease and ZooKeeper each get a timeout of 4 s, and elect a leader that writes to a separate store with
+  fencing tokens. Raft can also keep the data in its own log. Here it has pre-vote, and CheckQuorum, with which a
+  leader that is cut off steps down.
+warm_up: auto
+duration: 30s
+protocol: {name: raft, nodes: 3, timeout: 4s, pre_vote: true, check_quorum: true}
+network: {latency: 2ms}
+workload: {name: external-store, rate: 2/s, work: 450ms, fenced: true}
 faults:
-  - {at: 7s, crash: leader, restart_after: 10s}
+  - {at: 3s, pause: leader, for: 20s}
 preconditions: [leader_changes >= 1]
 expect:
-  # A crashed leader writes nothing more, and the store keeps what it has acknowledged.
-  lost_writes: 0
+  # The store has seen the successor's token before the old leader wakes up.
+  stale_writes: 0

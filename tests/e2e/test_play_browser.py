@@ -91,7 +91,7 @@ LESSONS = [
     ("Pause the holder", SAFE, "critical section"),
     ("Partition the publisher", SAFE, "after a newer one"),
     ("Partition the leader and one client", SAFE, "over its limit"),
-    ("Measure all five", SAFE, SAFE),
+    ("Measure them", SAFE, SAFE),
 ]
 
 
@@ -121,9 +121,14 @@ def test_a_student_takes_the_course_on_a_phone(browser: Any, server: PlayServer)
         if number < len(LESSONS):
             page.get_by_role("button", name="Continue").click()
 
-    page.locator(".comparison tr", has_text="Lease").get_by_role("button", name="unsafe").click()
+    page.locator(".comparison tr", has_text="paused").get_by_role("button", name="fencing").first.click()
+    page.locator("label.fence").click()
     verdict.locator(".anomaly").wait_for()
-    assert page.locator(".comparison .anomaly").count() == 4  # the pause, for all but Raft
+    opened.until(lambda: "fence=off" in page.url)
+    digest = opened.shown()
+    page.reload()  # the address names the row
+    assert opened.shown() == digest
+    assert page.evaluate("document.documentElement.scrollWidth") <= 390
     page.get_by_role("button", name="Go on to free play").click()
     opened.headline("Break it")
     assert opened.complaints == []

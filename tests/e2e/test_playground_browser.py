@@ -66,6 +66,6 @@ def test_the_engine_runs_in_the_browser(browser: Any, address: str) -> None:
     opened.page.get_by_role("button", name="Show the answer").click()
     opened.page.locator(".verdict .anomaly").wait_for()
     opened.page.get_by_label("Lesson", exact=True).select_option("16-comparison")
-    opened.page.get_by_role("button", name="Measure all five").click()
-    opened.page.locator(".comparison tr", has_text="Lease").locator(".anomaly").wait_for()
+    opened.page.get_by_role("button", name="Measure them").click()
+    opened.page.locator(".comparison tr", has_text="paused").locator(".warning").first.wait_for()
     assert opened.complaints == []

@@ -1,4 +1,4 @@
-/* built by `make -C page bundles` from sources with a hash of 77c7d8b6f6c97ef9262a0586dce63337906eb641e88671c3220e382dc6f3b6ed
+/* built by `make -C page bundles` from sources with a hash of 45273b87126f05ff4372a8a56419494dfb8eb0ca7f0cd1ac3f0b03735c993882
   With Preact:
   The MIT License (MIT)
   

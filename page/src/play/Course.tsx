@@ -36,7 +36,7 @@ interface LessonProps {
 export function LessonText({ state: { start, setup, acted }, lesson, watching, reveal }: LessonProps) {
   const [prediction, predict] = useState(''), steps = useRef<HTMLDivElement>(null);
   const next = start.menu[start.menu.findIndex(({ name }) => name === start.name) + 1];
-  const isChanged = !lesson.rows.length && !isSame(setup, lesson.after);
+  const isChanged = !start.rows.length && !isSame(setup, lesson.after);
   let step = 'predict';
   if (acted) step = watching ? 'watch' : 'answer';
   const shownIn = (name: string) => ({ class: step === name ? name : `${name} hidden`, tabindex: -1 });
@@ -98,52 +98,60 @@ function Source({ path, text }: Lesson['code'][number]) {
   </>;
 }
 
-const SEEDS = 5, STAGGER = 0.4;
+const SEEDS = 10;
 type Run = { setup: Setup; outcome: Outcome };
 
 /** The table is measured while the student watches, one seed after another, so its figures cannot be out of date. */
-export function Comparison({ state: { start, setup }, rows }: { state: State; rows: Lesson['rows'] }) {
-  const [runs, setRuns] = useState(new Map<Setup, Run[]>());
-  const cells = rows.flatMap((row) => Object.values(row.cells)).filter((cell) => cell !== null);
+export function Comparison({ state: { start, setup } }: { state: State }) {
+  const [runs, setRuns] = useState<Run[]>([]), protocols = Object.keys(start.protocols);
+  const cells = start.rows.flatMap((row) => protocols.map((protocol) => ({ ...row.setup, protocol })));
   useEffect(() => {
     let isShown = true;
     const measure = async () => {
-      for (let seed = 1; seed <= SEEDS; seed++) {
+      for (let seed = 0; seed < SEEDS; seed++) {
         for (const cell of cells) {
           if (!isShown) return;
-          // A fault at one fixed time would always hit the same point between two renewals.
-          const faults = cell.faults.map((fault) => ({ ...fault, at: fault.at! + (seed - 1) * STAGGER }));
-          const seeded = { ...cell, seed, faults }, outcome = await ask('glance', start.name, seeded);
-          setRuns((old) => new Map(old).set(cell, [...(old.get(cell) ?? []), { setup: seeded, outcome }]));
+          const seeded = { ...cell, seed }, outcome = await ask('glance', start.name, seeded);
+          setRuns((old) => [...old, { setup: seeded, outcome }]);
         }
       }
     };
     measure().catch((error: Error) => set({ error: error.message }));
     return () => { isShown = false; };
-  }, [rows]);
-  const isBusy = runs.get(cells.at(-1)!)?.length !== SEEDS;
-  return (
+  }, [start]);
+  const isBusy = runs.length < SEEDS * cells.length, opened = start.rows.find((row) => row.setup.row === setup.row);
+  return <>
     <table class="comparison" aria-busy={isBusy}>
-      <caption>{isBusy && 'Measuring… '}Median downtime of {SEEDS} simulated runs. Each fault lasts {cells[0].faults[0].for} s. The table ignores your changes below, such as another TTL. Click a cell to see one of its runs.</caption>
-      <thead><tr><td />{Object.keys(rows[0].cells).map((title) => <th scope="col">{title}</th>)}</tr></thead>
-      <tbody>{rows.map((row) => (
+      <caption>{isBusy && 'Measuring… '}Mean downtime of {SEEDS} runs, in which split brain counts as uptime. Click a cell to watch one of its runs. The table ignores your changes below.</caption>
+      <thead><tr><th scope="col">Downtime</th>{protocols.map((key) => <th scope="col">{start.protocols[key]}<small>needs {start.lesson!.needs[key]}</small></th>)}</tr></thead>
+      <tbody>{start.rows.map(({ title, description, setup: { row } }) => (
         <tr>
-          <th scope="row">{start.protocols[row.protocol]}<small>needs {row.needs}</small></th>
-          {Object.values(row.cells).map((cell) => <td>{cell ? <Cell runs={runs.get(cell)} open={setup} /> : <small>has none</small>}</td>)}
+          <th scope="row" title={description}>{title}</th>
+          {protocols.map((key) => <td><Cell runs={runs.filter((run) => run.setup.row === row && run.setup.protocol === key)} open={setup} /></td>)}
         </tr>
       ))}</tbody>
     </table>
-  );
+    {opened && <p class="subject">This run starts from the example <b>{setup.row}:</b>{opened.description}</p>}
+  </>;
 }
 
-function Cell({ runs, open }: { runs?: Run[]; open: Setup }) {
-  if (!runs) return <>…</>;
-  const median = [...runs].sort((a, b) => a.outcome.values[2] - b.outcome.values[2])[runs.length >> 1];
-  const unsafe = runs.filter(({ outcome }) => tone(outcome.findings) === 'anomaly');
+/** What a cell reports besides the downtime, the most serious first. */
+const PROBLEMS: [label: string, style: string, isIn: (outcome: Outcome) => boolean][] = [
+  ['unsafe', 'anomaly', ({ findings }) => tone(findings) === 'anomaly'],
+  ['split brain', 'warning', ({ values }) => values[1] > 0],
+  ['needed fencing', 'warning', ({ rejected_writes }) => rejected_writes > 0],
+];
+
+function Cell({ runs, open }: { runs: Run[]; open: Setup }) {
+  if (!runs.length) return <>…</>;
+  const downtime = runs.reduce((sum, { outcome }) => sum + outcome.values[2], 0) / runs.length;
+  const problems = PROBLEMS.map(([label, style, isIn]) => ({ label, style, affected: runs.filter(({ outcome }) => isIn(outcome)) })).filter(({ affected }) => affected.length);
+  const distance = ({ outcome }: Run) => Math.abs(outcome.values[2] - downtime);
+  const [typical] = [...(problems[0]?.affected ?? runs)].sort((a, b) => distance(a) - distance(b));
   return (
-    <button aria-pressed={runs.some(({ setup }) => isSame(setup, open))} onClick={() => change((unsafe[0] ?? median).setup)}>
-      {median.outcome.texts[2]}
-      {unsafe.length ? <small class="anomaly">unsafe in {unsafe.length} of {runs.length}</small> : <small>no harm</small>}
+    <button aria-pressed={isSame(typical.setup, open)} onClick={() => change(typical.setup)}>
+      {downtime.toFixed(1)} s
+      {problems.map(({ label, style, affected }) => <small class={style}>{label} in {affected.length} of {runs.length}</small>)}
     </button>
   );
 }

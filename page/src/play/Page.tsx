@@ -21,7 +21,7 @@ export function Page({ state }: { state: State }) {
     <main class={state.late ? 'late' : ''} data-digest={view && of === setup ? view.digest : ''}>
       {start.menu.length > 0 && <Menu start={start} />}
       {lesson ? <LessonText key={start.name} state={state} lesson={lesson} watching={state.watching} reveal={showAnswer} /> : <Subject state={state} />}
-      {lesson && lesson.rows.length > 0 && state.acted && <Comparison state={state} rows={lesson.rows} />}
+      {start.rows.length > 0 && state.acted && <Comparison state={state} />}
       {view && <Run state={state} />}
       {!view && (error ? <ErrorMessage error={error}><button class="link" onClick={() => change(start.setup)}>Start from the scenario file</button></ErrorMessage> : <p>Simulating…</p>)}
     </main>

@@ -3,21 +3,23 @@ import type { Animation, CloseUp, Drawing } from '../drawing';
 
 /** A fault, with times in seconds. `of` is its index in the file, or null if it is new. Other null fields keep the file's value. */
 export interface FaultSetup { of: number | null; kind: string; moves: boolean; at: number | null; for: number | null; who: string[] | null }
-/** `timeouts` holds the changed `values` of each protocol's timeouts. */
-export interface Setup { protocol: string; seed: number; fenced: boolean | null; faults: FaultSetup[]; timeouts: Record<string, Record<string, number[]>> }
+/** `timeouts` holds the changed `values` of each protocol's timeouts. `row` names the example that replaces the file of a lesson with a table. */
+export interface Setup { row?: string; protocol: string; seed: number; fenced: boolean | null; faults: FaultSetup[]; timeouts: Record<string, Record<string, number[]>> }
 /** A parameter that the user can change: one number or the two ends of a range, in `seconds` or without a unit. */
 export interface Timeout { name: string; doc: string; seconds: boolean; values: number[] }
 export interface Start {
   name: string; title: string; description: string; duration: number; setup: Setup;
   protocols: Record<string, string>; timeouts: Record<string, Timeout[]>; notes: Record<string, string>;
+  /** The examples under which a lesson compares the protocols. */
+  rows: { title: string; description: string; setup: Setup }[];
   /** Outside the course, the menu is empty. `free_play` names the example that follows the lessons. */
   lesson: Lesson | null; menu: { name: string; part: string; title: string }[]; free_play: string;
 }
-/** See leadersim/_play/course.py. The keys of `cells` are the titles of the columns. */
+/** See leadersim/_play/course.py. */
 export interface Lesson {
   prompt: string; choices: Record<string, string>; answer: string; action: string; watch: string; notice: string;
   code: { path: string; text: string }[]; harm: string; offers_fencing: boolean; before: Setup; after: Setup;
-  rows: { protocol: string; needs: string; cells: Record<string, Setup | null> }[];
+  needs: Record<string, string>;
 }
 export type Severity = 'unsafe' | 'error' | 'inconclusive' | 'warning' | 'note' | 'detail';
 /** What `leadersim run` says about a run. A row of `figures` without a label continues the one above it. */
@@ -28,7 +30,7 @@ export interface Answer {
 }
 export interface RunView extends Drawing { answer: Answer; outcome: Outcome }
 /** The serious findings of a run, the most severe first, and its stale writes, split brain and downtime (in seconds) as numbers and as text. */
-export interface Outcome { findings: { code: string; severity: Severity; title: string }[]; values: number[]; texts: string[] }
+export interface Outcome { findings: { code: string; severity: Severity; title: string }[]; values: number[]; texts: string[]; rejected_writes: number }
 export interface Calls {
   start: () => Start;
   draw: (setup: Setup) => RunView;
@@ -61,7 +63,7 @@ export function toAddress(name: string, setup: Setup): string {
   const faults = setup.faults.map((fault) => `${fault.of ?? fault.kind}=${(fault.who ?? []).map(encodeURIComponent).join(',')}@${round(fault.at)}:${round(fault.for)}`);
   const fence = setup.fenced === null ? [] : [`fence=${setup.fenced ? 'on' : 'off'}`];
   const timeouts = Object.entries(setup.timeouts).flatMap(([protocol, changed]) => Object.entries(changed).map(([name, values]) => `${protocol}.${name}=${values}`));
-  return [`scenario=${name}`, `protocol=${setup.protocol}`, `seed=${setup.seed}`, ...fence, ...timeouts, ...faults].join('&');
+  return [`scenario=${name}`, ...(setup.row ? [`row=${setup.row}`] : []), `protocol=${setup.protocol}`, `seed=${setup.seed}`, ...fence, ...timeouts, ...faults].join('&');
 }
 
 /** Return whether two setups differ at most in their seeds. */
@@ -69,7 +71,8 @@ export const isSame = (one: Setup, other: Setup) => toAddress('', { ...one, seed
 
 /** Decode a setup; the default is the first of the lesson, or else the file's own. */
 export function fromAddress(text: string, start: Start): Setup {
-  const parameters = new URLSearchParams(text), own = start.setup, seed = parameters.get('seed');
+  const parameters = new URLSearchParams(text), seed = parameters.get('seed');
+  const own = start.rows.find(({ setup }) => setup.row === parameters.get('row'))?.setup ?? start.setup;
   if (!seed) return start.lesson?.before ?? own;
   const faults: FaultSetup[] = [];
   for (const [key, value] of parameters) {
@@ -87,6 +90,6 @@ export function fromAddress(text: string, start: Start): Setup {
   const protocol = parameters.get('protocol') ?? '';
   return {
     protocol: protocol in start.protocols ? protocol : own.protocol, seed: Math.max(0, parseInt(seed)) || 0, faults, timeouts,
-    fenced: own.fenced === null ? null : parameters.has('fence') ? parameters.get('fence') === 'on' : own.fenced,
+    row: own.row, fenced: own.fenced === null ? null : parameters.has('fence') ? parameters.get('fence') === 'on' : own.fenced,
   };
 }

@@ -2,7 +2,7 @@
 import type { Cue } from '../cluster/Player';
 import type { Animation, CloseUp, Excerpt } from '../drawing';
 import { ask } from './engine';
-import { type Lesson, type Outcome, type RunView, type FaultSetup, type Setup, type Start, fromAddress, isSame, toAddress } from './setup';
+import { type Outcome, type RunView, type FaultSetup, type Setup, type Start, fromAddress, isSame, toAddress } from './setup';
 
 export interface State {
   start: Start;
@@ -60,14 +60,15 @@ async function followAddress() {
     if (address !== location.hash.slice(1)) return; // the user has moved on
     set({ start, view: undefined, error: '', panel: null, animation: null, cue: null, outcomes: {}, steps: 0 });
   }
-  const setup = fromAddress(address, start), acted = start.lesson !== null && includesAction(setup, start.lesson);
+  const setup = fromAddress(address, start), acted = start.lesson !== null && includesAction(setup, start);
   history.replaceState(null, '', '#' + toAddress(start.name, setup));
   set({ steps: Math.max(0, state.steps - 1), selected: null, leaving: false, acted, watching: false });
-  change(setup);
+  change({ row: undefined, ...setup });
 }
 
 /** Return whether the action of a lesson has been taken in a setup. Faults of the student's own leave the question open. */
-function includesAction(setup: Setup, { before, after, rows }: Lesson): boolean {
+function includesAction(setup: Setup, { lesson, rows }: Start): boolean {
+  const { before, after } = lesson!;
   if (rows.length) return !isSame(setup, before);
   if (after.protocol !== before.protocol) return setup.protocol === after.protocol;
   if (after.fenced !== before.fenced) return setup.fenced === after.fenced;
@@ -83,13 +84,13 @@ export function act() {
 
 /** The run is played once it has been drawn. A lesson with a table has no single run to watch. */
 function beginWatching() {
-  set({ acted: true, watching: !state.start.lesson!.rows.length, cue: null });
+  set({ acted: true, watching: !state.start.rows.length, cue: null });
 }
 
 /** Return to the beginning of the lesson. */
 export function restart() {
   set({ acted: false, watching: false, cue: null, panel: null, selected: null });
-  change(state.start.lesson!.before);
+  change({ ...state.start.lesson!.before, row: undefined });
 }
 
 // Changes ------------------------------------------------------------------------------------------

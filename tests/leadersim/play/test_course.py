@@ -12,10 +12,11 @@ import pytest
 
 from analysis.render.finding import Finding
 from analysis.render.lanes import build_drawing
-from leadersim import run
+from leadersim import run, sweep
 from leadersim._cli import status
 from leadersim._play.course import lessons, menu
 from leadersim._play.playground import FREE_PLAY, Playground, example, shipped
+from sim.errors import UserError
 from sim.scenario import find
 from sim.trace.records import Campaigned
 from tests.support.paths import ROOT
@@ -316,43 +317,49 @@ def test_the_second_rate_limiter_admits_the_limit_again(student: Student) -> Non
     )
 
 
-@pytest.mark.parametrize("protocol", ["raft", "etcd", "zookeeper", "row", "own"])
-def test_a_row_of_the_comparison(student: Student, protocol: str) -> None:
-    (row,) = (row for row in start("16-comparison")["lesson"]["rows"] if row["protocol"] == protocol)
-    outcomes = [student.outcome("16-comparison", **cell) for cell in row["cells"].values() if cell]
-    harms, downtimes = zip(*outcomes, strict=True)
-    timeout = 2 if protocol == "raft" else 4
-
-    assert 0.4 * timeout < downtimes[0] < 2 * timeout
-    assert harms[0] == set()
-    if protocol != "zookeeper":  # which escapes harm in some runs
-        assert ("stale-write" in harms[1]) == (protocol != "raft")
-    assert harms[2].isdisjoint({"stale-write", "lost-write"})
-    if protocol != "raft":  # a single server is down for 10 s, of which the lease bridges at most 4 s
-        assert (downtimes[3] >= 6) == (protocol in ("row", "own"))
+def cell(row: str, protocol: str) -> dict[str, Any]:
+    """Return the setup of a cell in the table of the last lesson."""
+    setups = {each["setup"]["row"]: each["setup"] for each in start("16-comparison")["rows"]}
+    return {**setups[row], "protocol": protocol}
 
 
-def test_the_last_column_crashes_a_server_and_no_contender() -> None:
-    for row in start("16-comparison")["lesson"]["rows"][1:]:  # Raft has no such server
-        drawn = shipped("16-comparison").draw(row["cells"]["Election server crashes"])
-        ((_, _, _, (lane,), _, _),) = drawn["faults"]
+@pytest.mark.slow
+def test_the_last_lesson_has_the_runs_of_the_shipped_comparison() -> None:
+    """tests/scenarios/test_comparison.py checks the conclusions that the lesson draws from them."""
+    own_log = {"protocol": "raft", "workload": {"name": "database-primary", "rate": "2/s"}}
+    protocols: dict[str, Any] = {
+        "raft": "raft",
+        "lease": "lease",
+        "zookeeper": "zookeeper",
+        "raft-log": own_log,
+    }
+    runs = sweep("comparison", protocols=protocols, seeds=[1], jobs=1).runs
 
-        assert lane >= drawn["contenders"]
-        assert len(drawn["nodes"]) - drawn["contenders"] == {"one": 1, "three": 3}[row["needs"].split()[0]]
+    for row, protocol, digest in zip(runs.scenario, runs.protocol, runs.digest, strict=True):
+        assert shipped("16-comparison").draw(cell(row, protocol))["digest"] == digest
 
 
-def test_a_pause_harms_all_but_raft_in_some_runs() -> None:
-    """The table says in how many of five runs. Raft has a test for each seed above."""
-    safe = set()
-    for row in start("16-comparison")["lesson"]["rows"]:
-        pause, seeds = row["cells"]["Leader pauses"], [1] if row["protocol"] == "raft" else range(1, 6)
-        if not any("stale-write" in Student(seed, 0).harms("16-comparison", **pause) for seed in seeds):
-            safe.add(row["protocol"])
+def test_all_need_fencing_for_a_separate_store() -> None:
+    """A pause interrupts a write in nine of ten runs."""
+    lesson, in_need = shipped("16-comparison"), set()
+    for protocol in lesson.protocols:
+        outcomes = (lesson.glance(cell("paused-leader", protocol) | {"seed": seed}) for seed in range(3))
+        if any(outcome["rejected_writes"] for outcome in outcomes):
+            in_need.add(protocol)
 
     check_answer(
         "16-comparison",
-        {"consensus": safe == {"raft", "etcd", "zookeeper"}, "raft": safe == {"raft"}, "none": not safe},
+        {
+            "lease": in_need == {"lease"},
+            "services": in_need == {"lease", "zookeeper"},
+            "all": in_need == {"raft", "lease", "zookeeper"},
+        },
     )
+
+
+def test_a_row_cannot_name_a_file() -> None:
+    with pytest.raises(UserError, match="not a setup"):
+        shipped("16-comparison").scenario(cell("paused-leader", "raft") | {"row": str(find("03-raft")[0])})
 
 
 @pytest.mark.parametrize("kind", ["partition", "pause"])
