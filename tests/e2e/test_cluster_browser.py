@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from itertools import combinations
 from pathlib import Path
@@ -229,3 +230,22 @@ def test_a_report_plays_the_users_own_protocol_offline(browser: Any, tmp_path: P
     assert len(cluster.nodes("leader")) == 1
     assert cluster.nodes("timeout") == []
     assert opened.complaints == []
+
+
+def test_a_leader_from_the_warm_up_is_crashed_at_the_cursor(browser: Any, server: PlayServer) -> None:
+    """The followers' clocks are 10 % fast, and were so when their timers began, before 0."""
+    opened = Play(browser, server, "scenario=partitioned-with-drift&seed=1", reduced_motion="reduce")
+    page, digest, cluster = opened.page, opened.shown(), Cluster(opened)
+    page.get_by_role("slider", name="Time").press("Home")
+    (old,) = cluster.nodes(", leader")
+    left_s = min(map(float, re.findall(r"timeout ([\d.]+) s", page.locator(".cluster").text_content())))
+    assert f"{old} is the leader" in page.locator(".log").inner_text()
+
+    page.locator(f"[data-node={old}]").click()
+    page.get_by_role("menuitem", name="Crash").click()
+    opened.until(lambda: "crash=leader@0:" in page.url)
+    opened.shown(digest)
+    cluster.loaded()
+    assert cluster.nodes("down") == [old]
+    cluster.step_to("runs out")
+    assert left_s - 0.1 < 1.1 * cluster.at_s <= left_s  # a card rounds up to 0.1 s

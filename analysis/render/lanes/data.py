@@ -266,7 +266,8 @@ def build_drawing(metrics: Metrics) -> dict[str, Any]:
             if isinstance(r, (LinksCut, LinksHealed))
         ],
         "changes": [
-            *([r.node, "rate", _us(r.at_ns), 1 + r.rate_ppm / 1e6] for r in facts.of(ClockChanged)),
+            # These keep their times in the warm-up, because a countdown may have begun there.
+            *([r.node, "rate", r.at_ns // 1000, 1 + r.rate_ppm / 1e6] for r in facts.of(ClockChanged)),
             *(
                 [r.node, "condition", _us(r.at_ns), _CONDITIONS[type(r)]]
                 for r in records

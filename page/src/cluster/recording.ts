@@ -89,8 +89,8 @@ function flightsOf(drawing: Drawing, { nodes, kinds, messages, writes, from }: A
   return flights;
 }
 
-/** Return the last leadership that the sender of a write had begun when it arrived. */
-export const writerOf = ({ leaderships, nodes }: Drawing, [, node, at]: Write) => leaderships.findLastIndex(([lane, from]) => nodes[lane] === node && from <= at);
+/** Return the last leadership that the sender of a write had begun when it arrived. One from the warm-up begins at 0. */
+export const writerOf = ({ leaderships, nodes }: Drawing, [, node, at]: Write) => leaderships.findLastIndex(([lane, from]) => nodes[lane] === node && from <= Math.max(0, at));
 
 const newestLeader = ({ leaderships, nodes }: Drawing, at: number): string | undefined => nodes[leaderships.findLast(([, from]) => from <= at)?.[0] ?? -1];
 
@@ -170,7 +170,7 @@ function eventsOf(recording: Recording): RunEvent[] {
     ...[...groupBy(drawing.anomalies, ([, what, victim]) => linkOf(what, victim)).values()].map(([[at, what, victim]]) =>
       ({ at, text: victim ? `Harm to ${nameOf(victim)}: ${what}` : `Harm: ${what}` })),
   ];
-  return events.filter(({ at }) => at <= drawing.end).sort((a, b) => a.at - b.at);
+  return events.filter(({ at }) => 0 <= at && at <= drawing.end).sort((a, b) => a.at - b.at);
 }
 
 /** Unlike a name that the user chose, the default one of the store does not say what it is. */
@@ -219,10 +219,11 @@ function roleEvents(recording: Recording): RunEvent[] {
     if (condition === 'paused' && was !== 'paused') texts.push('is paused');
     if (was === 'paused' && condition !== 'paused' && condition !== 'down') texts.push('resumes');
     const tally = at <= animation.to && valueAt(recording, nodes[lane], 'tally', at), withVotes = tally ? ` with ${tally}` : '';
-    if (role === 'leads' && (before !== 'leads' || led !== leadership)) texts.push(`becomes the leader${withVotes}`);
-    if (role === 'serves' && before !== 'serves') texts.push(`becomes the leader of the servers${withVotes}`);
+    const verb = at ? 'becomes' : 'is'; // a role at 0 may date from the warm-up
+    if (role === 'leads' && (before !== 'leads' || led !== leadership)) texts.push(`${verb} the leader${withVotes}`);
+    if (role === 'serves' && before !== 'serves') texts.push(`${verb} the leader of the servers${withVotes}`);
     if (before === 'leads' && role !== 'leads' && role !== 'none') texts.push('stops leading');
-    if (role === 'campaigns' && before !== 'campaigns') texts.push('becomes a candidate');
+    if (role === 'campaigns' && before !== 'campaigns') texts.push(`${verb} a candidate`);
     return texts.length ? [{ at, text: `${nodes[lane]} ${texts.join(' and ')}` }] : [];
   });
 }

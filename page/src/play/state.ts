@@ -159,9 +159,9 @@ function consequences(view: RunView, { faults }: Setup): Cue {
   return { from, to: Math.min(view.end, last + margin / 2) };
 }
 
-/** Return the lane of the leader at a time in seconds, or -1 if there is none. */
+/** Return the lane of the leader at a time in seconds, or -1 if there is none. A leader at 0 was elected in the warm-up. */
 export function leaderAt(view: RunView, at: number): number {
-  return view.leaderships.filter(([, from, to]) => from < at * 1e6 && to >= at * 1e6).at(-1)?.[0] ?? -1;
+  return view.leaderships.filter(([, from, to]) => (from === 0 || from < at * 1e6) && to >= at * 1e6).at(-1)?.[0] ?? -1;
 }
 
 /** Once editing pauses: generalise the targets, record an undo step, refresh the excerpt, and run the other protocols. */

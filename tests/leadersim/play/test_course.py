@@ -357,6 +357,13 @@ def test_all_need_fencing_for_a_separate_store() -> None:
     )
 
 
+def test_all_tabs_of_an_example_get_its_timeout() -> None:
+    timeouts = start("crashed-leader")["timeouts"]
+    values = {each["name"]: each["values"] for tab in timeouts.values() for each in tab}
+
+    assert (values["election_timeout"], values["ttl"], values["session_timeout"]) == ([4, 8], [4], [4])
+
+
 def test_a_row_cannot_name_a_file() -> None:
     with pytest.raises(UserError, match="not a setup"):
         shipped("16-comparison").scenario(cell("paused-leader", "raft") | {"row": str(find("03-raft")[0])})
