@@ -138,7 +138,8 @@ export function timeLeft(recording: Recording, countdown: Countdown, at: number)
 function runsOutAt(recording: Recording, countdown: Countdown): number | undefined {
   let left = countdown[5];
   for (const [from, to, rate] of ratesOf(recording, countdown)) {
-    if (left < (to - from) * rate - 1) return Math.ceil(from + left / rate);
+    // The period and the length were each rounded by up to 1 µs.
+    if (left < (to - from - 1) * rate - 1) return Math.ceil(from + left / rate);
     left -= (to - from) * rate;
   }
   return countdown[6] ? countdown[4] : undefined;
