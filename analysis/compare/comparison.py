@@ -32,6 +32,7 @@ from analysis.render import (
     by_severity,
     rank_of,
 )
+from analysis.summary.figures import count_runs_with_rejections
 from analysis.summary.goal import Goal
 from analysis.summary.layout import comparison_table
 from analysis.summary.summary import SUMMARY_METRICS, Summary, estimate_as_dict
@@ -369,7 +370,7 @@ class Comparison(Displayed):
         if self._has_one_scenario:
             sentences += self._best_by_case()
         else:
-            sentences.append("The table ranks each scenario by itself; there is no overall winner.")
+            sentences.insert(0, "Each scenario is ranked by itself, and there is no overall winner.")
         return Conclusion(status, label, " ".join(sentences))
 
     def _verdict_of_sweep(self, status: str) -> Conclusion:
@@ -437,7 +438,11 @@ class Comparison(Displayed):
             if not unsafe and not others:
                 sound[label] = self._where(own)
         for where, labels in group_by(sound, sound.__getitem__).items():
-            yield f"Nothing rules out {join_words(labels, 'or')} {where}."
+            names = join_words(labels, "or")
+            if any(count_runs_with_rejections(s) for s in self.summaries if s.protocol in labels):
+                yield f"Provided that external stores are fenced, nothing rules out {names} {where}."
+            else:
+                yield f"Nothing rules out {names} {where}."
 
     def _best_by_case(self) -> Iterator[str]:
         """Yield which protocols are the best with which scenarios and settings."""

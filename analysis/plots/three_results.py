@@ -190,7 +190,7 @@ def _figure(
         hatched = Patch(fill=False, hatch=SPLIT_BRAIN_HATCH, edgecolor=ANOMALY, linewidth=0.6)
         hatched.set_label("available, but in split brain")
         handles = [*handles, hatched]
-    title, text = fill(truncate(escape(title), 190), 105), _write_caption(summaries, warnings)
+    title, text = fill(truncate(escape(title), 190), 110), _write_caption(summaries, warnings)
     title_inches = 0.34 + 0.2 * title.count("\n")
     longest = max(len(str(handle.get_label())) for handle in handles)
     columns = min(len(handles), max(1, _LEGEND_CHARACTERS // (12 + longest)))
