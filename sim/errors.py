@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sysconfig
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from types import FrameType
 
@@ -83,6 +83,7 @@ class Problem:
         path: The dotted path of the key, such as "faults.2.crash". It is empty for the file as a whole.
         message: What was found and what was expected.
         is_refusal: Whether the value is well-formed, and only this protocol cannot have it.
+        corrected_line: A valid line to put in the place of the wrong one, or "" if none is known.
 
     Example:
         >>> from leadersim.errors import Problem
@@ -96,6 +97,7 @@ class Problem:
     path: str
     message: str
     is_refusal: bool = False
+    corrected_line: str = field(default="", compare=False)
 
     def __str__(self) -> str:
         has_no_lines = isinstance(self.file, Given) or self.file == "<mapping>" or self.file.endswith("()")
@@ -104,7 +106,7 @@ class Problem:
 
 
 class ScenarioError(UserError):
-    """A scenario is invalid. The message has one line for each problem.
+    """A scenario is invalid. The message has one line for each problem, and for each corrected line.
 
     Attributes:
         problems: Every `Problem` that was found, in file order.
@@ -115,7 +117,13 @@ class ScenarioError(UserError):
         super().__init__(str(self))
 
     def __str__(self) -> str:
-        return "\n".join(map(str, self.problems))
+        last = {problem.corrected_line: problem for problem in self.problems if problem.corrected_line}
+        lines = []
+        for problem in self.problems:
+            lines.append(str(problem))
+            if last.get(problem.corrected_line) is problem:
+                lines.append(escape(f"  write:  {problem.corrected_line}"))
+        return "\n".join(lines)
 
     def __reduce__(self) -> tuple[type, tuple[list[Problem]]]:
         """Keep `problems` when the error is pickled, for example by a worker process."""

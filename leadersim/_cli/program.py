@@ -247,7 +247,7 @@ def _invoke(arguments: list[str]) -> int:
         hint = "" if error_context is None else f" (see {error_context.command_path} --help)"
         warn(" ".join(message.split()) + hint)
     except ScenarioError as error:
-        say(*map(str, error.problems))  # without a prefix: editors and CI expect file:line:column first
+        say(*str(error).splitlines())  # without a prefix: editors and CI expect file:line:column first
     except UserError as error:
         warn(str(error))
     except SweepLost as lost:

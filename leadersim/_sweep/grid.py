@@ -244,7 +244,7 @@ def _numbers(path: str, texts: Sequence[str]) -> dict[str, Number]:
     """Return the number of each value of a setting, or none unless all are quantities of one kind."""
     found = [_number(parsed(text)) for text in texts]
     numbers = [number for number in found if number is not None]
-    units = {number.unit for number in numbers}
+    units = {number.unit for number in numbers if number.unit or number.value} or {""}  # 0 needs no unit
     if units == {"", "fraction"}:  # a ratio may be written as 1.2 or as 5%
         units = {"fraction"}
     if len(numbers) < len(texts) or len(units) != 1:

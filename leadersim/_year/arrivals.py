@@ -92,7 +92,7 @@ def _why_unsuitable(fault: Fault) -> str:
     if fault.from_ is not None or fault.until is not None:
         return "found `from` or `until`; leave it out, since faults come all through the year"
     if fault.lasts and fault.duration_ns is None:
-        key = "for" if not fault.why_no_duration() else "restart_after"
+        key = "restart_after" if hasattr(fault, "restart_after") else "for"
         if isgeneratorfunction(fault.begin):
             return (
                 f"a {fault.noun} ends by itself, but year needs an upper bound of its duration: `{key}: 5min`"

@@ -8,15 +8,24 @@ from functools import cached_property
 from math import prod
 from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, get_args
 
-from pydantic import ConfigDict, Field, field_validator
+from pydantic import ConfigDict, Field, field_validator, model_validator
 
 from sim.faults.rates import FaultRate
 from sim.faults.triggers import Request, Trigger
 from sim.faults.wording import describe_selector
 from sim.rng.distributions import Distribution
-from sim.syntax.base import Context, Duration, Model, PositiveDuration, constructor, keys_of
-from sim.syntax.distributions import FaultDuration
-from sim.syntax.quantities import ObservedCountField, Rate, Syntax
+from sim.syntax.base import Context, Duration, Model, PositiveDuration, constructor, keys_of, validation_error
+from sim.syntax.corrections import OtherForm, WrongKey
+from sim.syntax.distributions import FaultDuration, check_guessed_range
+from sim.syntax.quantities import (
+    ObservedCountField,
+    Rate,
+    Syntax,
+    build_mapping_schema,
+    build_range_schemas,
+    duration,
+    split_range,
+)
 from sim.syntax.selectors import EACH, Nodes, Selector, SelectorSyntax
 from sim.syntax.times import TIME_PATTERN, Time, is_time_of_day, read_time
 from sim.trace.records import FaultCategory, FaultStarted, kind_of
@@ -52,6 +61,11 @@ def _in_schema(schema: dict[str, Any], kind: type[Fault]) -> None:
         key: {"anyOf": [{"required": [timing]} for timing in timings]}
         for key, timings in TIMING_OPTIONS.items()
     }
+    if "restart_after" in kind.model_fields:
+        schema["properties"]["for"]["description"] = "the same as restart_after"
+        restart = schema["properties"]["restart_after"]
+        never = {"anyOf": [restart, {"const": "never"}], "description": restart.pop("description", "")}
+        schema["properties"]["restart_after"] = never
     if kind.why_no_duration():
         del schema["properties"]["for"]
 
@@ -70,18 +84,25 @@ class TimeRange:
 
 def _time(written: object, context: Context) -> int | TimeRange:
     """Parse a time, or a range of times such as `20s..25s`."""
-    if not isinstance(written, str) or ".." not in written:
+    check_guessed_range(written)
+    if isinstance(written, tuple):  # it could mean either
+        raise ValueError("found a list; write an entry for each time, or 20s..25s for one random time")
+    ends = split_range(written)
+    if ends is None:
         return read_time(written, context)
-    earliest, latest = (read_time(end.strip(), context) for end in written.split("..", 1))
+    if written != (usual := f"{ends[0]}..{ends[1]}"):
+        raise OtherForm(written, usual)
+    earliest, latest = (read_time(end, context) for end in ends)
     if earliest >= latest and (context.is_start_known or not is_time_of_day(written)):
         raise ValueError(f"found {written!r}, expected the earlier time first, such as 20s..25s")
     return TimeRange(earliest, latest)
 
 
 def _time_schema() -> dict[str, Any]:
+    pair, text = build_range_schemas(duration)
+    uniform = build_mapping_schema({"uniform": pair}, ["uniform"])
     return {
-        "type": "string",
-        "pattern": rf"^{TIME_PATTERN}(?: *\.\. *{TIME_PATTERN})?$",
+        "anyOf": [{"type": "string", "pattern": f"^{TIME_PATTERN}$"}, {"const": 0}, text, uniform],
         "description": "a time such as 20s or 14:00:20, or a range such as 20s..25s",
     }
 
@@ -187,6 +208,19 @@ class Fault(Model):
     @classmethod
     def _on_one_line(cls, value: str) -> str:
         return " ".join(value.split())
+
+    @model_validator(mode="before")
+    @classmethod
+    def _accept_forms_of_restart(cls, entry: object) -> object:
+        if not isinstance(entry, Mapping) or "restart_after" not in cls.model_fields:
+            return entry
+        if "for" in entry:
+            text = "`for` is the same as restart_after; give only one of them"
+            renamed = WrongKey(text, "restart_after", is_accepted="restart_after" not in entry)
+            raise validation_error([(("for",), renamed)])
+        if entry.get("restart_after") == "never":  # as in `nodes.restart`
+            raise OtherForm(entry, {key: value for key, value in entry.items() if key != "restart_after"})
+        return entry
 
     @constructor
     def __init__(self, /, *args: Any, **keys: Any) -> None:
@@ -376,8 +410,6 @@ class Fault(Model):
     @classmethod
     def why_no_duration(cls) -> str:
         """Return why `for` is not allowed, as the end of an error message; "" if it is allowed."""
-        if "restart_after" in cls.model_fields:
-            return "expected restart_after, which is when the process starts again"
         return "which happens at once" if cls.at_once else ""
 
     @property

@@ -9,8 +9,9 @@ from pydantic import GetCoreSchemaHandler, GetJsonSchemaHandler
 from pydantic_core import CoreSchema, core_schema
 
 from sim.faults.base import TIMING_OPTIONS, TIMINGS, Fault
+from sim.faults.guesses import recognise_guess
 from sim.faults.registry import FAULTS, NAME, import_fault, redefinition
-from sim.syntax.base import SHARED, Context, ErrorAt, nearest, validation_error
+from sim.syntax.base import SHARED, Context, ErrorAt, collect_errors, validation_error
 from sim.syntax.quantities import DURATION_MAX_NS, describe, write_duration
 from sim.syntax.selectors import EACH
 from sim.syntax.times import write_time
@@ -46,16 +47,21 @@ FaultField = Annotated[Fault, _Entry()]
 def _read(value: object, context: Context) -> Fault:
     if not isinstance(value, Mapping):
         raise ValueError(f"found {describe(value)}, expected a mapping such as {{at: 10s, crash: leader}}")
+    if ":" not in str(value.get(NAME)) and (guess := recognise_guess(value)):
+        raise validation_error([guess])
     actions = [key for key in value if key in FAULTS or key == NAME]
     errors = _timing_errors(value)
     if len(actions) != 1:
-        raise validation_error([((), _not_exactly_one("action", actions, FAULTS, value)), *errors])
+        raise validation_error([((), _not_exactly_one("action", actions, FAULTS)), *errors])
     kind = _import_class(value[NAME], context) if actions == [NAME] else FAULTS[actions[0]]
     if "for" in value and kind.why_no_duration():
         errors.append((("for",), f"found a duration for {kind.name}, {kind.why_no_duration()}"))
-    if errors:
-        raise validation_error(errors)
-    fault = kind.model_validate({key: value[key] for key in value if key != NAME}, context=context)
+    with collect_errors() as at:
+        with at():
+            fault = kind.model_validate({key: value[key] for key in value if key != NAME}, context=context)
+        with at():
+            if errors:
+                raise validation_error(errors)
     errors = _time_errors(fault, context)
     if fault.when is None and any("that node" in selector.parts for selector in fault.selectors):
         errors.append(((actions[0],), "'that node' needs `when:`, whose event has a node"))
@@ -89,7 +95,7 @@ def _timing_errors(value: Mapping[str, Any]) -> list[ErrorAt]:
     """Return errors unless the entry has exactly one timing, and only options of that timing."""
     timings = [key for key in value if key in TIMINGS]
     if len(timings) != 1:
-        return [((), _not_exactly_one("timing", timings, TIMINGS, value))]
+        return [((), _not_exactly_one("timing", timings, TIMINGS))]
     return [
         ((key,), f"found '{key}' with '{timings[0]}'; it requires {' or '.join(partners)}")
         for key, partners in TIMING_OPTIONS.items()
@@ -97,12 +103,10 @@ def _timing_errors(value: Mapping[str, Any]) -> list[ErrorAt]:
     ]
 
 
-def _not_exactly_one(what: str, given: list[str], known: Iterable[str], value: Mapping[str, Any]) -> str:
+def _not_exactly_one(what: str, given: list[str], known: Iterable[str]) -> str:
     if given:
         return f"found {' and '.join(given)}, expected exactly one {what}"
-    hints = (nearest(key, known) for key in value)
-    near = next((hint for hint in hints if hint.startswith("; did")), "")
-    return f"found no {what}, expected one of {', '.join(known)}{near}"
+    return f"found no {what}, expected one of {', '.join(known)}"
 
 
 def _time_errors(fault: Fault, context: Context) -> list[ErrorAt]:

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from sim.trace.records import FaultStarted
 
 RestartAfter = Annotated[
-    FaultDuration | None, Field(description="time until the process restarts (default: it stays down)")
+    FaultDuration | None, Field(description="time until the process restarts (default: never)")
 ]
 
 

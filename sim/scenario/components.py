@@ -14,14 +14,15 @@ from sim.syntax.base import (
     Context,
     Names,
     RefusedValue,
-    UnknownKey,
     collect_errors,
     list_required_fields,
     nearest,
     read_fields,
     validation_error,
 )
+from sim.syntax.corrections import BadKey, OtherForm, WrongKey, suggest_value
 from sim.syntax.csv_tables import read_data_file
+from sim.syntax.distributions import check_guessed_range
 from sim.syntax.quantities import Syntax, build_mapping_schema, describe
 from sim.syntax.trust import Trust
 from sim.workloads import registry as workloads
@@ -160,6 +161,9 @@ def _read_workload(written: object, context: Context) -> WorkloadBlock:
 def _read_component(cls: type[Block], kind: Kind, written: object, context: Context) -> Block:
     if not isinstance(written, Mapping):
         raise ValueError(f"found {describe(written)}, expected a name, or a mapping such as {{name: ...}}")
+    for key in ("type", "kind"):
+        if key in written and "name" not in written:
+            raise validation_error([((key,), WrongKey(f"unknown key '{key}'; did you mean 'name'?", "name"))])
     with collect_errors() as at, at("name"):
         name = written.get("name")
         if not isinstance(name, str):
@@ -221,7 +225,7 @@ def _check_modelled(spec: ProtocolSpec, unknown: list[str]) -> None:
         for key in unknown:
             with at(key):
                 if key in reasons:
-                    raise UnknownKey(f"unknown key '{key}'; {reasons[key]}")
+                    raise BadKey(f"unknown key '{key}'; {reasons[key]}")
 
 
 def _check_effects(parameters: Any, written: Container[str]) -> None:
@@ -279,11 +283,19 @@ def _read_preset(spec: ProtocolSpec, name: object) -> dict[str, object]:
 
 
 def _read_range(value: object) -> tuple[int, int]:
-    if not isinstance(value, tuple) or len(value) != 2:
-        raise ValueError(f"found {describe(value)}, expected a range such as [150ms, 300ms]")
-    low, high = quantities.duration(value[0]), quantities.duration(value[1])
+    check_guessed_range(value)
+    ends = quantities.split_range(value)
+    if ends is None:
+        raise ValueError(f"found {describe(value)}, expected a range such as 150ms..300ms")
+    if ends != value:
+        raise OtherForm(value, ends)
+    with collect_errors() as at:
+        with at(0):
+            low = quantities.duration(ends[0])
+        with at(1):
+            high = quantities.duration(ends[1])
     if low > high:
-        raise ValueError(f"found {value[0]} above {value[1]}, expected [lowest, highest]")
+        raise ValueError(f"found {ends[0]} above {ends[1]}, expected the lowest first")
     return low, high
 
 
@@ -296,12 +308,14 @@ def _make_reader(kind: type[T], expected: str) -> Callable[[object], T]:
     return read
 
 
-_DURATION = {"type": "string", "pattern": quantities.duration.pattern}
+_DURATION = quantities.duration.build_value_schema()
+_RANGES = quantities.build_range_schemas(quantities.duration)
+_UNIFORM = build_mapping_schema({"uniform": {"anyOf": _RANGES}}, ["uniform"])
 _RATIO = [{"type": "number", "minimum": 0}, {"type": "string", "pattern": quantities.fraction.pattern}]
 
 _UNITS: dict[Unit, tuple[Callable[[object], Any], Mapping[str, object]]] = {
     "duration": (quantities.duration, _DURATION),
-    "duration_range": (_read_range, {"type": "array", "items": _DURATION, "minItems": 2, "maxItems": 2}),
+    "duration_range": (_read_range, {"anyOf": [*_RANGES, _UNIFORM, _DURATION]}),
     "count": (_make_reader(int, "an integer"), {"type": "integer"}),
     "flag": (_make_reader(bool, "true or false"), {"type": "boolean"}),
     "ratio": (quantities.ratio, {"anyOf": _RATIO}),
@@ -323,6 +337,11 @@ def _read_parameter(field: Field[object], value: object) -> object:
     unit, minimum = field.metadata["unit"], field.metadata["minimum"] or 0
     if type(value) is bool and "true" in field.metadata["choices"]:
         value = str(value).lower()
+    if unit == "duration_range" and (quantities.is_duration(value) or value == 0):
+        if value and field.metadata["kind"] == "election_timeout":
+            meant = f"{value}..{quantities.write_duration(2 * quantities.duration(value))}"
+            raise suggest_value(f"found {value}, but equal timeouts would split the votes", value, meant)
+        raise OtherForm(value, (value, value))
     read, _ = _UNITS[unit]
     parsed = read(value)
     lowest = parsed[0] if unit == "duration_range" else parsed

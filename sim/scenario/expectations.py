@@ -14,8 +14,10 @@ from protocols.registry import BUILT_IN
 from sim.invariants import PROPERTIES
 from sim.invariants.registry import OF_LIVENESS, OF_LOGS, OF_OWN_WRITES, OPT_IN
 from sim.syntax import quantities
-from sim.syntax.base import BadKey, Context, collect_errors, nearest
+from sim.syntax.base import Context, collect_errors, nearest
+from sim.syntax.corrections import BadKey, OtherForm, WrongKey, suggest_value
 from sim.syntax.quantities import Syntax, describe
+from sim.syntax.vocabulary import find_meant
 from sim.trace.expectation import (
     DETAIL,
     PERCENTILES,
@@ -29,7 +31,7 @@ from sim.trace.expectation import (
 _OPERATOR = re.compile(r"\s*(==|!=|<=|>=|<|>)\s*(.*?)\s*")
 _LINE = re.compile(r"\s*([A-Za-z0-9_.-]+)\s*((?:==|!=|<=|>=|<|>).*)")
 _VIOLATION = re.escape(VIOLATION_PREFIX) + f"({'|'.join(PROPERTIES)})"
-
+_HIGHER_IS_BETTER = ("availability", "one_leader_share")
 
 SAFETY = "safety"
 """`expect: safety` requires only the protocol's own guarantees."""
@@ -62,7 +64,22 @@ def read_expect(written: object, context: Context) -> tuple[Condition, ...]:
     return tuple(parsed)
 
 
+def key_by_metric(written: object) -> object:
+    """Return a list of conditions, as `preconditions:` has them, as a mapping. Return all else unchanged."""
+    if not isinstance(written, tuple):
+        return written
+    lines = (_LINE.fullmatch(item) for item in written if isinstance(item, str))
+    by_metric = {line[1]: line[2] for line in lines if line}
+    return by_metric if len(by_metric) == len(written) else written
+
+
 def _read_preconditions(written: object, context: Context) -> tuple[Condition, ...]:
+    if isinstance(written, Mapping):  # as in `expect:`
+        lines = (
+            f"{each.name} {each.operator} {each.text.lstrip('<>=! ')}"
+            for each in read_expect(written, context)
+        )
+        raise OtherForm(written, tuple(lines))
     if not isinstance(written, tuple):
         raise ValueError(f"found {describe(written)}, expected a list such as [leader_changes >= 1]")
     parsed: list[Condition] = []
@@ -91,7 +108,13 @@ def _read_conditions(
     else:
         metric, percentile = read_figure(name, metrics)
         unit = metrics[metric].unit
+    if written is False or written in ("never", "no"):
+        raise suggest_value(f"found {describe(written)}", written, 0)
     for operator, value, text in _read_comparisons(written, unit):
+        is_extreme = value == 0 or (unit == "fraction" and value == 1)
+        if operator == "==" and not text.startswith("==") and unit != "count" and not is_extreme:
+            limit = f">= {text}" if metric in _HIGHER_IS_BETTER else f"< {text}"
+            raise suggest_value(f"found {text} without an operator", written, limit)
         yield Condition(metric, operator, value, text, line, percentile)
 
 
@@ -129,6 +152,8 @@ _UNITS: dict[MetricUnit, tuple[Callable[[object], float], str]] = {
 
 
 def _read_value(written: object, unit: MetricUnit) -> float:
+    if str(written) in ("0", "none"):  # results show "none" for 0
+        return 0.0
     read, example = _UNITS[unit]
     try:
         return read(written)
@@ -142,8 +167,7 @@ def _read_comparisons(written: object, unit: MetricUnit) -> list[tuple[str, floa
         match = _OPERATOR.fullmatch(written)
         if match:
             return [(match[1], _read_value(match[2], unit), written.strip())]
-        low, dots, high = written.partition("..")
-        written = (low.strip(), high.strip()) if dots else written
+        written = quantities.split_range(written) or written
     if not isinstance(written, tuple):
         return [("==", _read_value(written, unit), str(written))]
     with_operator = [isinstance(item, str) and _OPERATOR.fullmatch(item) is not None for item in written]
@@ -173,14 +197,26 @@ def read_figure(name: str, metrics: Mapping[str, MetricInfo]) -> tuple[str, str]
         raise ValueError(f"unknown percentile '{suffix}'; choose from {', '.join(PERCENTILES)}")
     if name in PROPERTIES:
         raise ValueError(f"'{name}' is a property; did you mean '{VIOLATION_PREFIX}{name}'?")
+    if meant := _guess_figure(name, metrics):
+        raise WrongKey(f"unknown metric '{name}'; did you mean '{meant}'?", meant)
     prefixed = name if name.startswith(DETAIL) else DETAIL + name
     candidates = sorted(known for known in metrics if known == prefixed or known.startswith(f"{prefixed}."))
     if 0 < len(candidates) <= 12:
         raise BadKey(f"unknown metric '{name}'; choose from {', '.join(candidates)}")
-    with_percentile = [
-        f"{known}.{percentile}" for known in metrics if percentile and not known.startswith(DETAIL)
-    ]
-    raise BadKey(f"unknown metric '{name}'{nearest(name, [*metrics, *with_percentile])}")
+    meant = find_meant(prefixed, metrics) if name == prefixed else ""
+    hint = f"did you mean '{meant}'?" if meant else "`leadersim show metrics` lists them"
+    raise BadKey(f"unknown metric '{name}'; {hint}")
+
+
+def _guess_figure(name: str, metrics: Mapping[str, MetricInfo]) -> str:
+    """Return the main metric that a name such as "p99_failover" means, with its percentile; "" if none."""
+    if name.startswith(DETAIL) or DETAIL + name in metrics:
+        return ""
+    words = re.split("[ ._-]", name)
+    statistics = [word for word in words if re.fullmatch(r"p\d+|median|mean|max", word)]
+    main = [known for known in metrics if not known.startswith(DETAIL)]
+    metric = find_meant("_".join(word for word in words if word not in statistics), main)
+    return metric and ".".join((metric, *statistics))
 
 
 def _check_watched(condition: Condition, context: Context) -> None:
@@ -226,11 +262,14 @@ def build_expect_schema(metrics: Mapping[str, MetricInfo]) -> dict[str, object]:
         "patternProperties": {f"^{_VIOLATION}$": condition, rf"\.({'|'.join(PERCENTILES)})$": condition},
         "additionalProperties": False,
     }
-    return {"anyOf": [{"const": SAFETY}, by_metric]}
+    return {"anyOf": [{"const": SAFETY}, by_metric, _PRECONDITIONS_SCHEMA]}
 
 
 _PRECONDITIONS_SCHEMA = {"type": "array", "items": {"type": "string", "pattern": _LINE.pattern}}
 Expect = Annotated[
     tuple[Condition, ...], Syntax(read_expect, dict)
 ]  # `json_schema` adds `build_expect_schema`
-Preconditions = Annotated[tuple[Condition, ...], Syntax(_read_preconditions, lambda: _PRECONDITIONS_SCHEMA)]
+Preconditions = Annotated[
+    tuple[Condition, ...],
+    Syntax(_read_preconditions, lambda: {"anyOf": [_PRECONDITIONS_SCHEMA, {"type": "object"}]}),
+]

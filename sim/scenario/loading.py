@@ -20,26 +20,25 @@ from sim.errors import Problem, ScenarioError, UserError
 from sim.interface import Argument
 from sim.scenario.common_settings import derives_timers, expand_path, translate_nodes
 from sim.scenario.components import find_protocol, list_keys
-from sim.scenario.expectations import parse_conditions
+from sim.scenario.expectations import key_by_metric, parse_conditions
 from sim.scenario.hardware import Clocks, Disk
 from sim.scenario.model import DEFAULT_NAME, NAME_MAX, Scenario
 from sim.syntax import yaml_document as documents
 from sim.syntax.base import (
-    BadKey,
     Context,
     Model,
     RefusedValue,
-    UnknownKey,
-    block_context,
     collect_errors,
-    find_synonyms,
-    get_reason,
     keys_of,
     nearest,
+    validate_arguments,
+    validate_document,
 )
+from sim.syntax.corrections import Mistake, WrongKey
 from sim.syntax.links import Network
-from sim.syntax.quantities import describe
+from sim.syntax.quantities import describe, split_range
 from sim.syntax.trust import Trust
+from sim.syntax.vocabulary import find_synonyms
 from sim.syntax.yaml_document import Document, Path, Place, parse_value
 from sim.trace.expectation import MetricInfo
 from sim.untrusted.file_kinds import FileKind, kind_of, mismatch
@@ -129,19 +128,24 @@ def validate(cls: type[M], context: Context, overrides: Sequence[str]) -> M:
                 _drop_timers(context)
         except ScenarioError as error:
             document.problems += error.problems
-    try:
-        model = cls.model_validate(document.values, context=context)
-    except ValidationError as error:
-        raise ScenarioError(_list_problems(error, document)) from None
+
+    def validate_values(values: object) -> M:
+        _expand_shorthand(document)  # a correction may have renamed a block
+        _check_top_level(document.values, keys_of(cls))
+        return cls.model_validate(values, context=context)
+
+    result = validate_document(context, validate_values)
+    if isinstance(result, list):
+        problems = [*document.problems, *(_place_mistake(mistake, document) for mistake in result)]
+        raise ScenarioError(list(dict.fromkeys(problems)))
     if document.problems:
         raise ScenarioError(document.problems)
-    return model
+    return result
 
 
 def check_block(key: str, document: Document, metrics: Mapping[str, MetricInfo]) -> None:
     """Validate a document as the value of one top-level key, or raise ScenarioError."""
-    with block_context(document, metrics) as context:
-        _build_validator(key).validate_python(document.values, context=context)
+    validate_arguments(document, metrics, _build_validator(key).validate_python)
 
 
 @cache
@@ -156,31 +160,50 @@ def _derive_name(source: str) -> str:
 
 
 def _expand_shorthand(document: Document) -> None:
-    """Expand the shorthand `protocol: raft` to `protocol: {name: raft}`, and likewise for the workload."""
+    """Expand `protocol: raft`, `workload: NAME` and a list in `expect:` to mappings, as overrides need."""
     for block in ("protocol", "workload"):
         if isinstance(name := document.values.get(block), str):
             document.values[block] = {"name": name}
+    if "expect" in document.values:
+        document.values["expect"] = key_by_metric(document.values["expect"])
 
 
-def _list_problems(error: ValidationError, document: Document) -> list[Problem]:
-    """Return the parser's problems, and the validation errors for values that it did not already reject."""
-    problems = dict.fromkeys(document.problems)
-    for detail in error.errors(include_url=False, include_input=False):
-        path, existing = _locate(detail["loc"], document.values)
-        if existing not in document.refused:
-            place, reason = document.place(path), get_reason(detail)
-            text = str(reason)
-            at_key = path != existing or isinstance(reason, BadKey)
-            # `nodes` is a top-level block too, but a number there is meant as the size of the cluster.
-            is_node_count = path == ("nodes",) and type(document.values["nodes"]) is int
-            is_misplaced = is_node_count or (len(path) == 1 and isinstance(reason, UnknownKey))
-            if is_misplaced and (nested := _find_nested_key(str(path[0]), document.values)):
-                text = f"{text.partition(';')[0]}; did you mean '{nested}'?"
-            line, column = (place.line, place.column) if at_key else (place.value_line, place.value_column)
-            dotted = ".".join(map(str, path))
-            is_refusal = isinstance(reason, RefusedValue)
-            problems[Problem(place.source or document.name, line, column, dotted, text, is_refusal)] = None
-    return list(problems)
+def _place_mistake(mistake: Mistake, document: Document) -> Problem:
+    """Return a mistake with its position in the file or on the command line."""
+    place = document.place(mistake.path)
+    line, column = (place.line, place.column) if mistake.is_at_key else (place.value_line, place.value_column)
+    is_in_text = bool(document.places) and not place.source
+    return Problem(
+        place.source or document.name,
+        line,
+        column,
+        ".".join(map(str, mistake.path)),
+        str(mistake.reason),
+        is_refusal=isinstance(mistake.reason, RefusedValue),
+        corrected_line=mistake.corrected_line if is_in_text else "",
+    )
+
+
+def _check_top_level(values: Mapping[str, object], known: Collection[str]) -> None:
+    """Reject the top-level keys that belong in a block, or on the command line."""
+    # `nodes` is a top-level block too, but a number there is meant as the size of the cluster.
+    blocks = set(known) - {"nodes"}
+    with collect_errors() as at:
+        for key, value in values.items():
+            is_node_count = key == "nodes" and type(value) is int
+            if (key in known and not is_node_count) or blocks.intersection(find_synonyms(key)):
+                continue
+            with at(key):
+                if key in ("seeds", "runs", "trials", "iterations", "repeat", "test_count"):
+                    count = value if type(value) is int else 20
+                    raise WrongKey(f"a scenario describes one run; remove this key, and pass --seeds {count}")
+                if key == "protocols":
+                    raise WrongKey(
+                        "a scenario has one `protocol`; remove this key, and pass several as in "
+                        "`leadersim compare FILE --protocol raft,lease`"
+                    )
+                if nested := _find_nested_key(key, values):
+                    raise WrongKey(f"this belongs in a block; did you mean '{nested}'?", *nested.split("."))
 
 
 def _find_nested_key(key: str, values: Mapping[str, object]) -> str:
@@ -197,23 +220,6 @@ def _find_nested_key(key: str, values: Mapping[str, object]) -> str:
         f"{block}.{name}" for name in (key, *find_synonyms(key)) for block in blocks if name in blocks[block]
     )
     return next(paths, "")
-
-
-def _locate(location: Sequence[str | int], value: object) -> tuple[Path, Path]:
-    """Return the path of a validation error, and the longest prefix of it that exists in the document.
-
-    pydantic adds the tags of union members to `location`. They are in angle brackets, and are skipped.
-    """
-    existing: Path = ()
-    for step in location:
-        if isinstance(step, str) and step.startswith("<"):
-            continue
-        parts = dict(enumerate(value)) if isinstance(value, tuple) else value
-        if not isinstance(parts, Mapping) or step not in parts:
-            return (*existing, step), existing
-        value = parts[step]
-        existing = (*existing, step)
-    return existing, existing
 
 
 # Overrides --------------------------------------------------------------------------------------
@@ -277,7 +283,7 @@ def _fits(field: Field[object], value: object) -> bool:
         return False
     # Raft's election_timeout is a range, and etcd's is a single duration.
     is_range: bool = field.metadata["unit"] == "duration_range"
-    return isinstance(value, tuple) == is_range
+    return (split_range(value) is not None) == is_range
 
 
 def _override(document: Document, argument: str) -> None:
@@ -388,6 +394,10 @@ def _replace_at(container: Any, path: Path, value: object) -> Any:
         )
     else:
         step = str(step)
+        if step == "for" and "restart_after" in parts:  # on a crash, the two are the same key
+            step = "restart_after"
+        elif step == "restart_after" and "for" in parts:
+            step = "for"
     with collect_errors() as at, at(step):
         parts = {**parts, step: _replace_at(parts.get(step), path[1:], value)}
     return tuple(parts.values()) if isinstance(container, tuple) else parts

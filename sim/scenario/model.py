@@ -19,6 +19,7 @@ from sim.scenario.hardware import Clocks, Disk, Nodes
 from sim.scenario.names import GivenNames, Machines
 from sim.scenario.notices import list_timer_notices, list_workload_notices
 from sim.syntax.base import SHARED, Context, Duration, Model, PositiveDuration, RateBound, validation_error
+from sim.syntax.corrections import WrongKey
 from sim.syntax.links import Network
 from sim.syntax.quantities import write_duration
 from sim.syntax.selectors import TriggerTargets
@@ -249,6 +250,13 @@ class Scenario(Model):
             )
         if value < VERSION:
             raise ValueError(f"found version {value}, expected {VERSION}")
+        return value
+
+    @field_validator("name", mode="before")
+    @classmethod
+    def _check_name(cls, value: object, info: ValidationInfo[Context]) -> object:
+        if isinstance(value, str) and " " in value and "title" not in info.context.document.values:
+            raise WrongKey("a name is words in lower case, joined by hyphens; did you mean 'title'?", "title")
         return value
 
     @field_validator("title")

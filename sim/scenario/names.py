@@ -6,7 +6,8 @@ from collections.abc import Mapping
 from typing import Annotated
 
 from sim.syntax import distributions
-from sim.syntax.base import Context, Names, UnknownKey, collect_errors
+from sim.syntax.base import Context, Names, collect_errors
+from sim.syntax.corrections import BadKey
 from sim.syntax.quantities import Syntax, describe
 from sim.syntax.selectors import DEFAULT_NAME, NAME, ROLES, WORDS, Nodes, describe_nodes, find_default_name
 
@@ -49,7 +50,7 @@ def _check_node(node: str, name: object, names: Names | None) -> None:
     if names is None or node in names.nodes:
         return
     hint = f"; write `{name}: {node}`" if name in names.nodes else ""
-    raise UnknownKey(f"unknown key '{node}', expected one of the nodes {describe_nodes(names)}{hint}")
+    raise BadKey(f"unknown key '{node}', expected one of the nodes {describe_nodes(names)}{hint}")
 
 
 def _check_name(name: object, node: str, given: Mapping[str, str], names: Names | None) -> None:

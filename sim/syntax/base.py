@@ -10,9 +10,9 @@ from __future__ import annotations
 import difflib
 import keyword
 import re
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
-from dataclasses import MISSING, Field, dataclass, field, fields
+from dataclasses import MISSING, Field, dataclass, field, fields, replace
 from functools import cache, partial
 from typing import Annotated, Any, Generic, NamedTuple, Self, TypeVar
 
@@ -32,13 +32,17 @@ from pydantic_core import CoreSchema, ErrorDetails, InitErrorDetails, PydanticCu
 from protocols.api import Group, ProtocolSpec
 from sim.errors import Problem, ScenarioError
 from sim.syntax import quantities
+from sim.syntax.corrections import BadKey, Corrector, Mistake, Reason, WrongKey
+from sim.syntax.corrections import ErrorAt as ErrorAt
 from sim.syntax.quantities import SHARED as SHARED
 from sim.syntax.quantities import describe
 from sim.syntax.trust import Trust
-from sim.syntax.yaml_document import Document, Path, of_mapping
+from sim.syntax.vocabulary import find_meant, find_synonyms
+from sim.syntax.yaml_document import Document, of_mapping
 from sim.trace.expectation import MetricInfo
 
 T = TypeVar("T")
+_VALIDATIONS_MAX = 10  # a correction can reveal the need for another
 
 Duration = Annotated[int, quantities.duration]
 PositiveDuration = Annotated[int, quantities.positive_duration]
@@ -114,8 +118,7 @@ class Model(BaseModel):
     @constructor
     def __init__(self, /, *args: object, **keys: object) -> None:
         document = read_arguments(type(self), args, keys)
-        with block_context(document, {}) as context:
-            self.__setstate__(self.model_validate(document.values, context=context).__getstate__())
+        self.__setstate__(validate_arguments(document, {}, self.model_validate).__getstate__())
 
     def _as_written(self) -> dict[str, Any]:
         """Return the mapping that this block was made from."""
@@ -163,15 +166,12 @@ def _reword_details(model: type[Model], error: ValidationError) -> list[ErrorAt]
 def _word_error(model: type[Model], detail: ErrorDetails) -> Reason:
     kind, location = detail["type"], detail["loc"]
     fields_by_key = keys_of(model)
-    if kind == _WORDED:
+    if kind in (_WORDED, "value_error"):
         return get_reason(detail)
-    if kind == "value_error":
-        return str(detail["ctx"]["error"])
     if kind == "missing":
         return "this key is missing"
     if kind == "extra_forbidden":
-        key = str(location[-1])
-        return UnknownKey(f"unknown key '{key}'{nearest(key, fields_by_key)}")
+        return reject_key(str(location[-1]), fields_by_key)
     if kind == "too_short":
         expected = f"at least {detail['ctx']['min_length']}"
     elif kind == "string_pattern_mismatch":
@@ -218,49 +218,54 @@ def read_arguments(
     return of_mapping(values, name)
 
 
-@contextmanager
-def block_context(document: Document, metrics: Mapping[str, MetricInfo]) -> Iterator[Context]:
-    """Yield the context for validating a constructor's arguments, and raise their errors as ScenarioError.
+def validate_document(context: Context, validate: Callable[[object], T]) -> T | list[Mistake]:
+    """Return `validate(values)` for the document of a context, or else all its mistakes.
+
+    The document is corrected and validated again for as long as some error knows what was meant.
+    """
+    corrector, errors = Corrector(context.document), list[ErrorAt]()
+    initial = replace(context, notices=[*context.notices], left_out=[*context.left_out])
+    for remaining in reversed(range(_VALIDATIONS_MAX)):
+        errors.clear()
+        with _collect_into(errors):
+            valid = validate(context.document.values)
+            return corrector.list_mistakes(()) or valid
+        if not remaining or not corrector.correct(errors):
+            break
+        for declared in fields(Context):  # forget what the validators have recorded
+            value = getattr(initial, declared.name)
+            setattr(context, declared.name, [*value] if isinstance(value, list) else value)
+    return corrector.list_mistakes(errors)
+
+
+def validate_arguments(
+    document: Document, metrics: Mapping[str, MetricInfo], validate: Callable[..., T]
+) -> T:
+    """Return `validate(values, context=...)` for the arguments of a constructor, or raise ScenarioError.
 
     The checks that depend on other blocks, such as those of node names, are left to the scenario.
     """
-    errors: list[ErrorAt] = []
-    with _collect_into(errors):
-        yield Context(document, Trust(None, True), metrics, is_start_known=False)
+    context = Context(document, Trust(None, True), metrics, is_start_known=False)
+    result = validate_document(context, partial(validate, context=context))
     problems = list(document.problems)
-    for path, reason in errors:
-        text = str(reason)
-        # The tags of `either` are in angle brackets, and are not keys of the file.
-        steps = [str(step) for step in path if not str(step).startswith("<")]
+    for mistake in result if isinstance(result, list) else ():
+        text, steps = str(mistake.reason), [str(step) for step in mistake.path]
         if len(steps) == 1:  # name the argument, not the key
             if keyword.iskeyword(steps[0]):
                 steps[0] += "_"
             text = re.sub(r"mean '(for|from)'", r"mean '\1_'", text)
         problems.append(Problem(document.name, 1, 1, ".".join(steps), text))
-    if problems:
+    if problems or isinstance(result, list):
         raise ScenarioError(problems)
+    return result
 
 
 # Errors -----------------------------------------------------------------------------------------
 
 
-class BadKey(ValueError):
-    """An error that is shown at a key of the file, and not at its value."""
-
-
-class UnknownKey(BadKey):
-    """A key that its mapping cannot have, although another block might."""
-
-
 class RefusedValue(ValueError):
     """A well-formed value that this protocol cannot have, although another protocol might."""
 
-
-Reason = str | ValueError
-"""Why a value is rejected: a message, or the exception that has it."""
-
-ErrorAt = tuple[Path, Reason]
-"""A reason, and the path of the value that it is about."""
 
 _WORDED = "scenario"  # the pydantic error type of messages that are already worded
 
@@ -271,7 +276,7 @@ def validation_error(errors: Iterable[tuple[Sequence[str | int], Reason]]) -> Va
         _WORDED,
         [
             InitErrorDetails(
-                type=PydanticCustomError(_WORDED, "{reason}", {"reason": reason}), loc=tuple(path), input=None
+                type=PydanticCustomError(_WORDED, "{error}", {"error": reason}), loc=tuple(path), input=None
             )
             for path, reason in errors
         ],
@@ -279,8 +284,8 @@ def validation_error(errors: Iterable[tuple[Sequence[str | int], Reason]]) -> Va
 
 
 def get_reason(detail: ErrorDetails) -> Reason:
-    """Return the reason that `validation_error` was given for an error, or else pydantic's message."""
-    reason: Reason = detail["ctx"]["reason"] if detail["type"] == _WORDED else detail["msg"]
+    """Return the reason that a validator gave for an error, or else pydantic's message."""
+    reason: Reason = detail["ctx"]["error"] if detail["type"] in (_WORDED, "value_error") else detail["msg"]
     return reason
 
 
@@ -316,38 +321,17 @@ def _collect_into(errors: list[ErrorAt], *path: str | int) -> Iterator[None]:
         errors.append((path, error))
 
 
-# Each key or word of the scenario format, and what other tools call it. Earlier entries take precedence.
-_SYNONYMS = {
-    "crash": ("kill", "sigkill", "die", "fail"),
-    "stop": ("shutdown", "terminate", "sigterm"),
-    "power_off": ("poweroff", "power", "halt"),
-    "reset_connections": ("reset", "rst", "reset_peer"),
-    "pause": ("suspend", "hang", "sigstop", "gc"),
-    "restart": ("reboot", "recover"),
-    "partition": ("split", "netsplit"),
-    "isolate": ("disconnect", "blackhole"),
-    "degrade": ("latency", "loss"),
-    "clock": ("skew", "drift"),
-    "at": ("time", "after"),
-    "for": ("duration", "length"),
-    "duration": ("time", "time_limit", "length"),
-    "faults": ("nemesis", "failures", "events"),
-    "expect": ("assert", "assertions", "checks"),
-    "protocol": ("algorithm",),
-    "start": ("start_time", "started_at", "begin"),
-    "names": ("node_names", "hostnames", "hosts", "aliases"),
-    "machines": ("colocated", "placement"),
-    "leader": ("primary", "master"),
-    "servers": ("members", "cluster_size"),
-    "nodes": ("members", "cluster_size", "servers", "replicas", "size", "node_count"),
-    "latency": ("delay",),
-    "loss": ("packet_loss", "drop"),
-}
+def reject_key(key: str, known: Collection[str], what: str = "key") -> BadKey:
+    """Return the error for a key that is not among `known`. It is a correction if the meaning is clear."""
+    problem = f"unknown {what} '{key}'"
+    if meant := find_meant(key, known):
+        return WrongKey(f"{problem}; did you mean '{meant}'?", meant)
+    return BadKey(problem + list_choices(known))
 
 
-def find_synonyms(word: str) -> list[str]:
-    """Return the keys and words of the scenario format that `word` is a synonym of, the likeliest first."""
-    return [name for name, guesses in _SYNONYMS.items() if word in guesses]
+def list_choices(known: Collection[str]) -> str:
+    """Return the end of an error message that lists the valid names, or "" if there are too many."""
+    return f"; choose from {', '.join(known)}" if 0 < len(known) <= 30 else ""
 
 
 def nearest(name: str, known: Iterable[str]) -> str:
@@ -364,7 +348,7 @@ def nearest(name: str, known: Iterable[str]) -> str:
     matches = matches or [known_name for known_name in names if known_name.startswith(f"{name}-")]
     if matches:
         return f"; did you mean '{matches[0]}'?"
-    return f"; choose from {', '.join(names)}" if 0 < len(names) <= 24 else ""
+    return list_choices(names)
 
 
 # Annotations ------------------------------------------------------------------------------------
@@ -415,7 +399,7 @@ def read_fields(
         for key, value in written.items():
             with at(key):
                 if key not in declared:
-                    raise UnknownKey(f"unknown key '{key}'{nearest(key, [*suggested, *others])}")
+                    raise reject_key(key, [*suggested, *others])
                 values[key] = read(declared[key], value)
         for name in list_required_fields(cls):
             with at(name):

@@ -1,8 +1,9 @@
-"""The syntax of distributions: `5ms`, `{uniform: [1ms, 5ms]}`, `{exponential: {mean: 5ms}}` and so on."""
+"""The syntax of distributions: `5ms`, `1ms..5ms`, `{exponential: {mean: 5ms}}` and so on."""
 
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Mapping
 from dataclasses import Field, fields
 from typing import Annotated
@@ -18,9 +19,18 @@ from sim.rng.distributions import (
     Uniform,
 )
 from sim.syntax import histograms, quantities
-from sim.syntax.base import BadKey, Context, collect_errors, list_required_fields, nearest, read_fields
+from sim.syntax.base import Context, collect_errors, list_required_fields, read_fields, reject_key
+from sim.syntax.corrections import Correction, OtherForm, suggest_value
 from sim.syntax.csv_tables import read_column
-from sim.syntax.quantities import Quantity, Syntax, build_mapping_schema, describe
+from sim.syntax.quantities import (
+    Quantity,
+    Syntax,
+    build_mapping_schema,
+    build_range_schemas,
+    describe,
+    split_range,
+)
+from sim.syntax.vocabulary import find_meant
 
 BY_FIELDS = {kind.__name__.lower(): kind for kind in (Normal, Lognormal, Exponential, Pareto)}
 """The distributions that are written as a mapping of their dataclass fields."""
@@ -37,11 +47,10 @@ def read(value: object, unit: Quantity[int], context: Context, default_metric: s
 
     `default_metric` is the histogram to take from a file that has several, unless the scenario names one.
     """
+    check_guessed_range(value)
     if not isinstance(value, Mapping):
-        try:
-            return Constant(unit(value))
-        except ValueError as error:
-            raise ValueError(f"{error}; or a distribution such as {{uniform: [...]}}") from None
+        return _read_constant(value, unit)
+    _check_guessed_mapping(value, context)
     if len(value) != 1:
         raise ValueError(f"found {len(value)} keys, expected one distribution: {', '.join(NAMES)}")
     ((name, content),) = value.items()
@@ -55,11 +64,45 @@ def read(value: object, unit: Quantity[int], context: Context, default_metric: s
                 raise ValueError("found a histogram, which only latencies and durations can have")
             return histograms.read(content, context, default_metric)
         if name not in NAMES:
-            raise BadKey(f"unknown distribution '{name}'{nearest(name, NAMES)}")
+            raise reject_key(name, NAMES, "distribution")
         return _read_by_fields(BY_FIELDS[name], content, unit)
 
 
+def _read_constant(value: object, unit: Quantity[int]) -> Distribution:
+    if ends := split_range(value):
+        raise OtherForm(value, {"uniform": ends})
+    try:
+        return Constant(unit(value))
+    except Correction:
+        raise
+    except ValueError as error:
+        raise ValueError(f"{error}; or a range or a distribution") from None
+
+
+def _check_guessed_mapping(value: Mapping[str, object], context: Context) -> None:
+    for name, kind in BY_FIELDS.items():
+        required = list_required_fields(kind)
+        if len(value) == 2 and {find_meant(key, required) for key in value} == set(required):
+            raise suggest_value("found no name of a distribution", value, {name: value})
+    if context.names and not value.keys().isdisjoint(context.names.nodes):
+        raise ValueError(
+            "found a value for each node, expected one for all; the links of some nodes are set as in "
+            "`network: {links: [{from: n1, to: all, latency: 50ms}]}`, and a fault needs an entry for each"
+        )
+
+
+def check_guessed_range(value: object) -> None:
+    """Reject `1-5ms` and `{min: 1ms, max: 5ms}`, and suggest the range that they mean."""
+    if isinstance(value, Mapping) and value.keys() == {"min", "max"}:
+        raise suggest_value("found min and max", value, f"{value['min']}..{value['max']}")
+    if isinstance(value, str) and (ends := re.fullmatch(r"([0-9.]+ ?[a-z%]*) ?- ?([0-9.]+ ?[a-z%]+)", value)):
+        raise suggest_value(f"found {describe(value)}", value, f"{ends[1]}..{ends[2]}")
+
+
 def _read_uniform(content: object, unit: Quantity[int]) -> Distribution:
+    check_guessed_range(content)
+    if isinstance(content, str) and (pair := split_range(content)):
+        raise OtherForm(content, pair)
     if not isinstance(content, tuple) or len(content) != 2:
         raise ValueError(f"found {describe(content)}, expected [low, high]")
     ends = []
@@ -76,7 +119,11 @@ def _read_uniform(content: object, unit: Quantity[int]) -> Distribution:
 def _read_by_fields(kind: type[Distribution], content: object, unit: Quantity[int]) -> Distribution:
     if not isinstance(content, Mapping):
         keys = ", ".join(field.name for field in fields(kind))
-        raise ValueError(f"found {describe(content)}, expected a mapping with {keys}")
+        problem = f"found {describe(content)}, expected a mapping with {keys}"
+        required, listed = list_required_fields(kind), content if isinstance(content, tuple) else (content,)
+        if kind in (Normal, Exponential) and len(listed) == len(required):  # the others have no usual order
+            raise suggest_value(problem, content, dict(zip(required, listed, strict=True)))
+        raise ValueError(problem)
 
     def read_field(field: Field[object], value: object) -> int | float:
         if field.type == "int":
@@ -143,13 +190,13 @@ OffsetDistribution = Annotated[Distribution, _make_syntax(quantities.signed_dura
 
 def build_schema(unit: Quantity[int]) -> dict[str, object]:
     """Return the JSON Schema of a distribution whose values are quantities of the kind `unit`."""
-    value = {"type": "string", "pattern": unit.pattern}
+    value = unit.build_value_schema()
     number = {"type": "number", "exclusiveMinimum": 0}
     text = {"type": "string", "minLength": 1}
-    pair = {"type": "array", "items": value, "minItems": 2, "maxItems": 2}
+    ranges = build_range_schemas(unit)
     file = build_mapping_schema({"file": text, "column": text, "unit": text}, ["file"])
     measured = "Measured values: a CSV file, relative to the scenario, with the unit in the header."
-    kinds: dict[str, dict[str, object]] = {"uniform": {**pair, "description": Uniform.__doc__}}
+    kinds: dict[str, dict[str, object]] = {"uniform": {"anyOf": ranges, "description": Uniform.__doc__}}
     for name, kind in BY_FIELDS.items():
         keys = {field.name: value if field.type == "int" else number for field in fields(kind)}
         kinds[name] = build_mapping_schema(keys, list_required_fields(kind), kind.__doc__)
@@ -158,5 +205,9 @@ def build_schema(unit: Quantity[int]) -> dict[str, object]:
         kinds["histogram"] = histograms.build_schema()
     constant = {**value, "description": f"a constant: {unit.expected}"}
     return {
-        "oneOf": [constant, *(build_mapping_schema({name: kind}, [name]) for name, kind in kinds.items())]
+        "oneOf": [
+            constant,
+            *ranges,
+            *(build_mapping_schema({name: kind}, [name]) for name, kind in kinds.items()),
+        ]
     }

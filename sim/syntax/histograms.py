@@ -14,7 +14,7 @@ from pathlib import Path
 from protocols.api import MS, SECOND
 from sim.rng.distributions import Histogram
 from sim.syntax import quantities
-from sim.syntax.base import Context, UnknownKey, collect_errors, nearest
+from sim.syntax.base import Context, collect_errors, nearest, reject_key
 from sim.syntax.csv_tables import read_data_file
 from sim.syntax.quantities import DURATION_MAX_NS, build_mapping_schema, describe, write_duration
 
@@ -42,7 +42,7 @@ def read(content: object, context: Context, default_metric: str = "") -> Histogr
         for key, value in options.items():
             with at(key):
                 if key not in KEYS:
-                    raise UnknownKey(f"unknown key '{key}'{nearest(key, KEYS)}")
+                    raise reject_key(key, KEYS)
                 if key in ("file", "metric") and not isinstance(value, str):
                     raise ValueError(f"found {describe(value)}, expected text")
                 if key == "metric" and "file" not in options:

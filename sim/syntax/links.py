@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from typing import Annotated, Any, NamedTuple
 
-from pydantic import Field
+from pydantic import Field, model_validator
 
 from sim.engine.network.spec import Loss
 from sim.rng.distributions import Distribution, Uniform
@@ -21,9 +22,10 @@ from sim.syntax.base import (
     nearest,
     validation_error,
 )
+from sim.syntax.corrections import WrongValue
 from sim.syntax.csv_tables import RoundTrips, read_round_trips
 from sim.syntax.distributions import DurationDistribution
-from sim.syntax.quantities import Syntax
+from sim.syntax.quantities import Syntax, duration, is_duration, write_duration
 from sim.syntax.selectors import FixedTargets, read_per_node
 
 
@@ -91,6 +93,14 @@ class LinkChanges(Model):
         None, alias="bandwidth", description="bandwidth of each link (default: unlimited)"
     )
 
+    @model_validator(mode="before")
+    @classmethod
+    def _check_guessed_latency(cls, written: object) -> object:
+        if isinstance(written, Mapping):
+            _check_round_trip(written)
+            _check_jitter(written)
+        return written
+
     def changes(self) -> dict[str, Any]:
         """Return the `LinkSpec` fields that this block sets, by name."""
         values = {name: getattr(self, name) for name in LinkChanges.model_fields}
@@ -100,6 +110,27 @@ class LinkChanges(Model):
         if self.latency is not None:  # an explicit latency replaces the regions' latency and jitter
             values["extra_latency"] = None
         return values
+
+
+def _check_round_trip(written: Mapping[str, object]) -> None:
+    if is_duration(written.get("rtt")) and "latency" not in written:
+        rest = dict(written)
+        one_way = write_duration(duration(rest.pop("rtt")) // 2)
+        text = f"found rtt, but a latency is one way; did you mean `latency: {one_way}`?"
+        raise WrongValue(text, written, {"latency": one_way, **rest})
+
+
+def _check_jitter(written: Mapping[str, object]) -> None:
+    """Reject a latency with a jitter, as in `jitter: 20ms` and netem's `100ms 20ms`."""
+    rest = dict(written)
+    mean, jitter = rest.pop("latency", None), rest.pop("jitter", None)
+    if isinstance(mean, str) and jitter is None:
+        mean, jitter, *_ = *re.split(r" ?(?:±|\+/?-) ?|(?<=s) ", mean, maxsplit=1), None
+    if is_duration(mean) and is_duration(jitter):
+        low_ns, high_ns = max(0, duration(mean) - duration(jitter)), duration(mean) + duration(jitter)
+        latency = f"{write_duration(low_ns)}..{write_duration(high_ns)}"
+        text = f"found a jitter, which is written as a range; did you mean `latency: {latency}`?"
+        raise WrongValue(text, written, {"latency": latency, **rest})
 
 
 class LinkOverride(LinkChanges):
@@ -192,3 +223,37 @@ class Network(LinkChanges):
     links: tuple[LinkOverride, ...] = Field(
         (), description="overrides for some links; the last one that applies wins"
     )
+
+    @model_validator(mode="before")
+    @classmethod
+    def _check_guessed_regions(cls, written: object) -> object:
+        """Reject `regions: {eu: [n1], us: [n2]}`, which may come with `latency: {eu-us: 40ms}`."""
+        if not isinstance(written, Mapping):
+            return written
+        rest = dict(written)
+        regions, latencies = rest.pop("regions", None), rest.get("latency")
+        if not isinstance(regions, Mapping) or {type(nodes) for nodes in regions.values()} != {tuple}:
+            return written
+        meant: dict[str, object] = {"place": {str(node): name for name in regions for node in regions[name]}}
+        if isinstance(latencies, Mapping) and (matrix := _guess_matrix(latencies, regions)):
+            meant["matrix"] = matrix
+            del rest["latency"]
+        text = (
+            "found lists of nodes in `regions`, expected the region of each node and the round-trip times "
+            "(twice the latencies), as in {place: {n1: eu, n2: us}, matrix: {eu: {us: 80ms}}}"
+        )
+        raise WrongValue(text, written, {"regions": meant, **rest})
+
+
+def _guess_matrix(
+    latencies: Mapping[str, object], regions: Mapping[str, object]
+) -> dict[str, dict[str, str]]:
+    """Return the round-trip times for latencies such as `{eu-us: 40ms}`, or {} if they have another form."""
+    matrix: dict[str, dict[str, str]] = {}
+    for pair, latency in latencies.items():
+        splits = ((pair[: dash.start()], pair[dash.end() :]) for dash in re.finditer("-", pair))
+        source, target = next(((a, b) for a, b in splits if a in regions and b in regions), ("", ""))
+        if not source or not is_duration(latency):
+            return {}
+        matrix.setdefault(source, {})[target] = write_duration(2 * duration(latency))
+    return matrix

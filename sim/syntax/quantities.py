@@ -18,6 +18,7 @@ from pydantic import GetCoreSchemaHandler, GetJsonSchemaHandler
 from pydantic_core import CoreSchema, core_schema
 
 from protocols.api import SECOND, Unit
+from sim.syntax.corrections import OtherForm
 
 NUMBER = r"(?:0|[1-9][0-9]{0,17})(?:\.[0-9]{1,18})?"
 """A decimal number without leading zeros and without an exponent, as a regular expression."""
@@ -48,7 +49,8 @@ RATE_ERRORS = {"ppb": 1, "ppm": 1000, "%": 10**7}
 SHARED = "x-shared"
 """A temporary key in the JSON Schema. Its value, [name, schema], is later moved to `$defs`."""
 
-_QUANTITY = re.compile(rf"([+-]?)({NUMBER})(\D*)")
+_QUANTITY = re.compile(rf"([+-]?)({NUMBER}) ?(\D*)")
+_RANGE_SEPARATOR = r" ?\.\. ?| to "
 T = TypeVar("T")
 
 
@@ -112,14 +114,21 @@ class Quantity(Syntax, Generic[T]):
         self.minimum, self.maximum, self._out_of_range = minimum, maximum, out_of_range
         sign = "[+-]?" if minimum < 0 else ""
         # The JSON Schema uses this pattern, so that editors reject the same syntax as the loader.
-        self.pattern = f"^{sign}{NUMBER}(?:{'|'.join(map(re.escape, units))})$"
+        self.pattern = f"^{sign}{NUMBER} ?(?:{'|'.join(map(re.escape, units))})$"
 
     def schema(self) -> dict[str, object]:
         """Return the JSON Schema of the quantity."""
-        return {"type": "string", "pattern": self.pattern, "description": self.expected}
+        return {**self.build_value_schema(), "description": self.expected}
+
+    def build_value_schema(self) -> dict[str, object]:
+        """Return the JSON Schema without a description."""
+        text: dict[str, object] = {"type": "string", "pattern": self.pattern}
+        return {"anyOf": [text, {"const": 0}]} if self.minimum <= 0 else text
 
     def __call__(self, value: object) -> T:
         """Parse a value from a scenario file."""
+        if type(value) in (int, float) and value == 0 and self.minimum <= 0:  # it is the same in every unit
+            raise OtherForm(value, "0" + next(unit for unit in ("s", "%", *self.units) if unit in self.units))
         numerator, denominator = self._read_ratio(value)
         if self._make is _WHOLE and numerator % denominator:
             unit = next(unit for unit, size in self.units.items() if size == self._per)
@@ -160,7 +169,7 @@ class _Duration(Quantity[int]):
     def __init__(self, name: str, expected: str, minimum: int, out_of_range: str) -> None:
         super().__init__(name, DURATIONS, _WHOLE, expected, minimum, DURATION_MAX_NS, out_of_range)
         unit = f"(?:{'|'.join(_READ_DURATIONS)})"
-        unsigned = f"{NUMBER}{unit}(?:{self._LATER_NUMBER}{unit}){{0,8}}"
+        unsigned = f"{NUMBER} ?{unit}(?:{self._LATER_NUMBER}{unit}){{0,8}}"
         self.pattern = f"^[+-]?{unsigned}$" if minimum < 0 else f"^{unsigned}$"
         self._syntax = re.compile(f"([+-]?)({unsigned})")
 
@@ -172,7 +181,7 @@ class _Duration(Quantity[int]):
         self._check_sign(sign, value)
         total = sum(
             int(sign + whole + decimals.ljust(self._DECIMALS_MAX, "0")) * _READ_DURATIONS[unit]
-            for whole, decimals, unit in self._PART.findall(parts)
+            for whole, decimals, unit in self._PART.findall(parts.replace(" ", ""))
         )
         return total, 10**self._DECIMALS_MAX
 
@@ -269,6 +278,30 @@ def ratio(value: object) -> float:
     if isinstance(value, int | float) and not isinstance(value, bool) and 0 <= value <= 10**12:
         return float(value)
     return _percentage(value)
+
+
+def split_range(value: object) -> tuple[object, object] | None:
+    """Return the ends of a range in any of its forms, without parsing them, or None if it is not a range.
+
+    >>> split_range("1ms..5ms"), split_range("150 to 300 ms"), split_range({"uniform": ("1s", "2s")})
+    (('1ms', '5ms'), ('150ms', '300 ms'), ('1s', '2s'))
+    """
+    if isinstance(value, Mapping) and len(value) == 1:
+        value = value.get("uniform")
+    if isinstance(value, tuple) and len(value) == 2:
+        return value
+    if not isinstance(value, str) or len(ends := re.split(_RANGE_SEPARATOR, value)) != 2:
+        return None
+    low, high = (end.strip() for end in ends)
+    if re.fullmatch(f"[+-]?{NUMBER}", low) and (with_unit := _QUANTITY.fullmatch(high)):
+        low += with_unit[3]
+    return low, high
+
+
+def build_range_schemas(quantity: Quantity[int]) -> list[dict[str, object]]:
+    """Return the JSON Schemas of a range as a list and as text."""
+    pair = {"type": "array", "items": quantity.build_value_schema(), "minItems": 2, "maxItems": 2}
+    return [pair, {"type": "string", "pattern": f"^[+-]?[0-9].*(?:{_RANGE_SEPARATOR})"}]
 
 
 def is_duration(value: object) -> bool:

@@ -13,7 +13,9 @@ from itertools import chain
 from typing import TYPE_CHECKING, Annotated, TypeVar
 
 from sim.syntax.base import Context, Names, collect_errors, nearest
+from sim.syntax.corrections import WrongValue
 from sim.syntax.quantities import Syntax, describe
+from sim.syntax.vocabulary import find_meant
 
 if TYPE_CHECKING:
     from protocols.api import Group
@@ -32,7 +34,8 @@ _REGION = "region "
 class Selector:
     """The union of the nodes that its parts select.
 
-    A part is a key of `WORDS`, one of `ROLES`, a region as in "region eu", or the default name of a node.
+    A part is a key of `WORDS`, one of `ROLES`, a region as in "region eu", the default name of a node, or a
+    range of those as in "n1..n3".
     """
 
     parts: tuple[str, ...]
@@ -174,11 +177,14 @@ def resolve(selector: Selector, context: SelectorContext) -> Nodes:
 
 
 def _resolve_fixed(part: str, group: Group, regions: Mapping[str, str]) -> Nodes:
-    """Return the nodes of a role, of a region, of a node's name, or of `all`."""
+    """Return the nodes of a role, of a region, of a range, of a node's name, or of `all`."""
     if part in ROLES:
         return tuple(getattr(group, part))
     if part.startswith(_REGION):
         return tuple(node for node, region in regions.items() if _REGION + region == part)
+    if match := _RANGE.fullmatch(part):
+        prefix, first, last = match.groups()
+        return tuple(f"{prefix}{number}" for number in range(int(first), int(last) + 1))
     return (*group.contenders, *group.servers) if part == "all" else (part,)
 
 
@@ -237,6 +243,7 @@ DEFAULT_NAME = re.compile(r"[a-z]{1,8}[1-9][0-9]{0,3}")
 """The name that a node has by its role, such as n1."""
 NAME = re.compile(r"[A-Za-z][A-Za-z0-9]*(?:[._-][A-Za-z0-9]+)*")
 """Any name of a node, including those from `names:`."""
+_RANGE = re.compile(r"([a-z]{1,8})([1-9][0-9]{0,3})\.\.\1([1-9][0-9]{0,3})")
 
 
 def parse(value: object, names: Names | None, words: Iterable[str] = tuple(WORDS)) -> Selector:
@@ -263,6 +270,11 @@ def _parse_part(value: object, names: Names | None, words: tuple[str, ...]) -> s
             raise ValueError(f"found '{text}', but this scenario has none (clients come with a workload)")
     elif text.startswith(_REGION):
         _check_region(text.removeprefix(_REGION), names)
+    elif match := _RANGE.fullmatch(text):
+        prefix, first, last = match.groups()
+        find_default_name(prefix + last, names)
+        if int(first) > int(last):
+            raise ValueError(f"found '{text}', expected the lower number first")
     elif text not in words:
         return find_default_name(text, names, words)
     return text
@@ -288,8 +300,19 @@ def find_default_name(name: str, names: Names | None, words: tuple[str, ...] = (
             is_peer_to_peer = names.group.servers == names.group.contenders
             hint = "; `service leader` suits every protocol" if is_peer_to_peer and name[0] == "s" else ""
             raise ValueError(f"found '{name}', expected one of the nodes {nodes}{hint}")
-    near = nearest(name, (*words, *ROLES, *known)) or "; expected a name such as n1, or words such as leader"
-    raise ValueError(f"found '{name}', which names no node{near}")
+    raise _reject_name(name, (*words, *known))
+
+
+def _reject_name(name: str, known: tuple[str, ...]) -> ValueError:
+    problem = f"found '{name}', which names no node"
+    if meant := find_meant(name, (*known, *ROLES)):
+        return WrongValue(f"{problem}; did you mean '{meant}'?", name, meant)
+    examples = [
+        "n1",
+        *(word for word in ("leader", "a follower", "others", "all") if word in known),
+        "servers",
+    ]
+    return ValueError(f"{problem}; expected a name or a word, such as {', '.join(examples)}")
 
 
 def describe_nodes(names: Names) -> str:
@@ -301,7 +324,7 @@ def describe_nodes(names: Names) -> str:
 def _rank_part(part: str) -> int:
     if part == "all":
         return 1
-    return 2 if part in ROLES or part.startswith(_REGION) else 3
+    return 2 if part in ROLES or part.startswith(_REGION) or _RANGE.fullmatch(part) else 3
 
 
 def read_per_node(
@@ -329,9 +352,25 @@ class SelectorSyntax(Syntax):
     """Annotation metadata for a selector that may use only the given words. `name` is as in `Syntax`."""
 
     def __init__(self, name: str, words: tuple[str, ...]) -> None:
-        super().__init__(
-            lambda value, context: parse(value, context.names, words), lambda: _build_schema(words), name
-        )
+        def read(value: object, context: Context) -> Selector:
+            values = context.document.values
+            # A wrong `protocol:` hides how many nodes there are, but not that a word names none.
+            if context.names is None and "protocol" in values and "names" not in values:
+                _check_word(value, words)
+            return parse(value, context.names, words)
+
+        super().__init__(read, lambda: _build_schema(words), name)
+
+
+def _check_word(value: object, words: tuple[str, ...]) -> None:
+    """Reject a name that is neither a word, a role nor the default name of any node."""
+    if isinstance(value, tuple):
+        with collect_errors() as at:
+            for index, item in enumerate(value):
+                with at(index):
+                    _check_word(item, words)
+    elif isinstance(value, str) and value.isalpha() and value not in (*words, *ROLES):
+        raise _reject_name(value, words)
 
 
 Targets = Annotated[Selector, SelectorSyntax("nodes", tuple(WORDS))]
@@ -348,7 +387,7 @@ def _build_schema(words: tuple[str, ...]) -> dict[str, object]:
     """Return the JSON Schema of a selector or a list of selectors."""
     single = [
         {"enum": [*words, *ROLES]},
-        {"type": "string", "pattern": f"^(?:{NAME.pattern}|region .+)$"},
+        {"type": "string", "pattern": f"^(?:{NAME.pattern}|{_RANGE.pattern}|region .+)$"},
     ]
     several = {"type": "array", "minItems": 1, "items": {"anyOf": single}}
     return {

@@ -127,7 +127,10 @@ def _build_start_schema() -> dict[str, object]:
 
 def _build_time_schema() -> dict[str, object]:
     description = "a duration since the start such as 20s, or a time of day such as 14:00:20"
-    return {"type": "string", "pattern": f"^{TIME_PATTERN}$", "description": description}
+    return {
+        "anyOf": [{"type": "string", "pattern": f"^{TIME_PATTERN}$"}, {"const": 0}],
+        "description": description,
+    }
 
 
 Start = Annotated[int, Syntax(_read_start, _build_start_schema, "timeOfDay")]

@@ -32,6 +32,8 @@ _UNPRINTABLE = re.compile(
     "[^\t\n\r\x20-\x7e\x85\xa0-\u2029\u202f-\u2065\u206a-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]"
 )
 _LINE_BREAK = re.compile("\r\n|[\n\r\x85\u2028\u2029]")
+_UNQUOTED_CONDITION = re.compile(r"(?:(?<=[:, ] )|(?<=\[))>=? ?[0-9][0-9.]*(?: ?[a-zA-Z%/][\w/.]*)?")
+_REPAIRS_MAX = 10
 _TOO_DEEP = f"found nesting deeper than the limit of {DEPTH_MAX}"
 
 
@@ -105,11 +107,23 @@ def parse_value(text: str, document: Document, path: Path = ()) -> object:
     match = _UNPRINTABLE.search(text, 1 if text.startswith("\ufeff") else 0)
     if match:
         raise _make_error(document.name, text[: match.start()], _describe_character(match), dotted)
+    earlier = len(document.problems)
     try:
         return _Builder(document, yaml.parse(text, Loader=_Loader)).build(path)
     except yaml.MarkedYAMLError as error:
         problem = _describe_syntax_error(error, text, document.name, dotted)
-        raise ScenarioError([*document.problems, problem]) from None
+    lines = _LINE_BREAK.split(text)
+    line = lines[problem.line - 1]
+    unquoted = _UNQUOTED_CONDITION.search(line)
+    if unquoted is None or earlier >= _REPAIRS_MAX:
+        raise ScenarioError([*document.problems, problem])
+    # Parse again with the quotes, so that the other mistakes are reported too.
+    message = f'YAML needs quotes around a leading >; write "{unquoted[0]}"'
+    document.problems[earlier:] = [
+        Problem(document.name, problem.line, unquoted.start() + 1, dotted, message)
+    ]
+    lines[problem.line - 1] = _UNQUOTED_CONDITION.sub(r'"\g<0>"', line, count=1)
+    return parse_value("\n".join(lines), document, path)
 
 
 def _describe_character(match: re.Match[str]) -> str:
@@ -254,6 +268,22 @@ def to_yaml(values: Mapping[str, object]) -> str:
     return yaml.dump(
         values, Dumper=_Dumper, sort_keys=False, allow_unicode=True, width=100, default_flow_style=None
     )
+
+
+def to_flow_style(value: object) -> str:
+    """Return a value as one line of YAML, with quotes only where they are needed."""
+    try:
+        text = yaml.dump(
+            [value],
+            Dumper=_Dumper,
+            sort_keys=False,
+            allow_unicode=True,
+            width=SIZE_MAX,
+            default_flow_style=True,
+        )
+    except yaml.YAMLError:  # a mapping from Python may hold any object
+        return repr(value)
+    return text.strip()[1:-1]
 
 
 # Events -----------------------------------------------------------------------------------------

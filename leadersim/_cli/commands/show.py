@@ -236,7 +236,7 @@ def _search(words: Sequence[str], verbose: bool, as_json: bool) -> None:
             does not repeat the words, which may be a log line with a secret.
     """
     from protocols.registry import no_model
-    from sim.syntax.base import find_synonyms
+    from sim.syntax.vocabulary import find_synonyms
 
     if len(" ".join(words)) > SEARCH_LENGTH_MAX:
         raise UserError(f"nothing matches; {LISTS_HINT}")
@@ -464,7 +464,7 @@ def _faults() -> list[Item]:
     items, common = [], keys_of(Fault)
     for name, fault in FAULTS.items():
         keys = {key: info for key, info in keys_of(fault).items() if key not in common}
-        if not fault.why_no_duration():
+        if not fault.why_no_duration() and "restart_after" not in keys:
             keys["for"] = keys_of(fault)["for"]
         required = "".join(f", {key}: ..." for key, info in keys.items() if info.is_required())
         summary, _, more = cleandoc(fault.__doc__ or fault.noun).partition("\n\n")

@@ -1,0 +1,92 @@
+"""What other tools call the keys and words of a scenario. These names get a hint, and are never accepted."""
+
+from __future__ import annotations
+
+import difflib
+import re
+from collections.abc import Collection
+
+# Each key or word of the scenario format, and the guesses that mean it. Earlier entries take precedence.
+_SYNONYMS = {
+    # Faults
+    "crash": "kill sigkill die fail pod_kill pod_failure container_kill",
+    "stop": "shutdown terminate sigterm",
+    "power_off": "poweroff power halt",
+    "reset_connections": "reset rst reset_peer",
+    "pause": "suspend hang sigstop gc gc_pause hammer_time",
+    "restart": "reboot recover",
+    "partition": "split netsplit network_partition",
+    "isolate": "disconnect blackhole",
+    "transfer": "move_leader transfer_leadership",
+    "degrade": "latency delay network_delay loss packet_loss drop duplicate reorder bandwidth network netem",
+    "clock": "skew drift clock_skew clock_drift clock_jump clock_offset time_offset",
+    "at": "time after start start_at",
+    "restart_after": "duration length down_for downtime recover_after restart_delay",
+    "for": "duration length heal_after resume_after recover_after restart_after",
+    "every": "interval period",
+    "until": "end to heal_at restart_at resume_at",
+    "of": "node nodes target targets selector on groups",
+    "step": "offset skew jump",
+    "rate": "drift",
+    # Blocks
+    "schema": "version",
+    "duration": "time time_limit length",
+    "faults": "nemesis failures events chaos",
+    "expect": "assert assertions checks expectations",
+    "protocol": "algorithm",
+    "start": "start_time started_at begin",
+    "names": "node_names hostnames hosts aliases",
+    "machines": "colocated placement",
+    # Settings
+    "servers": "members cluster_size ensemble ensemble_size database db zk",
+    "nodes": "members cluster_size servers replicas size node_count candidates contenders",
+    "ttl": "lease lease_duration lease_ttl lease_time",
+    "timeout": "ttl election_timeout session_timeout lease_duration",
+    "heartbeat_interval": "heartbeat",
+    "renew_interval": "renew renewal renew_every heartbeat heartbeat_interval",
+    "interval": "every period",
+    "fenced": "fencing fence fencing_token fencing_tokens",
+    "latency": "delay network_delay network_latency",
+    "loss": "packet_loss drop drop_rate loss_rate",
+    "bandwidth": "rate",
+    "drift": "clock_drift",
+    "offset": "skew clock_skew clock_offset",
+    "sd": "stddev std stdev sigma jitter",
+    "minimum": "min",
+    "median": "p50",
+    # Selectors
+    "leader": "primary primaries master the_leader",
+    "a follower": "follower random_follower replica standby",
+    "a contender": "contender random any one random_node",
+    "a server": "server",
+    "a client": "client",
+    "others": "rest the_others the_other_nodes",
+    "all": "everyone all_nodes",
+    # Metrics
+    "split_brain_time": "split_brain",
+    "failover_time": "failover recovery_time",
+    "leader_changes": "elections failovers",
+    "availability": "uptime",
+    "lost_writes": "data_loss",
+}
+_TYPO_SIMILARITY = 0.75
+"""Less similar words are different words, such as `every` and `retry`."""
+
+
+def find_synonyms(word: str) -> list[str]:
+    """Return the keys and words of the scenario format that `word` is a synonym of, the likeliest first."""
+    return [name for name, guesses in _SYNONYMS.items() if word in guesses.split()]
+
+
+def find_meant(word: str, known: Collection[str]) -> str:
+    """Return the one of `known` that a word means, or else that it misspells; "" if there is none.
+
+    >>> find_meant("pod-kill", ["crash"]), find_meant("puase", ["pause"]), find_meant("every", ["retry"])
+    ('crash', 'pause', '')
+    """
+    plain = re.sub(r"[- ]|(?<=[a-z])(?=[A-Z])", "_", word).lower()
+    synonyms = find_synonyms(plain)
+    matches = [name for name in (word, plain, *synonyms, f"{plain}s") if name in known]
+    if not matches and not synonyms:  # a word that has a meaning is not a typo
+        matches = difflib.get_close_matches(plain, known, n=1, cutoff=_TYPO_SIMILARITY)
+    return matches[0] if matches else ""
