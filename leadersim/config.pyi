@@ -15,61 +15,69 @@ from sim.faults.triggers import Trigger as _Trigger
 
 __all__ = ["Clocks", "Disk", "Expect", "Initial", "Liveness", "MustTolerate", "Network", "Nodes", "Trigger", "Bully", "ConsulCluster", "ConsulLock", "Etcd", "EtcdCluster", "EtcdNaiveBlindPut", "EtcdNaiveKeyPerNode", "HashicorpRaft", "Kubernetes", "Lease", "LockServer", "NomadCluster", "Patroni", "Raft", "RedisSentinel", "Redlock", "Ring", "Shedlock", "VaultCluster", "ZkCreateWatch", "ZkNaiveCreate", "Zookeeper", "ZookeeperEnsemble", "ExternalStore", "DatabasePrimary", "JobScheduler", "DistributedLock", "ConfigUpdates", "RateLimiter"]
 
-_rateErrors_uniform = TypedDict('_rateErrors_uniform', {'uniform': Sequence[str]})
-_rateErrors_normal_normal = TypedDict('_rateErrors_normal_normal', {'mean': str, 'sd': str, 'minimum': NotRequired[str]})
+_duration: TypeAlias = str | Literal[0]
+_Raft_election_timeout_uniform = TypedDict('_Raft_election_timeout_uniform', {'uniform': Sequence[_duration] | str})
+_DistributedLock_hold_uniform = TypedDict('_DistributedLock_hold_uniform', {'uniform': Sequence[_duration] | str})
+_rateError: TypeAlias = str | Literal[0]
+_rateErrors_uniform = TypedDict('_rateErrors_uniform', {'uniform': Sequence[_rateError] | str})
+_rateErrors_normal_normal = TypedDict('_rateErrors_normal_normal', {'mean': _rateError, 'sd': _rateError, 'minimum': NotRequired[_rateError]})
 _rateErrors_normal = TypedDict('_rateErrors_normal', {'normal': _rateErrors_normal_normal})
-_rateErrors_lognormal_lognormal = TypedDict('_rateErrors_lognormal_lognormal', {'median': str, 'p99': str})
+_rateErrors_lognormal_lognormal = TypedDict('_rateErrors_lognormal_lognormal', {'median': _rateError, 'p99': _rateError})
 _rateErrors_lognormal = TypedDict('_rateErrors_lognormal', {'lognormal': _rateErrors_lognormal_lognormal})
-_rateErrors_exponential_exponential = TypedDict('_rateErrors_exponential_exponential', {'mean': str, 'minimum': NotRequired[str]})
+_rateErrors_exponential_exponential = TypedDict('_rateErrors_exponential_exponential', {'mean': _rateError, 'minimum': NotRequired[_rateError]})
 _rateErrors_exponential = TypedDict('_rateErrors_exponential', {'exponential': _rateErrors_exponential_exponential})
-_rateErrors_pareto_pareto = TypedDict('_rateErrors_pareto_pareto', {'minimum': str, 'alpha': float})
+_rateErrors_pareto_pareto = TypedDict('_rateErrors_pareto_pareto', {'minimum': _rateError, 'alpha': float})
 _rateErrors_pareto = TypedDict('_rateErrors_pareto', {'pareto': _rateErrors_pareto_pareto})
 _rateErrors_empirical_empirical = TypedDict('_rateErrors_empirical_empirical', {'file': str, 'column': NotRequired[str], 'unit': NotRequired[str]})
 _rateErrors_empirical = TypedDict('_rateErrors_empirical', {'empirical': str | _rateErrors_empirical_empirical})
-_rateErrors: TypeAlias = str | _rateErrors_uniform | _rateErrors_normal | _rateErrors_lognormal | _rateErrors_exponential | _rateErrors_pareto | _rateErrors_empirical
-_offsets_uniform = TypedDict('_offsets_uniform', {'uniform': Sequence[str]})
-_offsets_normal_normal = TypedDict('_offsets_normal_normal', {'mean': str, 'sd': str, 'minimum': NotRequired[str]})
+_rateErrors: TypeAlias = _rateError | Sequence[_rateError] | str | _rateErrors_uniform | _rateErrors_normal | _rateErrors_lognormal | _rateErrors_exponential | _rateErrors_pareto | _rateErrors_empirical
+_signedDuration: TypeAlias = str | Literal[0]
+_offsets_uniform = TypedDict('_offsets_uniform', {'uniform': Sequence[_signedDuration] | str})
+_offsets_normal_normal = TypedDict('_offsets_normal_normal', {'mean': _signedDuration, 'sd': _signedDuration, 'minimum': NotRequired[_signedDuration]})
 _offsets_normal = TypedDict('_offsets_normal', {'normal': _offsets_normal_normal})
-_offsets_lognormal_lognormal = TypedDict('_offsets_lognormal_lognormal', {'median': str, 'p99': str})
+_offsets_lognormal_lognormal = TypedDict('_offsets_lognormal_lognormal', {'median': _signedDuration, 'p99': _signedDuration})
 _offsets_lognormal = TypedDict('_offsets_lognormal', {'lognormal': _offsets_lognormal_lognormal})
-_offsets_exponential_exponential = TypedDict('_offsets_exponential_exponential', {'mean': str, 'minimum': NotRequired[str]})
+_offsets_exponential_exponential = TypedDict('_offsets_exponential_exponential', {'mean': _signedDuration, 'minimum': NotRequired[_signedDuration]})
 _offsets_exponential = TypedDict('_offsets_exponential', {'exponential': _offsets_exponential_exponential})
-_offsets_pareto_pareto = TypedDict('_offsets_pareto_pareto', {'minimum': str, 'alpha': float})
+_offsets_pareto_pareto = TypedDict('_offsets_pareto_pareto', {'minimum': _signedDuration, 'alpha': float})
 _offsets_pareto = TypedDict('_offsets_pareto', {'pareto': _offsets_pareto_pareto})
 _offsets_empirical_empirical = TypedDict('_offsets_empirical_empirical', {'file': str, 'column': NotRequired[str], 'unit': NotRequired[str]})
 _offsets_empirical = TypedDict('_offsets_empirical', {'empirical': str | _offsets_empirical_empirical})
-_offsets: TypeAlias = str | _offsets_uniform | _offsets_normal | _offsets_lognormal | _offsets_exponential | _offsets_pareto | _offsets_empirical
-_RandomWalk = TypedDict('_RandomWalk', {'step': str, 'every': str, 'limit': str})
-_Piece = TypedDict('_Piece', {'at': str, 'rate': str})
+_offsets: TypeAlias = _signedDuration | Sequence[_signedDuration] | str | _offsets_uniform | _offsets_normal | _offsets_lognormal | _offsets_exponential | _offsets_pareto | _offsets_empirical
+_rateBound: TypeAlias = str | Literal[0]
+_RandomWalk = TypedDict('_RandomWalk', {'step': _rateBound, 'every': str, 'limit': _rateBound})
+_Piece = TypedDict('_Piece', {'at': _duration, 'rate': _rateError})
 _DriftModel = TypedDict('_DriftModel', {'random_walk': NotRequired[_RandomWalk], 'piecewise': NotRequired[Sequence[_Piece]]})
-_Ntp = TypedDict('_Ntp', {'every': str, 'mode': NotRequired[Literal['slew', 'step']], 'slew_rate': NotRequired[str], 'error': NotRequired[_offsets]})
-_durations_uniform = TypedDict('_durations_uniform', {'uniform': Sequence[str]})
-_durations_normal_normal = TypedDict('_durations_normal_normal', {'mean': str, 'sd': str, 'minimum': NotRequired[str]})
+_Ntp = TypedDict('_Ntp', {'every': str, 'mode': NotRequired[Literal['slew', 'step']], 'slew_rate': NotRequired[_rateBound], 'error': NotRequired[_offsets]})
+_durations_uniform = TypedDict('_durations_uniform', {'uniform': Sequence[_duration] | str})
+_durations_normal_normal = TypedDict('_durations_normal_normal', {'mean': _duration, 'sd': _duration, 'minimum': NotRequired[_duration]})
 _durations_normal = TypedDict('_durations_normal', {'normal': _durations_normal_normal})
-_durations_lognormal_lognormal = TypedDict('_durations_lognormal_lognormal', {'median': str, 'p99': str})
+_durations_lognormal_lognormal = TypedDict('_durations_lognormal_lognormal', {'median': _duration, 'p99': _duration})
 _durations_lognormal = TypedDict('_durations_lognormal', {'lognormal': _durations_lognormal_lognormal})
-_durations_exponential_exponential = TypedDict('_durations_exponential_exponential', {'mean': str, 'minimum': NotRequired[str]})
+_durations_exponential_exponential = TypedDict('_durations_exponential_exponential', {'mean': _duration, 'minimum': NotRequired[_duration]})
 _durations_exponential = TypedDict('_durations_exponential', {'exponential': _durations_exponential_exponential})
-_durations_pareto_pareto = TypedDict('_durations_pareto_pareto', {'minimum': str, 'alpha': float})
+_durations_pareto_pareto = TypedDict('_durations_pareto_pareto', {'minimum': _duration, 'alpha': float})
 _durations_pareto = TypedDict('_durations_pareto', {'pareto': _durations_pareto_pareto})
 _durations_empirical_empirical = TypedDict('_durations_empirical_empirical', {'file': str, 'column': NotRequired[str], 'unit': NotRequired[str]})
 _durations_empirical = TypedDict('_durations_empirical', {'empirical': str | _durations_empirical_empirical})
 _durations_histogram_histogram = TypedDict('_durations_histogram_histogram', {'file': NotRequired[str], 'metric': NotRequired[str], 'buckets': NotRequired[Mapping[str, Any]], 'maximum': NotRequired[str]})
 _durations_histogram = TypedDict('_durations_histogram', {'histogram': str | _durations_histogram_histogram})
-_durations: TypeAlias = str | _durations_uniform | _durations_normal | _durations_lognormal | _durations_exponential | _durations_pareto | _durations_empirical | _durations_histogram
+_durations: TypeAlias = _duration | Sequence[_duration] | str | _durations_uniform | _durations_normal | _durations_lognormal | _durations_exponential | _durations_pareto | _durations_empirical | _durations_histogram
+_fraction: TypeAlias = str | Literal[0]
 _Stalls = TypedDict('_Stalls', {'every': _durations, 'length': _durations})
+_time: TypeAlias = str | Literal[0]
 _triggerNodes: TypeAlias = Literal['leader', 'service leader', 'followers', 'a follower', 'another follower', 'others', 'all', 'a contender', 'a server', 'a client', 'majority', 'majority with the leader', 'majority without the leader', 'minority', 'minority with the leader', 'minority without the leader', 'contenders', 'servers', 'clients', 'resources'] | str | Sequence[Literal['leader', 'service leader', 'followers', 'a follower', 'another follower', 'others', 'all', 'a contender', 'a server', 'a client', 'majority', 'majority with the leader', 'majority without the leader', 'minority', 'minority with the leader', 'minority without the leader', 'contenders', 'servers', 'clients', 'resources'] | str]
-_Burst = TypedDict('_Burst', {'rate': str, 'length': float})
+_Burst = TypedDict('_Burst', {'rate': _fraction, 'length': float})
 _BurstLoss_burst = TypedDict('_BurstLoss_burst', {'burst': _Burst})
-_Reorder = TypedDict('_Reorder', {'probability': str, 'by': NotRequired[_durations]})
+_Reorder = TypedDict('_Reorder', {'probability': _fraction, 'by': NotRequired[_durations]})
 _Regions = TypedDict('_Regions', {'matrix': str | Mapping[str, Any], 'place': Mapping[str, Any], 'jitter': NotRequired[_durations]})
 _fixedNodes: TypeAlias = Literal['all', 'contenders', 'servers', 'clients', 'resources'] | str | Sequence[Literal['all', 'contenders', 'servers', 'clients', 'resources'] | str]
-_LinkOverride = TypedDict('_LinkOverride', {'latency': NotRequired[_durations], 'loss': NotRequired[str | _BurstLoss_burst], 'duplicate': NotRequired[str], 'reorder': NotRequired[str | _Reorder], 'fifo': NotRequired[bool], 'bandwidth': NotRequired[str], 'from': _fixedNodes, 'to': _fixedNodes})
+_LinkOverride = TypedDict('_LinkOverride', {'latency': NotRequired[_durations], 'loss': NotRequired[_fraction | _BurstLoss_burst], 'duplicate': NotRequired[_fraction], 'reorder': NotRequired[_fraction | _Reorder], 'fifo': NotRequired[bool], 'bandwidth': NotRequired[str], 'from': _fixedNodes, 'to': _fixedNodes})
 
 class _Protocol(dict[str, Any]): ...
 
 class Bully(_Protocol):
-    def __init__(self, *, nodes: int | None = None, heartbeat_interval: str | None = None, failure_timeout: str | None = None, answer_timeout: str | None = None, coordinator_timeout: str | None = None, unsafe: bool | None = None, timeout: str | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, heartbeat_interval: _duration | None = None, failure_timeout: _duration | None = None, answer_timeout: _duration | None = None, coordinator_timeout: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None) -> None:
         r"""Bully: the highest-ranked live member leads; each side of a partition has its own leader
 
         Args:
@@ -83,7 +91,7 @@ class Bully(_Protocol):
         """
 
 class ConsulCluster(_Protocol):
-    def __init__(self, *, nodes: int | None = None, raft_multiplier: int | None = None, raft_prevote_disabled: bool | None = None, cleanup_dead_servers: bool | None = None, min_quorum: int | None = None, leave_on_terminate: bool | None = None, unsafe: bool | None = None, timeout: str | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, raft_multiplier: int | None = None, raft_prevote_disabled: bool | None = None, cleanup_dead_servers: bool | None = None, min_quorum: int | None = None, leave_on_terminate: bool | None = None, unsafe: bool | None = None, timeout: _duration | None = None) -> None:
         r"""Leader election among Consul servers on hashicorp/raft 1.7 and later
 
         Args:
@@ -98,7 +106,7 @@ class ConsulCluster(_Protocol):
         """
 
 class ConsulLock(_Protocol):
-    def __init__(self, *, nodes: int | None = None, servers: int | None = None, session_ttl: str | None = None, lock_delay: str | None = None, serf_health: bool | None = None, suspicion_timeout: str | None = None, monitor_retries: int | None = None, monitor_retry_time: str | None = None, retry_interval: str | None = None, raft_multiplier: int | None = None, raft_prevote_disabled: bool | None = None, cleanup_dead_servers: bool | None = None, min_quorum: int | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, timeout: str | None = None, preset: Literal['consul-lock', 'vault'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, servers: int | None = None, session_ttl: _duration | None = None, lock_delay: _duration | None = None, serf_health: bool | None = None, suspicion_timeout: _duration | None = None, monitor_retries: int | None = None, monitor_retry_time: _duration | None = None, retry_interval: _duration | None = None, raft_multiplier: int | None = None, raft_prevote_disabled: bool | None = None, cleanup_dead_servers: bool | None = None, min_quorum: int | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['consul-lock', 'vault'] | None = None) -> None:
         r"""A lock held by a Consul session, as `consul lock` and Vault on Consul storage use it
 
         Args:
@@ -122,7 +130,7 @@ class ConsulLock(_Protocol):
         """
 
 class Etcd(_Protocol):
-    def __init__(self, *, nodes: int | None = None, election_timeout: str | None = None, heartbeat_interval: str | None = None, pre_vote: bool | None = None, servers: int | None = None, lease_checkpoint_interval: str | None = None, recipe: str | None = None, ttl: str | None = None, request_timeout: str | None = None, keep_alive_time: str | None = None, keep_alive_timeout: str | None = None, unsafe: bool | None = None, timeout: str | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, election_timeout: _duration | None = None, heartbeat_interval: _duration | None = None, pre_vote: bool | None = None, servers: int | None = None, lease_checkpoint_interval: _duration | None = None, recipe: str | None = None, ttl: _duration | None = None, request_timeout: _duration | None = None, keep_alive_time: _duration | None = None, keep_alive_timeout: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
         r"""Leader election among etcd clients, using leases (concurrency.Election or Mutex)
 
         Args:
@@ -143,7 +151,7 @@ class Etcd(_Protocol):
         """
 
 class EtcdCluster(_Protocol):
-    def __init__(self, *, nodes: int | None = None, heartbeat_interval: str | None = None, election_timeout: str | None = None, pre_vote: bool | None = None, snapshot_count: int | None = None, membership: str | None = None, voters: int | None = None, learners: int | None = None, unsafe: bool | None = None, timeout: str | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, heartbeat_interval: _duration | None = None, election_timeout: _duration | None = None, pre_vote: bool | None = None, snapshot_count: int | None = None, membership: str | None = None, voters: int | None = None, learners: int | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
         r"""Leader election among the members of etcd 3.4 to 3.6, with etcd's own settings
 
         Args:
@@ -161,7 +169,7 @@ class EtcdCluster(_Protocol):
         """
 
 class EtcdNaiveBlindPut(_Protocol):
-    def __init__(self, *, nodes: int | None = None, election_timeout: str | None = None, heartbeat_interval: str | None = None, pre_vote: bool | None = None, servers: int | None = None, lease_checkpoint_interval: str | None = None, ttl: str | None = None, request_timeout: str | None = None, keep_alive_time: str | None = None, keep_alive_timeout: str | None = None, unsafe: bool | None = None, timeout: str | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, election_timeout: _duration | None = None, heartbeat_interval: _duration | None = None, pre_vote: bool | None = None, servers: int | None = None, lease_checkpoint_interval: _duration | None = None, ttl: _duration | None = None, request_timeout: _duration | None = None, keep_alive_time: _duration | None = None, keep_alive_timeout: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
         r"""UNSAFE, from tutorials: a node that finds no leader key in etcd puts it unconditionally
 
         Args:
@@ -181,7 +189,7 @@ class EtcdNaiveBlindPut(_Protocol):
         """
 
 class EtcdNaiveKeyPerNode(_Protocol):
-    def __init__(self, *, nodes: int | None = None, election_timeout: str | None = None, heartbeat_interval: str | None = None, pre_vote: bool | None = None, servers: int | None = None, lease_checkpoint_interval: str | None = None, ttl: str | None = None, request_timeout: str | None = None, keep_alive_time: str | None = None, keep_alive_timeout: str | None = None, unsafe: bool | None = None, timeout: str | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, election_timeout: _duration | None = None, heartbeat_interval: _duration | None = None, pre_vote: bool | None = None, servers: int | None = None, lease_checkpoint_interval: _duration | None = None, ttl: _duration | None = None, request_timeout: _duration | None = None, keep_alive_time: _duration | None = None, keep_alive_timeout: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
         r"""UNSAFE, from tutorials: each node puts its own key in etcd and leads if the key is new
 
         Args:
@@ -201,7 +209,7 @@ class EtcdNaiveKeyPerNode(_Protocol):
         """
 
 class HashicorpRaft(_Protocol):
-    def __init__(self, *, nodes: int | None = None, heartbeat_timeout: str | None = None, election_timeout: str | None = None, leader_lease_timeout: str | None = None, pre_vote: bool | None = None, unsafe: bool | None = None, timeout: str | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, heartbeat_timeout: _duration | None = None, election_timeout: _duration | None = None, leader_lease_timeout: _duration | None = None, pre_vote: bool | None = None, unsafe: bool | None = None, timeout: _duration | None = None) -> None:
         r"""The Go library hashicorp/raft 1.7 and later, with the settings of raft.Config
 
         Args:
@@ -215,7 +223,7 @@ class HashicorpRaft(_Protocol):
         """
 
 class Kubernetes(_Protocol):
-    def __init__(self, *, nodes: int | None = None, lease_duration: str | None = None, renew_deadline: str | None = None, retry_period: str | None = None, request_timeout: str | None = None, http2: bool | None = None, release_on_cancel: bool | None = None, release_checks_holder: bool | None = None, identities: str | None = None, is_leader: str | None = None, unsafe: bool | None = None, timeout: str | None = None, preset: Literal['controller-runtime', 'kube-controller-manager', 'kube-scheduler', 'client-go', 'openshift', 'openshift-single-node'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, lease_duration: _duration | None = None, renew_deadline: _duration | None = None, retry_period: _duration | None = None, request_timeout: _duration | None = None, http2: bool | None = None, release_on_cancel: bool | None = None, release_checks_holder: bool | None = None, identities: str | None = None, is_leader: str | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['controller-runtime', 'kube-controller-manager', 'kube-scheduler', 'client-go', 'openshift', 'openshift-single-node'] | None = None) -> None:
         r"""Kubernetes client-go leaderelection: compare-and-swap on a Lease, timed by local clocks
 
         Args:
@@ -235,7 +243,7 @@ class Kubernetes(_Protocol):
         """
 
 class Lease(_Protocol):
-    def __init__(self, *, nodes: int | None = None, ttl: str | None = None, renew_interval: str | None = None, poll_interval: str | None = None, request_timeout: str | None = None, rate_bound: float | str | None = None, pause_bound: str | None = None, clock_error: str | None = None, time: str | None = None, validity_from: str | None = None, method: str | None = None, replicas: int | None = None, synchronous: bool | None = None, replication_delay: str | None = None, promote_after: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, timeout: str | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, ttl: _duration | None = None, renew_interval: _duration | None = None, poll_interval: _duration | None = None, request_timeout: _duration | None = None, rate_bound: float | str | None = None, pause_bound: _duration | None = None, clock_error: _duration | None = None, time: str | None = None, validity_from: str | None = None, method: str | None = None, replicas: int | None = None, synchronous: bool | None = None, replication_delay: _duration | None = None, promote_after: _duration | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, timeout: _duration | None = None) -> None:
         r"""A lease in a database row (UPDATE ... WHERE expires_at < now), with a fencing token
 
         Args:
@@ -260,7 +268,7 @@ class Lease(_Protocol):
         """
 
 class LockServer(_Protocol):
-    def __init__(self, *, nodes: int | None = None, ttl: str | None = None, renew_fraction: float | str | None = None, rate_bound: float | str | None = None, pause_bound: str | None = None, validity_from: str | None = None, client_clock: str | None = None, request_timeout: str | None = None, poll_interval: str | None = None, waiters: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, durable: str | None = None, restart_wait: bool | None = None, timeout: str | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, ttl: _duration | None = None, renew_fraction: float | str | None = None, rate_bound: float | str | None = None, pause_bound: _duration | None = None, validity_from: str | None = None, client_clock: str | None = None, request_timeout: _duration | None = None, poll_interval: _duration | None = None, waiters: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, durable: str | None = None, restart_wait: bool | None = None, timeout: _duration | None = None) -> None:
         r"""A single lock server that grants leases with increasing fencing tokens
 
         Args:
@@ -282,7 +290,7 @@ class LockServer(_Protocol):
         """
 
 class NomadCluster(_Protocol):
-    def __init__(self, *, nodes: int | None = None, raft_multiplier: int | None = None, pre_vote: bool | None = None, cleanup_dead_servers: bool | None = None, min_quorum: int | None = None, unsafe: bool | None = None, timeout: str | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, raft_multiplier: int | None = None, pre_vote: bool | None = None, cleanup_dead_servers: bool | None = None, min_quorum: int | None = None, unsafe: bool | None = None, timeout: _duration | None = None) -> None:
         r"""Leader election among the servers of Nomad 1.9 and later
 
         Args:
@@ -296,7 +304,7 @@ class NomadCluster(_Protocol):
         """
 
 class Patroni(_Protocol):
-    def __init__(self, *, config: str | Mapping[str, Any] | None = None, nodes: int | None = None, store: str | None = None, servers: int | None = None, ttl: str | None = None, loop_wait: str | None = None, retry_timeout: str | None = None, watchdog: bool | None = None, failsafe_mode: bool | None = None, synchronous_mode: str | bool | None = None, synchronous_mode_strict: bool | None = None, maximum_lag_on_failover: int | str | None = None, primary_start_timeout: str | None = None, use_pg_rewind: bool | None = None, commit_size: int | str | None = None, replication_lag: str | None = None, replay_lag: str | None = None, status_time: str | None = None, promotion_time: str | None = None, shutdown_time: str | None = None, recovery_time: str | None = None, rewind_time: str | None = None, boot_time: str | None = None, unsafe: bool | None = None, timeout: str | None = None) -> None:
+    def __init__(self, *, config: str | Mapping[str, Any] | None = None, nodes: int | None = None, store: str | None = None, servers: int | None = None, ttl: _duration | None = None, loop_wait: _duration | None = None, retry_timeout: _duration | None = None, watchdog: bool | None = None, failsafe_mode: bool | None = None, synchronous_mode: str | bool | None = None, synchronous_mode_strict: bool | None = None, maximum_lag_on_failover: int | str | None = None, primary_start_timeout: _duration | None = None, use_pg_rewind: bool | None = None, commit_size: int | str | None = None, replication_lag: _duration | None = None, replay_lag: _duration | None = None, status_time: _duration | None = None, promotion_time: _duration | None = None, shutdown_time: _duration | None = None, recovery_time: _duration | None = None, rewind_time: _duration | None = None, boot_time: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None) -> None:
         r"""The installed Patroni on etcd or ZooKeeper, above a model of PostgreSQL.
 
         Args:
@@ -328,7 +336,7 @@ class Patroni(_Protocol):
         """
 
 class Raft(_Protocol):
-    def __init__(self, *, nodes: int | None = None, election_timeout: Sequence[str] | None = None, heartbeat_interval: str | None = None, pre_vote: bool | None = None, check_quorum: bool | None = None, voter_stickiness: bool | None = None, reads: str | None = None, clock_drift_bound: float | str | None = None, leadership_transfer: bool | None = None, membership: str | None = None, voters: int | None = None, learners: int | None = None, unsafe: bool | None = None, timeout: str | None = None, preset: Literal['pysyncobj-0.3'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, election_timeout: Sequence[_duration] | str | _Raft_election_timeout_uniform | _duration | None = None, heartbeat_interval: _duration | None = None, pre_vote: bool | None = None, check_quorum: bool | None = None, voter_stickiness: bool | None = None, reads: str | None = None, clock_drift_bound: float | str | None = None, leadership_transfer: bool | None = None, membership: str | None = None, voters: int | None = None, learners: int | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['pysyncobj-0.3'] | None = None) -> None:
         r"""Raft: one leader per term, elected by a majority, replicates a log
 
         Args:
@@ -350,7 +358,7 @@ class Raft(_Protocol):
         """
 
 class RedisSentinel(_Protocol):
-    def __init__(self, *, sentinels: int | None = None, replicas: int | None = None, quorum: int | None = None, down_after_milliseconds: str | None = None, failover_timeout: str | None = None, parallel_syncs: int | None = None, master_reboot_down_after_period: str | None = None, min_replicas_to_write: int | None = None, min_replicas_max_lag: str | None = None, wait_replicas: int | None = None, replica_priority: str | None = None, persistence: str | None = None, load_time: str | None = None, unsafe: bool | None = None, timeout: str | None = None) -> None:
+    def __init__(self, *, sentinels: int | None = None, replicas: int | None = None, quorum: int | None = None, down_after_milliseconds: _duration | None = None, failover_timeout: _duration | None = None, parallel_syncs: int | None = None, master_reboot_down_after_period: _duration | None = None, min_replicas_to_write: int | None = None, min_replicas_max_lag: _duration | None = None, wait_replicas: int | None = None, replica_priority: str | None = None, persistence: str | None = None, load_time: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None) -> None:
         r"""A Redis master with asynchronous replicas, which Redis Sentinel fails over
 
         Args:
@@ -372,7 +380,7 @@ class RedisSentinel(_Protocol):
         """
 
 class Redlock(_Protocol):
-    def __init__(self, *, nodes: int | None = None, servers: int | None = None, ttl: str | None = None, node_timeout: str | None = None, drift_factor: float | str | None = None, retry_delay: str | None = None, renew_fraction: float | str | None = None, persistence: str | None = None, restart_wait: bool | None = None, client_clock: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, timeout: str | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, servers: int | None = None, ttl: _duration | None = None, node_timeout: _duration | None = None, drift_factor: float | str | None = None, retry_delay: _duration | None = None, renew_fraction: float | str | None = None, persistence: str | None = None, restart_wait: bool | None = None, client_clock: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, timeout: _duration | None = None) -> None:
         r"""Redlock: a lock on a majority of independent Redis nodes, without fencing tokens
 
         Args:
@@ -392,7 +400,7 @@ class Redlock(_Protocol):
         """
 
 class Ring(_Protocol):
-    def __init__(self, *, nodes: int | None = None, heartbeat_interval: str | None = None, failure_timeout: str | None = None, fault_tolerant: bool | None = None, hop_timeout: str | None = None, unsafe: bool | None = None, timeout: str | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, heartbeat_interval: _duration | None = None, failure_timeout: _duration | None = None, fault_tolerant: bool | None = None, hop_timeout: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None) -> None:
         r"""Chang-Roberts ring election: the member with the largest identity leads
 
         Args:
@@ -406,7 +414,7 @@ class Ring(_Protocol):
         """
 
 class Shedlock(_Protocol):
-    def __init__(self, *, nodes: int | None = None, lock_at_most_for: str | None = None, lock_at_least_for: str | None = None, job_duration: str | None = None, interval: str | None = None, time: str | None = None, unlock: str | None = None, request_timeout: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, timeout: str | None = None, preset: Literal['redis'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, lock_at_most_for: _duration | None = None, lock_at_least_for: _duration | None = None, job_duration: _duration | None = None, interval: _duration | None = None, time: str | None = None, unlock: str | None = None, request_timeout: _duration | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['redis'] | None = None) -> None:
         r"""A lock around a scheduled job that is never renewed: ShedLock, or SET NX EX in Redis
 
         Args:
@@ -425,7 +433,7 @@ class Shedlock(_Protocol):
         """
 
 class VaultCluster(_Protocol):
-    def __init__(self, *, nodes: int | None = None, performance_multiplier: int | None = None, pre_vote: bool | None = None, unsafe: bool | None = None, timeout: str | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, performance_multiplier: int | None = None, pre_vote: bool | None = None, unsafe: bool | None = None, timeout: _duration | None = None) -> None:
         r"""Leader election among the servers of Vault 1.18 and later with integrated storage (Raft)
 
         Args:
@@ -437,7 +445,7 @@ class VaultCluster(_Protocol):
         """
 
 class ZkCreateWatch(_Protocol):
-    def __init__(self, *, tick_time: str | None = None, init_limit: int | None = None, sync_limit: int | None = None, nodes: int | None = None, servers: int | None = None, session_timeout: str | None = None, min_session_timeout: str | None = None, max_session_timeout: str | None = None, close_on_stop: bool | None = None, unsafe: bool | None = None, timeout: str | None = None) -> None:
+    def __init__(self, *, tick_time: _duration | None = None, init_limit: int | None = None, sync_limit: int | None = None, nodes: int | None = None, servers: int | None = None, session_timeout: _duration | None = None, min_session_timeout: _duration | None = None, max_session_timeout: _duration | None = None, close_on_stop: bool | None = None, unsafe: bool | None = None, timeout: _duration | None = None) -> None:
         r"""ZooKeeper clients race to create one ephemeral znode, and retry when it is deleted
 
         Args:
@@ -455,7 +463,7 @@ class ZkCreateWatch(_Protocol):
         """
 
 class ZkNaiveCreate(_Protocol):
-    def __init__(self, *, tick_time: str | None = None, init_limit: int | None = None, sync_limit: int | None = None, nodes: int | None = None, servers: int | None = None, session_timeout: str | None = None, min_session_timeout: str | None = None, max_session_timeout: str | None = None, close_on_stop: bool | None = None, unsafe: bool | None = None, timeout: str | None = None) -> None:
+    def __init__(self, *, tick_time: _duration | None = None, init_limit: int | None = None, sync_limit: int | None = None, nodes: int | None = None, servers: int | None = None, session_timeout: _duration | None = None, min_session_timeout: _duration | None = None, max_session_timeout: _duration | None = None, close_on_stop: bool | None = None, unsafe: bool | None = None, timeout: _duration | None = None) -> None:
         r"""UNSAFE: like zk-create-watch, but every client that sees the deletion leads
 
         Args:
@@ -473,7 +481,7 @@ class ZkNaiveCreate(_Protocol):
         """
 
 class Zookeeper(_Protocol):
-    def __init__(self, *, tick_time: str | None = None, init_limit: int | None = None, sync_limit: int | None = None, nodes: int | None = None, servers: int | None = None, recipe: str | None = None, session_timeout: str | None = None, min_session_timeout: str | None = None, max_session_timeout: str | None = None, close_on_stop: bool | None = None, unsafe: bool | None = None, timeout: str | None = None, preset: Literal['curator-5'] | None = None) -> None:
+    def __init__(self, *, tick_time: _duration | None = None, init_limit: int | None = None, sync_limit: int | None = None, nodes: int | None = None, servers: int | None = None, recipe: str | None = None, session_timeout: _duration | None = None, min_session_timeout: _duration | None = None, max_session_timeout: _duration | None = None, close_on_stop: bool | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['curator-5'] | None = None) -> None:
         r"""Leader election among ZooKeeper clients, using ephemeral sequential znodes
 
         Args:
@@ -493,7 +501,7 @@ class Zookeeper(_Protocol):
         """
 
 class ZookeeperEnsemble(_Protocol):
-    def __init__(self, *, tick_time: str | None = None, init_limit: int | None = None, sync_limit: int | None = None, nodes: int | None = None, unsafe: bool | None = None, timeout: str | None = None) -> None:
+    def __init__(self, *, tick_time: _duration | None = None, init_limit: int | None = None, sync_limit: int | None = None, nodes: int | None = None, unsafe: bool | None = None, timeout: _duration | None = None) -> None:
         r"""Leader election among ZooKeeper servers: fast leader election and Zab
 
         Args:
@@ -508,7 +516,7 @@ class ZookeeperEnsemble(_Protocol):
 class _Workload(dict[str, Any]): ...
 
 class ConfigUpdates(_Workload):
-    def __init__(self, *, interval: str | None = None, subscribers: int | None = None, work: str | None = None, retry: str | None = None, fenced: bool | None = None, unsafe: bool | None = None) -> None:
+    def __init__(self, *, interval: _duration | None = None, subscribers: int | None = None, work: _duration | None = None, retry: _duration | None = None, fenced: bool | None = None, unsafe: bool | None = None) -> None:
         r"""the leader publishes configurations; anomalies: duplicate numbers, reordering, staleness
 
         Args:
@@ -521,7 +529,7 @@ class ConfigUpdates(_Workload):
         """
 
 class DatabasePrimary(_Workload):
-    def __init__(self, *, rate: str | None = None, clients: int | None = None, attempt_timeout: str | None = None, deadline: str | None = None, retry_interval: str | None = None, arrival: str | None = None, loyal: bool | None = None, reads: float | str | None = None, keys: int | None = None, external: bool | None = None, fenced: bool | None = None, work: str | None = None, health_check: str | None = None, unsafe: bool | None = None) -> None:
+    def __init__(self, *, rate: str | None = None, clients: int | None = None, attempt_timeout: _duration | None = None, deadline: _duration | None = None, retry_interval: _duration | None = None, arrival: str | None = None, loyal: bool | None = None, reads: float | str | None = None, keys: int | None = None, external: bool | None = None, fenced: bool | None = None, work: _duration | None = None, health_check: _duration | None = None, unsafe: bool | None = None) -> None:
         r"""clients read and write through the leader; anomalies: stale writes, lost updates
 
         Args:
@@ -542,7 +550,7 @@ class DatabasePrimary(_Workload):
         """
 
 class DistributedLock(_Workload):
-    def __init__(self, *, hold: Sequence[str] | None = None, gap: str | None = None, resign: bool | None = None, notification_timeout: str | None = None, retry: str | None = None, fenced: bool | None = None, unsafe: bool | None = None) -> None:
+    def __init__(self, *, hold: Sequence[_duration] | str | _DistributedLock_hold_uniform | _duration | None = None, gap: _duration | None = None, resign: bool | None = None, notification_timeout: _duration | None = None, retry: _duration | None = None, fenced: bool | None = None, unsafe: bool | None = None) -> None:
         r"""the leader holds a lock; anomalies: overlapping holders, lost updates, missed notifications
 
         Args:
@@ -556,7 +564,7 @@ class DistributedLock(_Workload):
         """
 
 class ExternalStore(_Workload):
-    def __init__(self, *, rate: str | None = None, work: str | None = None, fenced: bool | None = None, unsafe: bool | None = None) -> None:
+    def __init__(self, *, rate: str | None = None, work: _duration | None = None, fenced: bool | None = None, unsafe: bool | None = None) -> None:
         r"""the leader writes to a store outside the cluster, with optional fencing; anomaly: stale writes
 
         Args:
@@ -567,7 +575,7 @@ class ExternalStore(_Workload):
         """
 
 class JobScheduler(_Workload):
-    def __init__(self, *, interval: str | None = None, work: str | None = None, catch_up: str | None = None, late_after: str | None = None, retry: str | None = None, fenced: bool | None = None, unsafe: bool | None = None) -> None:
+    def __init__(self, *, interval: _duration | None = None, work: _duration | None = None, catch_up: _duration | None = None, late_after: _duration | None = None, retry: _duration | None = None, fenced: bool | None = None, unsafe: bool | None = None) -> None:
         r"""the leader starts jobs on a schedule; anomalies: duplicate, missed, late and early jobs
 
         Args:
@@ -581,7 +589,7 @@ class JobScheduler(_Workload):
         """
 
 class RateLimiter(_Workload):
-    def __init__(self, *, rate: str | None = None, clients: int | None = None, attempt_timeout: str | None = None, deadline: str | None = None, retry_interval: str | None = None, arrival: str | None = None, loyal: bool | None = None, limit: int | None = None, window: str | None = None, work: str | None = None, retry: str | None = None, fenced: bool | None = None, unsafe: bool | None = None) -> None:
+    def __init__(self, *, rate: str | None = None, clients: int | None = None, attempt_timeout: _duration | None = None, deadline: _duration | None = None, retry_interval: _duration | None = None, arrival: str | None = None, loyal: bool | None = None, limit: int | None = None, window: _duration | None = None, work: _duration | None = None, retry: _duration | None = None, fenced: bool | None = None, unsafe: bool | None = None) -> None:
         r"""the leader admits requests up to a limit; anomalies: admitted over it, refused below it
 
         Args:
@@ -612,7 +620,7 @@ class Clocks(_Clocks):
         """
 
 class Disk(_Disk):
-    def __init__(self, *, write: _durations | None = None, fsync: _durations | None = None, torn_writes: str | None = None, stalls: _Stalls | None = None) -> None:
+    def __init__(self, *, write: _durations | Mapping[str, Any] | None = None, fsync: _durations | Mapping[str, Any] | None = None, torn_writes: _fraction | None = None, stalls: _Stalls | None = None) -> None:
         r"""The nodes' disks.
 
         Args:
@@ -632,7 +640,7 @@ class Initial(_Initial):
         """
 
 class Liveness(_Liveness):
-    def __init__(self, *, within: str, heal_at: str, settle: str | None = None, steady: str | None = None, crash: _triggerNodes | None = None, isolate: _triggerNodes | None = None, each_must_lead: bool | None = None) -> None:
+    def __init__(self, *, within: str, heal_at: _time, settle: _duration | None = None, steady: str | None = None, crash: _triggerNodes | None = None, isolate: _triggerNodes | None = None, each_must_lead: bool | None = None) -> None:
         r"""A liveness check: all faults are healed, every process runs, and a leader must serve by a deadline.
 
         Args:
@@ -646,7 +654,7 @@ class Liveness(_Liveness):
         """
 
 class MustTolerate(_MustTolerate):
-    def __init__(self, *, clock_rate: str | None = None, clock_error: str | None = None, pause: str | None = None, delay: str | None = None) -> None:
+    def __init__(self, *, clock_rate: _rateBound | None = None, clock_error: _duration | None = None, pause: _duration | None = None, delay: _duration | None = None) -> None:
         r"""Limits within which the protocol must be safe, even if they exceed its own assumptions. A violation within these limits fails the run. It is beyond the assumptions only if the run exceeded both the limit given here and the protocol's assumption.
 
         Args:
@@ -657,7 +665,7 @@ class MustTolerate(_MustTolerate):
         """
 
 class Network(_Network):
-    def __init__(self, *, latency: _durations | None = None, loss: str | _BurstLoss_burst | None = None, duplicate: str | None = None, reorder: str | _Reorder | None = None, fifo: bool | None = None, bandwidth: str | None = None, regions: _Regions | None = None, links: Sequence[_LinkOverride] | None = None) -> None:
+    def __init__(self, *, latency: _durations | None = None, loss: _fraction | _BurstLoss_burst | None = None, duplicate: _fraction | None = None, reorder: _fraction | _Reorder | None = None, fifo: bool | None = None, bandwidth: str | None = None, regions: _Regions | None = None, links: Sequence[_LinkOverride] | None = None) -> None:
         r"""The properties of all links, except where `links` or `regions` override them.
 
         Args:
@@ -672,7 +680,7 @@ class Network(_Network):
         """
 
 class Nodes(_Nodes):
-    def __init__(self, *, service_time: _durations | None = None, start: _durations | None = None, restart: Literal['kubelet', 'systemd', 'never'] | str | None = None) -> None:
+    def __init__(self, *, service_time: _durations | Mapping[str, Any] | None = None, start: _durations | Mapping[str, Any] | None = None, restart: Literal['kubelet', 'systemd', 'never'] | str | None = None) -> None:
         r"""The processing time, start time and supervisor of the processes.
 
         Args:
@@ -730,7 +738,7 @@ class Expect(dict[str, Any]):
         """
 
 class Scenario(_Scenario):
-    def __init__(self, *, schema: Literal[2] | None = None, name: str | None = None, title: str | None = None, description: str | None = None, start: str | None = None, warm_up: Literal['auto'] | str | None = None, duration: str, seed: int | None = None, protocol: Literal['bully', 'consul-cluster', 'consul-lock', 'etcd', 'etcd-cluster', 'etcd-naive-blind-put', 'etcd-naive-key-per-node', 'hashicorp-raft', 'kubernetes', 'lease', 'lock-server', 'nomad-cluster', 'patroni', 'raft', 'redis-sentinel', 'redlock', 'ring', 'shedlock', 'vault-cluster', 'zk-create-watch', 'zk-naive-create', 'zookeeper', 'zookeeper-ensemble'] | str | _Protocol | Mapping[str, Any], workload: Literal['external-store', 'database-primary', 'job-scheduler', 'distributed-lock', 'config-updates', 'rate-limiter'] | str | _Workload | Mapping[str, Any] | None = None, names: Mapping[str, Any] | None = None, machines: Sequence[Sequence[str]] | None = None, network: Network | Mapping[str, Any] | None = None, clocks: Clocks | Mapping[str, Any] | None = None, disk: Disk | Mapping[str, Any] | None = None, initial: Initial | Mapping[str, Any] | None = None, nodes: Nodes | Mapping[str, Any] | None = None, liveness: Liveness | Mapping[str, Any] | None = None, faults: Sequence[_Fault | Mapping[str, Any]] | None = None, stop_when: Trigger | Mapping[str, Any] | None = None, stop_after_faults: str | None = None, client_timeout: str | None = None, tie_break: Literal['fifo', 'seeded'] | None = None, must_tolerate: MustTolerate | Mapping[str, Any] | None = None, preconditions: Sequence[str] | None = None, expect: Expect | Literal['safety'] | Mapping[str, Any] | None = None) -> None:
+    def __init__(self, *, schema: Literal[2] | None = None, name: str | None = None, title: str | None = None, description: str | None = None, start: str | None = None, warm_up: Literal['auto'] | _duration | None = None, duration: str, seed: int | None = None, protocol: Literal['bully', 'consul-cluster', 'consul-lock', 'etcd', 'etcd-cluster', 'etcd-naive-blind-put', 'etcd-naive-key-per-node', 'hashicorp-raft', 'kubernetes', 'lease', 'lock-server', 'nomad-cluster', 'patroni', 'raft', 'redis-sentinel', 'redlock', 'ring', 'shedlock', 'vault-cluster', 'zk-create-watch', 'zk-naive-create', 'zookeeper', 'zookeeper-ensemble'] | str | _Protocol | Mapping[str, Any], workload: Literal['external-store', 'database-primary', 'job-scheduler', 'distributed-lock', 'config-updates', 'rate-limiter'] | str | _Workload | Mapping[str, Any] | None = None, names: Mapping[str, Any] | None = None, machines: Sequence[Sequence[str]] | None = None, network: Network | Mapping[str, Any] | None = None, clocks: Clocks | Mapping[str, Any] | None = None, disk: Disk | Mapping[str, Any] | None = None, initial: Initial | Mapping[str, Any] | None = None, nodes: Nodes | Mapping[str, Any] | None = None, liveness: Liveness | Mapping[str, Any] | None = None, faults: Sequence[_Fault | Mapping[str, Any]] | None = None, stop_when: Trigger | Mapping[str, Any] | None = None, stop_after_faults: str | None = None, client_timeout: str | None = None, tie_break: Literal['fifo', 'seeded'] | None = None, must_tolerate: MustTolerate | Mapping[str, Any] | None = None, preconditions: Sequence[str] | Mapping[str, Any] | None = None, expect: Expect | Literal['safety'] | Mapping[str, Any] | None = None) -> None:
         r"""A cluster, the faults injected into it, and the expected outcome.
 
         Args:

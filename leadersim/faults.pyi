@@ -34,10 +34,16 @@ from sim.syntax.selectors import Targets as Targets
 __all__ = ["ActiveFault", "Bridge", "Campaign", "ClockFault", "Crash", "Cut", "Degrade", "DiskFault", "Duration", "Fault", "Flap", "Freeze", "Heal", "Isolate", "Lose", "Members", "Partition", "Pause", "PositiveDuration", "PowerOff", "ResetConnections", "Restart", "Ring", "Slow", "Stop", "Targets", "Transfer"]
 
 _nodes: TypeAlias = Literal['leader', 'service leader', 'followers', 'a follower', 'another follower', 'others', 'all', 'a contender', 'a server', 'a client', 'each contender', 'each server', 'majority', 'majority with the leader', 'majority without the leader', 'minority', 'minority with the leader', 'minority without the leader', 'that node', 'contenders', 'servers', 'clients', 'resources'] | str | Sequence[Literal['leader', 'service leader', 'followers', 'a follower', 'another follower', 'others', 'all', 'a contender', 'a server', 'a client', 'each contender', 'each server', 'majority', 'majority with the leader', 'majority without the leader', 'minority', 'minority with the leader', 'minority without the leader', 'that node', 'contenders', 'servers', 'clients', 'resources'] | str]
+_duration: TypeAlias = str | Literal[0]
+_timeOrRange_uniform = TypedDict('_timeOrRange_uniform', {'uniform': Sequence[_duration]})
+_timeOrRange: TypeAlias = str | Literal[0] | _timeOrRange_uniform
+_time: TypeAlias = str | Literal[0]
 _faultRate: TypeAlias = str | Literal['machine-fails', 'rack-fails', 'rack-loses-packets', 'network-maintenance']
 _Membership = TypedDict('_Membership', {'of': NotRequired[_nodes], 'voters': NotRequired[_nodes], 'learners': NotRequired[_nodes], 'remove': NotRequired[_nodes]})
-_ToClocks = TypedDict('_ToClocks', {'of': _nodes, 'step': NotRequired[str], 'rate': NotRequired[str], 'freeze': NotRequired[Literal[True]]})
-_faultDuration_uniform = TypedDict('_faultDuration_uniform', {'uniform': Sequence[str]})
+_signedDuration: TypeAlias = str | Literal[0]
+_rateError: TypeAlias = str | Literal[0]
+_ToClocks = TypedDict('_ToClocks', {'of': _nodes, 'step': NotRequired[_signedDuration], 'rate': NotRequired[_rateError], 'freeze': NotRequired[Literal[True]]})
+_faultDuration_uniform = TypedDict('_faultDuration_uniform', {'uniform': Sequence[str] | str})
 _faultDuration_normal_normal = TypedDict('_faultDuration_normal_normal', {'mean': str, 'sd': str, 'minimum': NotRequired[str]})
 _faultDuration_normal = TypedDict('_faultDuration_normal', {'normal': _faultDuration_normal_normal})
 _faultDuration_lognormal_lognormal = TypedDict('_faultDuration_lognormal_lognormal', {'median': str, 'p99': str})
@@ -50,31 +56,32 @@ _faultDuration_empirical_empirical = TypedDict('_faultDuration_empirical_empiric
 _faultDuration_empirical = TypedDict('_faultDuration_empirical', {'empirical': str | _faultDuration_empirical_empirical})
 _faultDuration_histogram_histogram = TypedDict('_faultDuration_histogram_histogram', {'file': NotRequired[str], 'metric': NotRequired[str], 'buckets': NotRequired[Mapping[str, Any]], 'maximum': NotRequired[str]})
 _faultDuration_histogram = TypedDict('_faultDuration_histogram', {'histogram': str | _faultDuration_histogram_histogram})
-_faultDuration: TypeAlias = str | _faultDuration_uniform | _faultDuration_normal | _faultDuration_lognormal | _faultDuration_exponential | _faultDuration_pareto | _faultDuration_empirical | _faultDuration_histogram
-_durations_uniform = TypedDict('_durations_uniform', {'uniform': Sequence[str]})
-_durations_normal_normal = TypedDict('_durations_normal_normal', {'mean': str, 'sd': str, 'minimum': NotRequired[str]})
+_faultDuration: TypeAlias = str | Sequence[str] | _faultDuration_uniform | _faultDuration_normal | _faultDuration_lognormal | _faultDuration_exponential | _faultDuration_pareto | _faultDuration_empirical | _faultDuration_histogram
+_durations_uniform = TypedDict('_durations_uniform', {'uniform': Sequence[_duration] | str})
+_durations_normal_normal = TypedDict('_durations_normal_normal', {'mean': _duration, 'sd': _duration, 'minimum': NotRequired[_duration]})
 _durations_normal = TypedDict('_durations_normal', {'normal': _durations_normal_normal})
-_durations_lognormal_lognormal = TypedDict('_durations_lognormal_lognormal', {'median': str, 'p99': str})
+_durations_lognormal_lognormal = TypedDict('_durations_lognormal_lognormal', {'median': _duration, 'p99': _duration})
 _durations_lognormal = TypedDict('_durations_lognormal', {'lognormal': _durations_lognormal_lognormal})
-_durations_exponential_exponential = TypedDict('_durations_exponential_exponential', {'mean': str, 'minimum': NotRequired[str]})
+_durations_exponential_exponential = TypedDict('_durations_exponential_exponential', {'mean': _duration, 'minimum': NotRequired[_duration]})
 _durations_exponential = TypedDict('_durations_exponential', {'exponential': _durations_exponential_exponential})
-_durations_pareto_pareto = TypedDict('_durations_pareto_pareto', {'minimum': str, 'alpha': float})
+_durations_pareto_pareto = TypedDict('_durations_pareto_pareto', {'minimum': _duration, 'alpha': float})
 _durations_pareto = TypedDict('_durations_pareto', {'pareto': _durations_pareto_pareto})
 _durations_empirical_empirical = TypedDict('_durations_empirical_empirical', {'file': str, 'column': NotRequired[str], 'unit': NotRequired[str]})
 _durations_empirical = TypedDict('_durations_empirical', {'empirical': str | _durations_empirical_empirical})
 _durations_histogram_histogram = TypedDict('_durations_histogram_histogram', {'file': NotRequired[str], 'metric': NotRequired[str], 'buckets': NotRequired[Mapping[str, Any]], 'maximum': NotRequired[str]})
 _durations_histogram = TypedDict('_durations_histogram', {'histogram': str | _durations_histogram_histogram})
-_durations: TypeAlias = str | _durations_uniform | _durations_normal | _durations_lognormal | _durations_exponential | _durations_pareto | _durations_empirical | _durations_histogram
+_durations: TypeAlias = _duration | Sequence[_duration] | str | _durations_uniform | _durations_normal | _durations_lognormal | _durations_exponential | _durations_pareto | _durations_empirical | _durations_histogram
 _ToDisks = TypedDict('_ToDisks', {'of': _nodes, 'stall': NotRequired[Literal[True]], 'fsync': NotRequired[_durations], 'next_fsync': NotRequired[_durations], 'full': NotRequired[Literal[True]], 'lying': NotRequired[Literal[True]], 'corrupt': NotRequired[Literal[True]], 'torn': NotRequired[Literal[True]]})
 _FromTo = TypedDict('_FromTo', {'from': _nodes, 'to': _nodes})
-_Burst = TypedDict('_Burst', {'rate': str, 'length': float})
+_fraction: TypeAlias = str | Literal[0]
+_Burst = TypedDict('_Burst', {'rate': _fraction, 'length': float})
 _BurstLoss_burst = TypedDict('_BurstLoss_burst', {'burst': _Burst})
-_Reorder = TypedDict('_Reorder', {'probability': str, 'by': NotRequired[_durations]})
-_Degrading = TypedDict('_Degrading', {'latency': NotRequired[_durations], 'loss': NotRequired[str | _BurstLoss_burst], 'duplicate': NotRequired[str], 'reorder': NotRequired[str | _Reorder], 'fifo': NotRequired[bool], 'bandwidth': NotRequired[str], 'from': NotRequired[_nodes], 'to': NotRequired[_nodes], 'message': NotRequired[str]})
+_Reorder = TypedDict('_Reorder', {'probability': _fraction, 'by': NotRequired[_durations]})
+_Degrading = TypedDict('_Degrading', {'latency': NotRequired[_durations], 'loss': NotRequired[_fraction | _BurstLoss_burst], 'duplicate': NotRequired[_fraction], 'reorder': NotRequired[_fraction | _Reorder], 'fifo': NotRequired[bool], 'bandwidth': NotRequired[str], 'from': NotRequired[_nodes], 'to': NotRequired[_nodes], 'message': NotRequired[str]})
 _Flapping = TypedDict('_Flapping', {'between': Sequence[_nodes], 'up': str, 'down': str})
 
 class Campaign(_Campaign):
-    def __init__(self, campaign: _nodes, *, at: str | None = None, every: str | None = None, first: str | None = None, jitter: str | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: str | None = None, until: str | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: str | None = None, times: int | None = None, stream: int | None = None, description: str | None = None) -> None:
+    def __init__(self, campaign: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None) -> None:
         r"""Make a node start an election now, without waiting for its timeout.
 
         Args:
@@ -95,7 +102,7 @@ class Campaign(_Campaign):
         """
 
 class Members(_Members):
-    def __init__(self, members: _Membership, *, at: str | None = None, every: str | None = None, first: str | None = None, jitter: str | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: str | None = None, until: str | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: str | None = None, times: int | None = None, stream: int | None = None, description: str | None = None) -> None:
+    def __init__(self, members: _Membership, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None) -> None:
         r"""Ask a leader to add, promote or remove members.
 
         Args:
@@ -116,7 +123,7 @@ class Members(_Members):
         """
 
 class Transfer(_Transfer):
-    def __init__(self, transfer: _nodes, *, at: str | None = None, every: str | None = None, first: str | None = None, jitter: str | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: str | None = None, until: str | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: str | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, to: _nodes | None = None) -> None:
+    def __init__(self, transfer: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, to: _nodes | None = None) -> None:
         r"""Ask a leader to hand its leadership over to another node.
 
         Args:
@@ -138,7 +145,7 @@ class Transfer(_Transfer):
         """
 
 class ClockFault(_ClockFault):
-    def __init__(self, clock: _ToClocks, *, at: str | None = None, every: str | None = None, first: str | None = None, jitter: str | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: str | None = None, until: str | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: str | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None) -> None:
+    def __init__(self, clock: _ToClocks, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None) -> None:
         r"""Step a node's wall clock, change the rate of its clocks, or freeze them.
 
         Args:
@@ -160,7 +167,7 @@ class ClockFault(_ClockFault):
         """
 
 class DiskFault(_DiskFault):
-    def __init__(self, disk: _ToDisks, *, at: str | None = None, every: str | None = None, first: str | None = None, jitter: str | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: str | None = None, until: str | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: str | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None) -> None:
+    def __init__(self, disk: _ToDisks, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None) -> None:
         r"""Make a disk stall, sync slowly, fill up, lie about fsync, corrupt data or tear writes.
 
         Args:
@@ -182,7 +189,7 @@ class DiskFault(_DiskFault):
         """
 
 class Bridge(_Bridge):
-    def __init__(self, bridge: _nodes, *, at: str | None = None, every: str | None = None, first: str | None = None, jitter: str | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: str | None = None, until: str | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: str | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, mode: Literal['drop', 'hold'] | None = None) -> None:
+    def __init__(self, bridge: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, mode: Literal['drop', 'hold'] | None = None) -> None:
         r"""Partition the servers into two halves. Only the bridge nodes can reach both.
 
         Args:
@@ -205,7 +212,7 @@ class Bridge(_Bridge):
         """
 
 class Cut(_Cut):
-    def __init__(self, cut: _FromTo, *, at: str | None = None, every: str | None = None, first: str | None = None, jitter: str | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: str | None = None, until: str | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: str | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, mode: Literal['drop', 'hold'] | None = None) -> None:
+    def __init__(self, cut: _FromTo, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, mode: Literal['drop', 'hold'] | None = None) -> None:
         r"""Cut links in one direction only (an asymmetric partition).
 
         Args:
@@ -228,7 +235,7 @@ class Cut(_Cut):
         """
 
 class Degrade(_Degrade):
-    def __init__(self, degrade: _Degrading, *, at: str | None = None, every: str | None = None, first: str | None = None, jitter: str | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: str | None = None, until: str | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: str | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration) -> None:
+    def __init__(self, degrade: _Degrading, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration) -> None:
         r"""Degrade links: change their latency, loss, duplication, reordering or bandwidth.
 
         Args:
@@ -250,7 +257,7 @@ class Degrade(_Degrade):
         """
 
 class Flap(_Flap):
-    def __init__(self, flap: _Flapping, *, at: str | None = None, every: str | None = None, first: str | None = None, jitter: str | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: str | None = None, until: str | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: str | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration, mode: Literal['drop', 'hold'] | None = None) -> None:
+    def __init__(self, flap: _Flapping, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration, mode: Literal['drop', 'hold'] | None = None) -> None:
         r"""Cut and restore links alternately.
 
         Args:
@@ -273,7 +280,7 @@ class Flap(_Flap):
         """
 
 class Heal(_Heal):
-    def __init__(self, heal: Literal[True] | None = None, *, at: str | None = None, every: str | None = None, first: str | None = None, jitter: str | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: str | None = None, until: str | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: str | None = None, times: int | None = None, stream: int | None = None, description: str | None = None) -> None:
+    def __init__(self, heal: Literal[True] | None = None, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None) -> None:
         r"""End all partitions, cuts and degradations.
 
         Args:
@@ -294,7 +301,7 @@ class Heal(_Heal):
         """
 
 class Isolate(_Isolate):
-    def __init__(self, isolate: _nodes, *, at: str | None = None, every: str | None = None, first: str | None = None, jitter: str | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: str | None = None, until: str | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: str | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, direction: Literal['both', 'in', 'out'] | None = None, silent_after: str | None = None, mode: Literal['drop', 'hold'] | None = None) -> None:
+    def __init__(self, isolate: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, direction: Literal['both', 'in', 'out'] | None = None, silent_after: str | None = None, mode: Literal['drop', 'hold'] | None = None) -> None:
         r"""Isolate nodes from all other nodes, and from each other.
 
         Args:
@@ -319,7 +326,7 @@ class Isolate(_Isolate):
         """
 
 class Partition(_Partition):
-    def __init__(self, partition: Sequence[_nodes], *, at: str | None = None, every: str | None = None, first: str | None = None, jitter: str | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: str | None = None, until: str | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: str | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, mode: Literal['drop', 'hold'] | None = None) -> None:
+    def __init__(self, partition: Sequence[_nodes], *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, mode: Literal['drop', 'hold'] | None = None) -> None:
         r"""Partition the network into groups that cannot reach each other. Nodes that are in no group keep all their links.
 
         Args:
@@ -342,7 +349,7 @@ class Partition(_Partition):
         """
 
 class ResetConnections(_ResetConnections):
-    def __init__(self, reset_connections: _nodes, *, at: str | None = None, every: str | None = None, first: str | None = None, jitter: str | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: str | None = None, until: str | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: str | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, to: _nodes | None = None) -> None:
+    def __init__(self, reset_connections: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, to: _nodes | None = None) -> None:
         r"""Reset TCP connections while both ends stay up, as a restarted proxy or `ss --kill` does. Data in flight is lost. Either end may connect again at once.
 
         Args:
@@ -364,7 +371,7 @@ class ResetConnections(_ResetConnections):
         """
 
 class Ring(_Ring):
-    def __init__(self, ring: Literal[True] | None = None, *, at: str | None = None, every: str | None = None, first: str | None = None, jitter: str | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: str | None = None, until: str | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: str | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, mode: Literal['drop', 'hold'] | None = None) -> None:
+    def __init__(self, ring: Literal[True] | None = None, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, mode: Literal['drop', 'hold'] | None = None) -> None:
         r"""Partition the servers so that each reaches a different majority. This is Jepsen's majorities-ring. It has no effect on three servers or fewer.
 
         Args:
@@ -387,7 +394,7 @@ class Ring(_Ring):
         """
 
 class Crash(_Crash):
-    def __init__(self, crash: _nodes, *, at: str | None = None, every: str | None = None, first: str | None = None, jitter: str | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: str | None = None, until: str | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: str | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, restart_after: _faultDuration | None = None, process: str | None = None) -> None:
+    def __init__(self, crash: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, restart_after: _faultDuration | Literal['never'] | None = None, process: str | None = None) -> None:
         r"""Kill the process (SIGKILL). Its machine stays up, and closes its connections. Unsynced writes are lost. `restart_after` restarts the process from its disk.
 
         Args:
@@ -405,12 +412,13 @@ class Crash(_Crash):
             times: with `when`: the maximum number of occurrences (default 1)
             stream: the number of its random stream (default: its index in the list)
             description: your own name for the fault, which results then use
-            restart_after: time until the process restarts (default: it stays down)
+            for_: the same as restart_after
+            restart_after: time until the process restarts (default: never)
             process: the only program to hit, if a node runs several, such as patroni (default: all)
         """
 
 class Freeze(_Freeze):
-    def __init__(self, freeze: _nodes, *, at: str | None = None, every: str | None = None, first: str | None = None, jitter: str | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: str | None = None, until: str | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: str | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration) -> None:
+    def __init__(self, freeze: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration) -> None:
         r"""Freeze the whole machine, as the migration of a virtual machine does. Nothing answers. Its clocks show the elapsed time afterwards, and it then handles queued messages and expired timers.
 
         Args:
@@ -432,7 +440,7 @@ class Freeze(_Freeze):
         """
 
 class Pause(_Pause):
-    def __init__(self, pause: _nodes, *, at: str | None = None, every: str | None = None, first: str | None = None, jitter: str | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: str | None = None, until: str | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: str | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration, process: str | None = None) -> None:
+    def __init__(self, pause: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration, process: str | None = None) -> None:
         r"""Pause the process, as SIGSTOP or a garbage collection does. Its kernel still answers. The kernel accepts connections and acknowledges data, and the clocks keep running. The process handles queued messages and expired timers when it resumes.
 
         Args:
@@ -455,7 +463,7 @@ class Pause(_Pause):
         """
 
 class PowerOff(_PowerOff):
-    def __init__(self, power_off: _nodes, *, at: str | None = None, every: str | None = None, first: str | None = None, jitter: str | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: str | None = None, until: str | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: str | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, restart_after: _faultDuration | None = None) -> None:
+    def __init__(self, power_off: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, restart_after: _faultDuration | Literal['never'] | None = None) -> None:
         r"""Make the machine die, as a power failure or a kernel panic does. Its peers hear nothing. Unsynced writes are lost. `restart_after` restarts the machine, and the process from its disk.
 
         Args:
@@ -473,11 +481,12 @@ class PowerOff(_PowerOff):
             times: with `when`: the maximum number of occurrences (default 1)
             stream: the number of its random stream (default: its index in the list)
             description: your own name for the fault, which results then use
-            restart_after: time until the process restarts (default: it stays down)
+            for_: the same as restart_after
+            restart_after: time until the process restarts (default: never)
         """
 
 class Restart(_Restart):
-    def __init__(self, restart: _nodes, *, at: str | None = None, every: str | None = None, first: str | None = None, jitter: str | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: str | None = None, until: str | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: str | None = None, times: int | None = None, stream: int | None = None, description: str | None = None) -> None:
+    def __init__(self, restart: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None) -> None:
         r"""Restart a process that is down. If its machine is off, all nodes on that machine start.
 
         Args:
@@ -498,7 +507,7 @@ class Restart(_Restart):
         """
 
 class Slow(_Slow):
-    def __init__(self, slow: _nodes, *, at: str | None = None, every: str | None = None, first: str | None = None, jitter: str | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: str | None = None, until: str | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: str | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration, factor: str) -> None:
+    def __init__(self, slow: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration, factor: str) -> None:
         r"""Slow down the process, so that it takes longer to handle each message.
 
         Args:
@@ -521,7 +530,7 @@ class Slow(_Slow):
         """
 
 class Stop(_Stop):
-    def __init__(self, stop: _nodes, *, at: str | None = None, every: str | None = None, first: str | None = None, jitter: str | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: str | None = None, until: str | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: str | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, restart_after: _faultDuration | None = None, grace_period: str | None = None, process: str | None = None) -> None:
+    def __init__(self, stop: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, restart_after: _faultDuration | Literal['never'] | None = None, grace_period: str | None = None, process: str | None = None) -> None:
         r"""Shut the process down gracefully (SIGTERM). The process does what the real program does, such as releasing its lock. If that is nothing, the run says so, and counts a failover instead of a handover. `restart_after` restarts the process from its disk.
 
         Args:
@@ -539,13 +548,14 @@ class Stop(_Stop):
             times: with `when`: the maximum number of occurrences (default 1)
             stream: the number of its random stream (default: its index in the list)
             description: your own name for the fault, which results then use
-            restart_after: time until the process restarts (default: it stays down)
+            for_: the same as restart_after
+            restart_after: time until the process restarts (default: never)
             grace_period: time until a process that has not exited is killed
             process: the only program to hit, if a node runs several, such as patroni (default: all)
         """
 
 class Lose(_Lose):
-    def __init__(self, lose: Literal['request', 'reply'], *, at: str | None = None, every: str | None = None, first: str | None = None, jitter: str | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: str | None = None, until: str | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: str | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, isolate_for: str | None = None) -> None:
+    def __init__(self, lose: Literal['request', 'reply'], *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, isolate_for: str | None = None) -> None:
         r"""Lose one request of a service, or its reply, by resetting its connection at both ends. The trigger `request_sent` selects the request. The program sees the same reset in both cases, so it cannot know whether the server has executed the request.
 
         Args:

@@ -110,7 +110,10 @@ class Incidents:
             UserError: A fault has no rate or no end, faults are almost always active, or no leader is elected
                 even without faults.
         """
-        if isinstance(scenario.disk.fsync, Histogram):
+        fsync = scenario.disk.fsync
+        if isinstance(fsync, dict) and Histogram in map(type, fsync.values()):  # its tail would be missed
+            raise UserError(f"{scenario.source}: disk.fsync: a year needs one histogram for all nodes")
+        if isinstance(fsync, Histogram):
             values = _without_faults(scenario)
             start_ns, _ = _settle(values, "1min")
             scenario = with_slow_fsyncs(scenario, values, start_ns, partial(_does_harm, values, start_ns))

@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterator
 from sim.engine.clock import BILLION
 from sim.engine.network.spec import LinkSpec
 from sim.rng.distributions import Distribution
-from sim.rng.sampling import quantiles
+from sim.rng.sampling import find_slowest, quantiles
 from sim.scenario import Scenario
 from sim.scenario.hardware import Clocks
 from sim.syntax.quantities import write_duration
@@ -29,8 +29,9 @@ def describe_adverse_settings(
         "network latency": max(latencies_ns, default=0),
         "clock offsets": max(map(_find_extreme, scenario.clocks.offset.values()), default=0),
         "NTP errors": _find_extreme(scenario.clocks.ntp.error if scenario.clocks.ntp else None),
-        "processing time": _find_extreme(scenario.nodes.service_time),
-        "disk latency": _find_extreme(scenario.disk.write) + _find_extreme(scenario.disk.fsync),
+        "processing time": _find_extreme(find_slowest(scenario.nodes.service_time)),
+        "disk latency": _find_extreme(find_slowest(scenario.disk.write))
+        + _find_extreme(find_slowest(scenario.disk.fsync)),
     }
     for name, duration_ns in durations_ns.items():
         if duration_ns > notable_ns:

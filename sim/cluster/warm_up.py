@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from protocols.api import SECOND, timeout_fields
 from sim.engine.network.spec import LinkSpec
 from sim.rng.distributions import Distribution
-from sim.rng.sampling import quantiles
+from sim.rng.sampling import find_slowest, quantiles
 from sim.rng.streams import Seed
 
 if TYPE_CHECKING:
@@ -64,8 +64,10 @@ def plan_warm_up(scenario: Scenario, links: Iterable[LinkSpec], timer_ns: int) -
     # A lease is free at the start, but a cautious protocol lets one expire before it grants the first.
     timers_ns = lease_ns + _ELECTION_ROUNDS * election_ns + _FIXED_WAITS_NS
     latency_ns = max((_add_slow_ns(link.latency, link.extra_latency) for link in links), default=0)
-    message_ns = latency_ns + _add_slow_ns(disk.write, disk.fsync, nodes.service_time)
-    shortest_ns = _add_slow_ns(nodes.start) + timers_ns + _MESSAGE_DELAYS * message_ns
+    message_ns = latency_ns + _add_slow_ns(
+        find_slowest(disk.write), find_slowest(disk.fsync), find_slowest(nodes.service_time)
+    )
+    shortest_ns = _add_slow_ns(find_slowest(nodes.start)) + timers_ns + _MESSAGE_DELAYS * message_ns
     return WarmUp(shortest_ns, spread_ns=lease_ns or election_ns)
 
 

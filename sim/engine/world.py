@@ -11,7 +11,7 @@ from sim.engine.kernel import Kernel
 from sim.engine.network.network import Network
 from sim.engine.node import Node
 from sim.engine.recorder import Trace
-from sim.rng.distributions import Distribution
+from sim.rng.distributions import PerNode
 from sim.rng.streams import Seed
 from sim.trace.client_stats import OperationTally
 
@@ -20,11 +20,11 @@ class DiskSettings(Protocol):
     """The `disk:` block of a scenario."""
 
     @property
-    def write(self) -> Distribution:
+    def write(self) -> PerNode:
         """The time to write one record, in nanoseconds."""
 
     @property
-    def fsync(self) -> Distribution:
+    def fsync(self) -> PerNode:
         """The time of one fsync, in nanoseconds."""
 
     @property
@@ -36,7 +36,7 @@ class NodeSettings(Protocol):
     """The `nodes:` block of a scenario."""
 
     @property
-    def service_time(self) -> Distribution:
+    def service_time(self) -> PerNode:
         """The time to handle one message, in nanoseconds."""
 
 

@@ -11,7 +11,7 @@ from pydantic import Field, model_validator
 
 from sim.faults.base import ActiveFault, Fault, Resource
 from sim.faults.wording import describe_selector, with_duration
-from sim.rng.distributions import Distribution
+from sim.rng.distributions import Distribution, get_for_node
 from sim.syntax.base import Model, RateError, SignedDuration, validation_error
 from sim.syntax.distributions import DurationDistribution, FsyncDistribution
 from sim.syntax.selectors import Nodes, Targets
@@ -138,7 +138,7 @@ class DiskFault(Fault):
         if fsync is None:
             world.reset_disk_speed(node, stream)
         else:
-            node.disk.set_speed(world.scenario.disk.write, fsync, world.seed, stream)
+            node.disk.set_speed(get_for_node(world.scenario.disk.write, node.name), fsync, world.seed, stream)
 
     @staticmethod
     def _make_room(disk: Disk) -> None:

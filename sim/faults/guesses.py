@@ -7,10 +7,12 @@ from contextlib import suppress
 
 from sim.faults.base import TIMINGS, Fault
 from sim.faults.registry import FAULTS, NAME
+from sim.syntax import distributions
 from sim.syntax.base import ErrorAt, keys_of
-from sim.syntax.corrections import WrongKey, WrongValue
+from sim.syntax.corrections import BadKey, WrongKey, WrongValue
 from sim.syntax.links import LinkChanges
 from sim.syntax.quantities import duration, is_duration, rate_error, write_duration
+from sim.syntax.selectors import DEFAULT_NAME, WORDS
 from sim.syntax.vocabulary import find_meant, find_synonyms
 from sim.syntax.yaml_document import to_flow_style
 
@@ -18,6 +20,7 @@ Entry = Mapping[str, object]
 _KINDS = ("type", "action", "kind", "fault", "f", NAME)
 """The keys under which other tools name the action."""
 _AMOUNTS = ("by", "amount", "value", "rate")
+_DRIFT_EXAMPLE = "{at: 10s, clock: {of: leader, rate: -5%}, for: 5s}"
 
 
 def recognise_guess(entry: Entry) -> ErrorAt | None:
@@ -28,45 +31,35 @@ def recognise_guess(entry: Entry) -> ErrorAt | None:
     for key, meant in (("restart", "restart_after"), ("heal", "for")):
         if len(actions) > 1 and is_duration(entry.get(key)):
             return (key,), WrongKey(f"found a duration for the action {key}; did you mean '{meant}'?", meant)
+    for key in ("resume", "unpause", "sigcont"):
+        if key in entry and not actions:
+            return (key,), BadKey("a pause ends by itself; remove this entry, and give the pause a `for`")
     if len(actions) > 1:
         return None
-    return _guess_action(entry, actions) or _guess_timing(entry)
+    return _guess_timing(entry) or _guess_action(entry, actions)
 
 
 def _guess_action(entry: Entry, actions: list[str]) -> ErrorAt | None:
-    rest = dict(entry)
-    if actions:
-        word, key = actions[0], actions[0]
-        value = rest.pop(key)
-    elif key := next((key for key in _KINDS if isinstance(entry.get(key), str)), ""):
-        word, value = str(rest.pop(key)), None
-    elif key := next((key for key in entry if _may_be_action(key, entry)), ""):
-        word, value = key, rest.pop(key)
-    else:
+    kinds = [key for key in _KINDS if isinstance(entry.get(key), str)]
+    key = next(iter(actions or kinds or [key for key in entry if _may_be_action(key, entry)]), "")
+    if not key:
         return None
-    action = word if actions else find_meant(word, FAULTS)
+    rest = dict(entry)
+    word = str(rest.pop(key)) if key in kinds else key
+    value = rest.pop(word, None)  # Chaos Mesh has `action: delay, delay: {...}`
+    action = find_meant(word, FAULTS)
     if action == "slow" and not rest.keys().isdisjoint(("latency", "loss")):
         action = "degrade"
-    if not action or (actions and isinstance(value, Mapping)):
+    if not action or (actions and action in _NESTED and isinstance(value, Mapping)):
         return None
-    if action == "degrade":
-        meant = _guess_degradation(word, value, rest)
-    elif action == "clock":
-        meant = _guess_clock(word, value, rest)
-    else:
-        meant = _guess_targets(action, value if key == word else _pop_targets(rest))
+    meant = _NESTED[action](word, value, rest) if action in _NESTED else _guess_targets(action, value, rest)
+    if actions and (meant is None or meant is value):
+        return None
     if meant is None:
-        return (
-            None
-            if actions
-            else ((key,), f"found '{word}', expected an entry such as {FAULTS[action].example}")
-        )
-    if meant == value:
-        return (
-            None
-            if actions
-            else ((key,), WrongKey(f"unknown action '{key}'; did you mean '{action}'?", action))
-        )
+        example = _DRIFT_EXAMPLE if "drift" in word else FAULTS[action].example
+        return (key,), BadKey(f"found '{word}', expected an entry such as {example}")
+    if key == word != action and meant == value:
+        return (key,), WrongKey(f"unknown action '{key}'; did you mean '{action}'?", action)
     timing = {key: value for key, value in rest.items() if key in TIMINGS}
     return _suggest(entry, {**timing, action: meant, **rest})
 
@@ -78,8 +71,16 @@ def _may_be_action(key: str, entry: Entry) -> bool:
     return not is_option and bool(find_meant(key, FAULTS))
 
 
-def _guess_targets(action: str, value: object) -> object:
-    """Return the value for an action that takes only nodes, or `true`."""
+def _guess_targets(action: str, value: object, rest: dict[str, object]) -> object:
+    """Return the value for an action that takes nodes or `true`, and remove the nodes from `rest`."""
+    if isinstance(value, Mapping) and not value.keys().isdisjoint(TIMINGS):  # `crash: {node: n1, at: 5s}`
+        rest.update(value)
+        value = None
+    if value is None:
+        has_groups, value = "groups" in rest, _pop_targets(rest)
+        is_one_side = _is_selector(value) and isinstance(value, tuple) and "others" not in value
+        if action == "partition" and is_one_side and not has_groups:
+            return (value, "others")
     match action, value:
         case "heal", None | "all" | "network" | "partition":
             return True
@@ -105,6 +106,9 @@ def _guess_degradation(word: str, value: object, rest: dict[str, object]) -> obj
     if not changes or (amount is not None and not main):
         return None
     ends = {key: rest.pop(key) for key in ("from", "to") if _is_selector(rest.get(key))}
+    match rest.get("between"):
+        case (str(one), str(other)) if DEFAULT_NAME.fullmatch(one) and DEFAULT_NAME.fullmatch(other):
+            ends = dict.fromkeys(("from", "to"), rest.pop("between"))
     # Like netem on a node, it acts on what that node sends.
     return ({} if targets is None else {"from": targets}) | ends | changes
 
@@ -123,9 +127,24 @@ def _guess_clock(word: str, value: object, rest: dict[str, object]) -> object:
     return {"of": targets, "rate" if is_rate else "step": amount}
 
 
+def _guess_disk(word: str, value: object, rest: dict[str, object]) -> object:
+    """Return the value for `disk`, and remove from `rest` what belongs there."""
+    targets, _ = _pop_targets_and_amount(value, rest)
+    effects = {key: rest.pop(key) for key in list(rest) if not find_meant(key, keys_of(Fault))}
+    return {"of": targets, **effects} if targets and effects else None
+
+
+_NESTED = {"degrade": _guess_degradation, "clock": _guess_clock, "disk": _guess_disk}
+"""The actions whose value is a mapping, which a guess tends to spread over the entry."""
+
+
 def _pop_targets_and_amount(value: object, rest: dict[str, object]) -> tuple[object, object]:
     """Return the nodes and the size of a fault, either of which may be the action's own `value`, or None."""
-    if isinstance(value, Mapping) and "uniform" not in value:
+    if isinstance(value, Mapping) and len(value) == 1:
+        ((key, amount),) = value.items()
+        if key in WORDS or DEFAULT_NAME.fullmatch(key):  # `drift: {n1: 5%}`
+            return key, amount
+    if isinstance(value, Mapping) and not distributions.is_meant(value):
         rest.update(value)
         value = None
     targets, amount = (value, None) if _is_selector(value) else (_pop_targets(rest), value)
@@ -147,9 +166,9 @@ def _is_selector(value: object) -> bool:
 def _guess_timing(entry: Entry) -> ErrorAt | None:
     timings = {key for key in entry if key in TIMINGS}
     for key in ("at", "from"):
-        if key in entry and "every" in entry:
+        if key in entry and "every" in entry and not _is_selector(entry[key]):
             return (key,), WrongKey(f"found '{key}' with 'every'; did you mean 'first'?", "first")
-    if not timings and "from" in entry:
+    if not timings and "from" in entry and not _is_selector(entry["from"]):
         return ("from",), WrongKey("found 'from' without a rate; did you mean 'at'?", "at")
     end = next((key for key in entry if key == "until" or "until" in find_synonyms(key)), "")
     if timings == {"at"} and end and "for" not in entry:

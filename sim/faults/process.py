@@ -16,7 +16,7 @@ from pydantic import Field
 from protocols import api
 from sim.faults.base import ActiveFault, Fault, RequiredDuration
 from sim.faults.daemons import DaemonKey, ProcessFault, control_daemon
-from sim.rng.distributions import Constant
+from sim.rng.distributions import Constant, get_for_node
 from sim.syntax.base import Factor, PositiveDuration
 from sim.syntax.distributions import FaultDuration
 from sim.syntax.selectors import Targets
@@ -298,7 +298,7 @@ class Slow(Fault):
             return
         from sim.rng.sampling import Sampler  # late, since it imports numpy
 
-        normal = on.world.scenario.nodes.service_time
+        normal = get_for_node(on.world.scenario.nodes.service_time, node.name)
         base = Constant(SLOW_BASE_NS) if normal == Constant(0) else normal
         key = on.world.seed.key(f"{node.name} service fault {on.stream_number}")
         node.set_service_time(Sampler(base, key), factor)

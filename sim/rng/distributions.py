@@ -9,6 +9,7 @@ of the C library and of numpy differ in their last bit between versions and mach
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from decimal import Context, Decimal
 from functools import cache, lru_cache
@@ -153,3 +154,12 @@ def _tabulate_log_survivals() -> list[Decimal]:
 
 def _round(value: Decimal) -> int:
     return int(min(value, _CENTURY).to_integral_value())
+
+
+PerNode = Distribution | Mapping[str, Distribution]
+"""One distribution for all nodes, or one for each of some nodes. The others then have the value 0."""
+
+
+def get_for_node(setting: PerNode, node: str) -> Distribution:
+    """Return the distribution that a node has."""
+    return setting.get(node, Constant(0)) if isinstance(setting, Mapping) else setting

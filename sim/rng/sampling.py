@@ -6,13 +6,13 @@ IEEE 754 rounds correctly. The draws are therefore identical too.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import lru_cache
 
 import numpy as np
 import numpy.typing as npt
 
-from sim.rng.distributions import GRID, Constant, Distribution, Empirical, Histogram, Uniform
+from sim.rng.distributions import GRID, Constant, Distribution, Empirical, Histogram, PerNode, Uniform
 from sim.rng.streams import Words, block_after, words
 
 Values = npt.NDArray[np.int64]
@@ -105,3 +105,10 @@ def _make_interpolation(nodes: Words, quantiles: list[int]) -> Transform:
         return offset.astype(np.int64)
 
     return draw
+
+
+def find_slowest(setting: PerNode) -> Distribution:
+    """Return the distribution of the node that has the highest 99th percentile."""
+    if not isinstance(setting, Mapping):
+        return setting
+    return max(setting.values(), key=lambda each: quantiles(each, [0.99])[0], default=Constant(0))

@@ -7,7 +7,7 @@ from dataclasses import Field, dataclass, fields, replace
 from typing import Annotated, Any, Literal, TypeVar
 
 from protocols import registry as protocols
-from protocols.api import Group, ProtocolSpec, Unit, effective_fields
+from protocols.api import Group, ProtocolSpec, Unit, effective_fields, find_main_timer, timer_fields
 from sim.scenario.common_settings import apply_timeout, derives_timers
 from sim.syntax import quantities
 from sim.syntax.base import (
@@ -20,7 +20,7 @@ from sim.syntax.base import (
     read_fields,
     validation_error,
 )
-from sim.syntax.corrections import BadKey, OtherForm, WrongKey, suggest_value
+from sim.syntax.corrections import BadKey, OtherForm, WrongKey, WrongValue, suggest_value
 from sim.syntax.csv_tables import read_data_file
 from sim.syntax.distributions import check_guessed_range
 from sim.syntax.quantities import Syntax, build_mapping_schema, describe
@@ -161,9 +161,7 @@ def _read_workload(written: object, context: Context) -> WorkloadBlock:
 def _read_component(cls: type[Block], kind: Kind, written: object, context: Context) -> Block:
     if not isinstance(written, Mapping):
         raise ValueError(f"found {describe(written)}, expected a name, or a mapping such as {{name: ...}}")
-    for key in ("type", "kind"):
-        if key in written and "name" not in written:
-            raise validation_error([((key,), WrongKey(f"unknown key '{key}'; did you mean 'name'?", "name"))])
+    _check_name_key(written)
     with collect_errors() as at, at("name"):
         name = written.get("name")
         if not isinstance(name, str):
@@ -200,10 +198,42 @@ def _read_component(cls: type[Block], kind: Kind, written: object, context: Cont
     checked = replace(parameters, unsafe=False) if getattr(parameters, "unsafe", False) else parameters
     broken = tuple(spec.check(checked))
     if broken and not unsafe:
+        if isinstance(spec, ProtocolSpec):
+            _suggest_timeout(spec, checked, written, preset_values, broken[0])
         advice = "; `unsafe: true` in this block allows it"
         error = RefusedValue if "timeout" in block_options else ValueError
         raise validation_error(((), error(sentence.rstrip(".") + advice)) for sentence in broken)
     return cls(name, parameters, unsafe, broken, block_options.get("preset", ""))
+
+
+def _check_name_key(written: Mapping[str, object]) -> None:
+    for key in ("type", "kind"):
+        if key in written and "name" not in written:
+            raise validation_error([((key,), WrongKey(f"unknown key '{key}'; did you mean 'name'?", "name"))])
+
+
+def _suggest_timeout(
+    spec: ProtocolSpec,
+    parameters: Any,
+    written: Mapping[str, object],
+    preset: Mapping[str, object],
+    rule: str,
+) -> None:
+    """Raise a correction if a rule is broken only because the other timers did not follow the main one."""
+    stated = [timer for timer in timer_fields(parameters) if timer.name in written]
+    if stated != [find_main_timer(parameters)] or "timeout" in written or not derives_timers(spec):
+        return
+    name = stated[0].name
+    try:
+        scaled = apply_timeout(spec, parameters, written[name], (), preset)
+    except ValueError:
+        return
+    if getattr(scaled, name) == getattr(parameters, name) and not any(spec.check(scaled)):
+        meant = {"timeout" if key == name else key: value for key, value in written.items()}
+        advice = f"`timeout` in place of {name} also scales the other timers"
+        raise WrongValue(
+            f"{rule.rstrip('.')}; `unsafe: true` in this block allows it; {advice}", written, meant
+        )
 
 
 def _read_config(written: object, trust: Trust) -> str | Mapping[str, object] | None:
@@ -215,7 +245,8 @@ def _read_config(written: object, trust: Trust) -> str | Mapping[str, object] | 
 
 def _check_modelled(spec: ProtocolSpec, unknown: list[str]) -> None:
     """Reject the unknown keys for which a suggestion of another key would mislead."""
-    reasons = dict(spec.not_modelled)
+    fencing = "the store checks the tokens; write `workload: {name: external-store, fenced: true}`"
+    reasons = {"fencing": fencing, "fenced": fencing, **dict(spec.not_modelled)}
     if any(role.name == "server" for role in spec.roles):
         reasons.setdefault("servers", f"`leadersim show {spec.name}` lists its settings")
     if cluster := protocols.SERVER_ELECTIONS.get(spec.name):
@@ -308,7 +339,7 @@ def _make_reader(kind: type[T], expected: str) -> Callable[[object], T]:
     return read
 
 
-_DURATION = quantities.duration.build_value_schema()
+_DURATION = quantities.duration.build_reference()
 _RANGES = quantities.build_range_schemas(quantities.duration)
 _UNIFORM = build_mapping_schema({"uniform": {"anyOf": _RANGES}}, ["uniform"])
 _RATIO = [{"type": "number", "minimum": 0}, {"type": "string", "pattern": quantities.fraction.pattern}]

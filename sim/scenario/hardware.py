@@ -9,8 +9,8 @@ from typing import Annotated, Final, Literal, Self
 from pydantic import Field, model_validator
 
 from protocols.api import RestartPolicy
-from sim.rng.distributions import Constant, Distribution
-from sim.syntax import distributions, quantities
+from sim.rng.distributions import Constant, Distribution, PerNode
+from sim.syntax import distributions, histograms, quantities
 from sim.syntax.base import (
     SHARED,
     Context,
@@ -24,21 +24,21 @@ from sim.syntax.base import (
     either,
     validation_error,
 )
-from sim.syntax.distributions import DurationDistribution, FsyncDistribution, OffsetDistribution
+from sim.syntax.distributions import DurationDistribution, OffsetDistribution
 from sim.syntax.quantities import Quantity, Syntax
 from sim.syntax.selectors import read_per_node
 
 
-def _make_per_node_syntax(quantity: Quantity[int], schema_name: str) -> Syntax:
-    """Return the syntax of a distribution for each node. A single distribution applies to all nodes."""
+def _make_per_node_syntax(quantity: Quantity[int], schema_name: str, default_metric: str = "") -> Syntax:
+    """Return the syntax of one distribution for all nodes, or of one for each."""
 
-    def read(written: object, context: Context) -> dict[str, Distribution]:
+    def read(written: object, context: Context) -> PerNode:
         def read_one(value: object) -> Distribution:
-            return distributions.read(value, quantity, context)
+            return distributions.read(value, quantity, context, default_metric)
 
-        if isinstance(written, Mapping) and written and written.keys().isdisjoint(distributions.NAMES):
+        if isinstance(written, Mapping) and not distributions.is_meant(written):
             return read_per_node(written, context, read_one)
-        return dict.fromkeys(context.names.nodes if context.names else (), read_one(written))
+        return read_one(written)
 
     def build_schema() -> dict[str, object]:
         single = {SHARED: [schema_name, distributions.build_schema(quantity)]}
@@ -54,6 +54,15 @@ def _make_per_node_syntax(quantity: Quantity[int], schema_name: str) -> Syntax:
     return Syntax(read, build_schema)
 
 
+def _list_by_node(setting: object, context: Context) -> Mapping[str, Distribution]:
+    if isinstance(setting, Mapping):
+        return setting
+    assert isinstance(setting, Distribution)
+    return dict.fromkeys(context.names.nodes if context.names else (), setting)
+
+
+_Durations = Annotated[PerNode, _make_per_node_syntax(quantities.duration, "durations")]
+_Fsyncs = Annotated[PerNode, _make_per_node_syntax(quantities.duration, "durations", histograms.ETCD_FSYNC)]
 _RATE_ERRORS = _make_per_node_syntax(quantities.rate_error, "rateErrors")
 
 
@@ -71,7 +80,7 @@ def _read_drift(written: object, context: Context) -> Drift:
         None if isinstance(written, Mapping) else distributions.read(written, quantities.rate_error, context)
     )
     if not isinstance(rate, Constant):
-        return Drift(by_node=_RATE_ERRORS.read(written, context))
+        return Drift(by_node=_list_by_node(_RATE_ERRORS.read(written, context), context))
     if rate.value < 0:
         raise ValueError(
             f"found {written}, but one number is a bound in both directions; write "
@@ -84,7 +93,7 @@ def _read_drift(written: object, context: Context) -> Drift:
     return Drift(bound_ppb=rate.value)
 
 
-_Offsets = Annotated[Mapping[str, Distribution], _make_per_node_syntax(quantities.signed_duration, "offsets")]
+_Offsets = Annotated[PerNode, _make_per_node_syntax(quantities.signed_duration, "offsets")]
 
 
 class RandomWalk(Model):
@@ -149,7 +158,7 @@ class Clocks(Model):
         description="a bound such as 1%, by which a leader's clock is slow and those of the other contenders "
         "and the servers are fast; or a distribution of rate errors; or {n1: -100ppm, clients: ...}",
     )
-    offset: _Offsets = Field(
+    offset: Annotated[Mapping[str, Distribution], Read(_Offsets, _list_by_node)] = Field(
         "0s", validate_default=True, description="initial offset of all wall clocks, or {n1: -2s, ...}"
     )
     drift_model: Annotated[DriftModel, Read(either(Literal["constant"], DriftModel), _read_drift_model)] = (
@@ -182,10 +191,8 @@ class Stalls(Model):
 class Disk(Model):
     """The nodes' disks."""
 
-    write: DurationDistribution = Field("0s", validate_default=True, description="time to write a record")
-    fsync: FsyncDistribution = Field(
-        "0s", validate_default=True, description="time to make written records durable"
-    )
+    write: _Durations = Field("0s", validate_default=True, description="time to write a record")
+    fsync: _Fsyncs = Field("0s", validate_default=True, description="time to make written records durable")
     torn_writes: Fraction = Field(
         "0%", validate_default=True, description="fraction of crashes in which some unsynced records survive"
     )
@@ -212,10 +219,8 @@ def _build_restart_schema() -> dict[str, object]:
 class Nodes(Model):
     """The processing time, start time and supervisor of the processes."""
 
-    service_time: DurationDistribution = Field(
-        "0s", validate_default=True, description="time to handle one message"
-    )
-    start: DurationDistribution = Field(
+    service_time: _Durations = Field("0s", validate_default=True, description="time to handle one message")
+    start: _Durations = Field(
         "0s", validate_default=True, description="delay before each process of the protocol starts"
     )
     restart: Annotated[RestartPolicy, Syntax(_read_restart, _build_restart_schema)] | None = Field(

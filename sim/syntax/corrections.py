@@ -186,7 +186,7 @@ def _look_up(value: Any, path: Path) -> Any:
 
 
 def _convert_lists(value: object, kind: type) -> Any:
-    """Return a deep copy whose lists are of the type `kind`: list to edit them, and tuple to validate them."""
+    """Return a deep copy whose lists are of the type `kind`: list for editing, and tuple for validation."""
     if isinstance(value, Mapping):
         return {key: _convert_lists(item, kind) for key, item in value.items()}
     if isinstance(value, list | tuple):

@@ -68,6 +68,11 @@ def read(value: object, unit: Quantity[int], context: Context, default_metric: s
         return _read_by_fields(BY_FIELDS[name], content, unit)
 
 
+def is_meant(written: Mapping[str, object]) -> bool:
+    """Return whether a mapping is meant as one distribution, and not as a value for each node."""
+    return not written or any(key in ("min", "mean", "median") or find_meant(key, NAMES) for key in written)
+
+
 def _read_constant(value: object, unit: Quantity[int]) -> Distribution:
     if ends := split_range(value):
         raise OtherForm(value, {"uniform": ends})
@@ -116,7 +121,7 @@ def _read_uniform(content: object, unit: Quantity[int]) -> Distribution:
     return Uniform(low, high) if low < high else Constant(low)
 
 
-def _read_by_fields(kind: type[Distribution], content: object, unit: Quantity[int]) -> Distribution:
+def _read_by_fields(kind: type, content: object, unit: Quantity[int]) -> Distribution:
     if not isinstance(content, Mapping):
         keys = ", ".join(field.name for field in fields(kind))
         problem = f"found {describe(content)}, expected a mapping with {keys}"
@@ -190,7 +195,7 @@ OffsetDistribution = Annotated[Distribution, _make_syntax(quantities.signed_dura
 
 def build_schema(unit: Quantity[int]) -> dict[str, object]:
     """Return the JSON Schema of a distribution whose values are quantities of the kind `unit`."""
-    value = unit.build_value_schema()
+    value = unit.build_reference()
     number = {"type": "number", "exclusiveMinimum": 0}
     text = {"type": "string", "minLength": 1}
     ranges = build_range_schemas(unit)

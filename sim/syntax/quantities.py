@@ -118,16 +118,18 @@ class Quantity(Syntax, Generic[T]):
 
     def schema(self) -> dict[str, object]:
         """Return the JSON Schema of the quantity."""
-        return {**self.build_value_schema(), "description": self.expected}
+        text = {"type": "string", "pattern": self.pattern}
+        if self.minimum > 0:
+            return {**text, "description": self.expected}
+        return {"anyOf": [text, {"const": 0}], "description": self.expected}
 
-    def build_value_schema(self) -> dict[str, object]:
-        """Return the JSON Schema without a description."""
-        text: dict[str, object] = {"type": "string", "pattern": self.pattern}
-        return {"anyOf": [text, {"const": 0}]} if self.minimum <= 0 else text
+    def build_reference(self) -> dict[str, object]:
+        """Return what stands for the JSON Schema inside another one."""
+        return {SHARED: [self._name, self.schema()]}
 
     def __call__(self, value: object) -> T:
         """Parse a value from a scenario file."""
-        if type(value) in (int, float) and value == 0 and self.minimum <= 0:  # it is the same in every unit
+        if type(value) in (int, float) and value == 0:  # it is the same in every unit
             raise OtherForm(value, "0" + next(unit for unit in ("s", "%", *self.units) if unit in self.units))
         numerator, denominator = self._read_ratio(value)
         if self._make is _WHOLE and numerator % denominator:
@@ -300,7 +302,7 @@ def split_range(value: object) -> tuple[object, object] | None:
 
 def build_range_schemas(quantity: Quantity[int]) -> list[dict[str, object]]:
     """Return the JSON Schemas of a range as a list and as text."""
-    pair = {"type": "array", "items": quantity.build_value_schema(), "minItems": 2, "maxItems": 2}
+    pair = {"type": "array", "items": quantity.build_reference(), "minItems": 2, "maxItems": 2}
     return [pair, {"type": "string", "pattern": f"^[+-]?[0-9].*(?:{_RANGE_SEPARATOR})"}]
 
 

@@ -305,7 +305,9 @@ def find_default_name(name: str, names: Names | None, words: tuple[str, ...] = (
 
 def _reject_name(name: str, known: tuple[str, ...]) -> ValueError:
     problem = f"found '{name}', which names no node"
-    if meant := find_meant(name, (*known, *ROLES)):
+    if name in WORDS:
+        problem = f"found '{name}', which only the action of a fault can select"
+    elif meant := find_meant(name, (*known, *ROLES)):
         return WrongValue(f"{problem}; did you mean '{meant}'?", name, meant)
     examples = [
         "n1",

@@ -118,7 +118,7 @@ def _read_warm_up(written: object, _: Context) -> int | Literal["auto"]:
 
 
 def _build_warm_up_schema() -> dict[str, object]:
-    return {"anyOf": [{"enum": ["auto"]}, {"type": "string", "pattern": duration.pattern}]}
+    return {"anyOf": [{"enum": ["auto"]}, duration.build_reference()]}
 
 
 def _build_start_schema() -> dict[str, object]:

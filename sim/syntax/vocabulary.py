@@ -14,7 +14,7 @@ _SYNONYMS = {
     "power_off": "poweroff power halt",
     "reset_connections": "reset rst reset_peer",
     "pause": "suspend hang sigstop gc gc_pause hammer_time",
-    "restart": "reboot recover",
+    "restart": "recover",
     "partition": "split netsplit network_partition",
     "isolate": "disconnect blackhole",
     "transfer": "move_leader transfer_leadership",
@@ -26,6 +26,7 @@ _SYNONYMS = {
     "every": "interval period",
     "until": "end to heal_at restart_at resume_at",
     "of": "node nodes target targets selector on groups",
+    "factor": "by",
     "step": "offset skew jump",
     "rate": "drift",
     # Blocks
@@ -33,12 +34,13 @@ _SYNONYMS = {
     "duration": "time time_limit length",
     "faults": "nemesis failures events chaos",
     "expect": "assert assertions checks expectations",
+    "warm_up": "warmup ramp_up",
     "protocol": "algorithm",
     "start": "start_time started_at begin",
     "names": "node_names hostnames hosts aliases",
     "machines": "colocated placement",
     # Settings
-    "servers": "members cluster_size ensemble ensemble_size database db zk",
+    "servers": "members cluster_size ensemble ensemble_size database db zk zookeeper etcd",
     "nodes": "members cluster_size servers replicas size node_count candidates contenders",
     "ttl": "lease lease_duration lease_ttl lease_time",
     "timeout": "ttl election_timeout session_timeout lease_duration",
@@ -55,8 +57,8 @@ _SYNONYMS = {
     "minimum": "min",
     "median": "p50",
     # Selectors
-    "leader": "primary primaries master the_leader",
-    "a follower": "follower random_follower replica standby",
+    "leader": "primary primaries master the_leader new_leader current_leader",
+    "a follower": "follower random_follower non_leader replica standby",
     "a contender": "contender random any one random_node",
     "a server": "server",
     "a client": "client",
@@ -66,7 +68,7 @@ _SYNONYMS = {
     "split_brain_time": "split_brain",
     "failover_time": "failover recovery_time",
     "leader_changes": "elections failovers",
-    "availability": "uptime",
+    "availability": "uptime min_availability",
     "lost_writes": "data_loss",
 }
 _TYPO_SIMILARITY = 0.75
@@ -84,9 +86,12 @@ def find_meant(word: str, known: Collection[str]) -> str:
     >>> find_meant("pod-kill", ["crash"]), find_meant("puase", ["pause"]), find_meant("every", ["retry"])
     ('crash', 'pause', '')
     """
-    plain = re.sub(r"[- ]|(?<=[a-z])(?=[A-Z])", "_", word).lower()
+    plain = re.sub(r"[- ]|(?<=[a-z])(?=[A-Z])", "_", word).lower().removesuffix("_ms")
     synonyms = find_synonyms(plain)
     matches = [name for name in (word, plain, *synonyms, f"{plain}s") if name in known]
     if not matches and not synonyms:  # a word that has a meaning is not a typo
-        matches = difflib.get_close_matches(plain, known, n=1, cutoff=_TYPO_SIMILARITY)
+        # A prefix or another word can reverse the meaning, as in `unavailability` and `non-leader`.
+        alike = [name for name in known if name[:1] == plain[:1] and abs(len(name) - len(plain)) <= 2]
+        swapped = [name for name in alike if sorted(name) == sorted(plain)]
+        matches = swapped or difflib.get_close_matches(plain, alike, n=1, cutoff=_TYPO_SIMILARITY)
     return matches[0] if matches else ""

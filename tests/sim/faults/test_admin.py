@@ -118,4 +118,3 @@ def test_mistakes_are_told_in_a_line() -> None:
     """Before anything runs."""
     assert "found no change; expected one of voters" in problem({"at": "1s", "members": {"of": "leader"}})
     assert "which happens at once" in problem({"at": "1s", "transfer": "leader", "for": "1s"})
-    assert "expected restart_after" in problem({"at": "1s", "stop": "leader", "for": "1s"})

@@ -48,8 +48,8 @@ from tests.sim.scenario.test_loading import SMALL, problems, wrong
             "x.yaml:6:17: preconditions.0: found 'leader_changes', expected `metric operator value`",
         ),
         (
-            "preconditions: {leader_changes: 1}",
-            "x.yaml:6:16: preconditions: found a mapping, expected a list",
+            "preconditions: 1",
+            "x.yaml:6:16: preconditions: found 1, expected a list",
         ),
     ],
 )
@@ -116,7 +116,6 @@ def test_bad_keys_and_values(extra: str, expected: str) -> None:
         ("{name: raft, nodes: 5s}", "x.yaml:5:31: protocol.nodes: found '5s', expected an integer"),
         ("{name: raft, nodes: 0}", "protocol.nodes: found 0, less than the minimum of 1"),
         ("{name: raft, nodes: 1001}", "protocol: found 1001 contenders, expected 1 to 1000"),
-        ("{name: raft, election_timeout: 1s}", "protocol.election_timeout: found '1s', expected a range"),
         ("{name: raft, election_timeout: [2s, 1s]}", "protocol.election_timeout: found 2s above 1s"),
         ("{name: raft, unsafe: 1}", "protocol.unsafe: found 1, expected true or false"),
         ("{name: 'nowhere:X'}", "protocol.name: unknown protocol 'nowhere:X'"),
@@ -152,12 +151,12 @@ def test_every_mistake_is_reported_at_once_and_once() -> None:
     )
 
     assert [line.partition(", ")[0] for line in problems(text)] == [
-        "x.yaml:2:7: name: found 'Small One'",
+        "x.yaml:2:1: name: a name is words in lower case",
         "x.yaml:3:11: duration: found 30 without a unit",
         "x.yaml:4:1: duration: found a second key 'duration'; the first is at line 3",
         "x.yaml:6:23: nodes.service_time: found 010",
         "x.yaml:8:21: faults.0.crash: found 'n4'",
-        "x.yaml:9:5: faults.1: found no action",
+        "x.yaml:9:14: faults.1.crahs: unknown action 'crahs'; did you mean 'crash'?",
     ]
 
 

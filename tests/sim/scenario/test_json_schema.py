@@ -162,7 +162,7 @@ def test_every_shipped_scenario_is_valid_for_the_schema() -> None:
         ("seed: 7", "sead: 7", ""),
         ("tie_break: seeded", "tie_break: random", "tie_break"),
         ("duplicate: 1%", "duplicate: 0.01", "network.duplicate"),
-        ("nodes: {service_time: 20us}", "nodes: {service_time: {unifrm: [1us, 2us]}}", "nodes.service_time"),
+        ("length: 200ms", "length: {unifrm: [1us, 2us]}", "disk.stalls.length"),
         ("- {at: 190s, heal: true}", "- {at: 190s, every: 5s, heal: true}", "faults.18"),
         ("- {at: 190s, heal: true}", "- {at: 190s}", "faults.18"),
         ("- {at: 190s, heal: true}", "- {at: 190s, crash: a folower}", "faults.18"),
@@ -195,10 +195,10 @@ def test_every_key_is_described() -> None:
 
 def test_patterns_are_those_of_the_loader() -> None:
     """The pattern of a duration accepts and refuses what the loader does."""
-    pattern = re.compile(SCHEMA["$defs"]["duration"]["pattern"])
+    pattern = re.compile(SCHEMA["$defs"]["duration"]["anyOf"][0]["pattern"])
 
-    assert [bool(pattern.search(text)) for text in ("150ms", "0.5s", "1h")] == [True, True, True]
-    assert [bool(pattern.search(text)) for text in ("5", "010s", "-5s", "5 s", "5sec")] == [False] * 5
+    assert [bool(pattern.search(text)) for text in ("150ms", "0.5 s", "1h")] == [True, True, True]
+    assert [bool(pattern.search(text)) for text in ("5", "010s", "-5s", "5s 5s", "5sec")] == [False] * 5
 
 
 def test_importing_the_package_stays_lean() -> None:

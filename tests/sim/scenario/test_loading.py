@@ -117,7 +117,7 @@ def test_distributions(written: str, expected: object) -> None:
 @pytest.mark.parametrize(
     ("written", "message"),
     [
-        ("5", ": found 5 without a unit, expected a duration such as 150ms or 5s; or a distribution such as"),
+        ("5", ": found 5 without a unit, expected a duration such as 150ms or 5s; or a range"),
         ("-5ms", ": found '-5ms', expected a duration"),
         ("{}", ": found 0 keys, expected one distribution"),
         ("{unifrom: [1ms, 2ms]}", ".unifrom: unknown distribution 'unifrom'; did you mean 'uniform'?"),

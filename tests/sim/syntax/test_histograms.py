@@ -10,7 +10,7 @@ import pytest
 from leadersim._run.loading import from_dict, load
 from protocols.api import MS, SECOND
 from sim.errors import ScenarioError
-from sim.rng.distributions import Histogram
+from sim.rng.distributions import Histogram, get_for_node
 from sim.rng.sampling import quantiles
 from sim.scenario import Scenario
 from sim.syntax import histograms
@@ -44,7 +44,7 @@ def test_a_tail_of_six_in_a_million_is_drawn_as_often() -> None:
     tail = 117 / 18.8e6
     points = [0, 0.5, 1 - 1.01 * tail, 1 - 0.99 * tail, 1 - tail / 2, 1 - 1e-12]
 
-    assert quantiles(written({"buckets": buckets}).disk.fsync, points) == pytest.approx(
+    assert quantiles(get_for_node(written({"buckets": buckets}).disk.fsync, "n1"), points) == pytest.approx(
         [MS, 1.5 * MS, 2 * MS, 1.01 * SECOND, 1.5 * SECOND, 2 * SECOND], rel=1e-3
     )
 

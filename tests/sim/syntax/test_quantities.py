@@ -44,7 +44,6 @@ def test_duration_is_exact(written: str, expected: int) -> None:
     ("written", "message"),
     [
         (5, "found 5 without a unit, expected a duration such as 150ms or 5s"),
-        (0, "found 0 without a unit, expected a duration such as 150ms or 5s"),
         ("0.5ns", "found '0.5ns', which is not a whole number of ns"),
         ("-1s", "found '-1s', expected a duration such as 150ms or 5s, without a sign"),
         ("87601h", "found '87601h', more than the limit of 10 years (87600h)"),
@@ -61,7 +60,7 @@ def test_duration_refuses(written: object, message: str) -> None:
 
 @pytest.mark.parametrize(
     "written",
-    ["5", "3sec", "5 s", "010s", "1e3s", "s", "", "1_000s", "\u0663s", "1:30", "1m20", "1m 20s", "1m-5s"],
+    ["5", "3sec", "010s", "1e3s", "s", "", "1_000s", "\u0663s", "1:30", "1m20", "1m 20s", "1m-5s"],
 )
 def test_duration_refuses_other_notations(written: str) -> None:
     """There is one notation: a decimal number without leading zeros, and a unit."""

@@ -1,0 +1,156 @@
+"""A first guess at a scenario is accepted, or gets a corrected line that loads and means the same."""
+
+from __future__ import annotations
+
+import pytest
+
+import leadersim
+from analysis.formatting import format_duration
+from leadersim.config import Network, Raft, Scenario
+from leadersim.faults import Crash
+from protocols.api import MS, SECOND
+from sim.errors import ScenarioError
+from sim.syntax.quantities import duration
+from tests.sim.scenario.test_json_schema import mistakes
+
+
+def complete(line: str) -> str:
+    """Return a scenario that has this top-level line, or this entry of `faults:`."""
+    protocol = "" if line.startswith("protocol") else "protocol: raft\n"
+    faults = "faults:\n" if line.startswith("-") else ""
+    return f"duration: 1min\n{protocol}{faults}{line}\n"
+
+
+def refuse(line: str, *overrides: str) -> ScenarioError:
+    with pytest.raises(ScenarioError) as caught:
+        leadersim.loads(complete(line), overrides=overrides)
+    return caught.value
+
+
+FORMS = {
+    "network: {latency: 1ms..5ms, loss: 0}": "network: {latency: {uniform: [1ms, 5ms]}, loss: 0%}",
+    "network: {latency: [0, 5ms]}": "network: {latency: {uniform: [0s, 5ms]}}",
+    "clocks: {drift: -1 to 1%}": "clocks: {drift: {uniform: [-1%, 1%]}}",
+    "clocks: {offset: {n1: 0, n2: 1s..2s}}": "clocks: {offset: {n1: 0s, n2: {uniform: [1s, 2s]}}}",
+    "protocol: {name: raft, election_timeout: 1s..2s}": "protocol: {name: raft, election_timeout: [1s, 2s]}",
+    "workload: {name: distributed-lock, hold: 1s}": "workload: {name: distributed-lock, hold: [1s, 1s]}",
+    "warm_up: 0": "warm_up: 0s",
+    "- {at: 0, crash: n1, for: 1s..2s}": "- {at: 0s, crash: n1, restart_after: {uniform: [1s, 2s]}}",
+    "- {at: {uniform: [1s, 2s]}, stop: n1, restart_after: never}": "- {at: 1s..2s, stop: n1}",
+    "expect: [downtime < 1s]": "expect: {downtime: < 1s}",
+    "preconditions: {outages: 1..2}": "preconditions: [outages >= 1, outages <= 2]",
+}
+GUESSES = {
+    "- {at: 2s, type: crash, target: leader}": "- {at: 2s, crash: leader}",
+    "- {time: 2s, kill: follower, duration: 1s}": "- {at: 2s, crash: a follower, restart_after: 1s}",
+    "- {at: 2s, crash: random, restart: 1s}": "- {at: 2s, crash: a contender, restart_after: 1s}",
+    "- {at: 2s, every: 5s, pause: n1, for: 1s}": "- {first: 2s, every: 5s, pause: n1, for: 1s}",
+    "- {from: 2s, until: 7s, partition: leader}": "- {at: 2s, partition: [leader, others], for: 5s}",
+    "- {at: 2s, partition: [majority, minority]}": "- {at: 2s, partition: [minority, others]}",
+    "- {at: 2s, clock_drift: leader, rate: -20%}": "- {at: 2s, clock: {of: leader, rate: -20%}}",
+    "- {at: 2s, drift: {n1: 5%}}": "- {at: 2s, clock: {of: n1, rate: 5%}}",
+    "- {rate: 6/h, skew: n1, by: 3s}": "- {rate: 6/h, clock: {of: n1, step: 3s}}",
+    "- {at: 2s, delay: n1, by: 9ms, for: 1s}": "- {at: 2s, degrade: {from: n1, latency: 9ms}, for: 1s}",
+    "- {at: 2s, type: partition, nodes: [n1, n2]}": "- {at: 2s, partition: [[n1, n2], others]}",
+    "- {crash: {node: non-leader, at: 2s}}": "- {at: 2s, crash: a follower}",
+    "- {at: 2s, disk: n1, fsync: 1s}": "- {at: 2s, disk: {of: n1, fsync: 1s}}",
+    "- {at: 2s, loss: 5%, for: 1s}": "- {at: 2s, degrade: {loss: 5%}, for: 1s}",
+    "network: {rtt: 20ms}": "network: {latency: 10ms}",
+    "network: {delay: 100ms 20ms}": "network: {latency: {uniform: [80ms, 120ms]}}",
+    "latency: 1-5ms": "network: {latency: {uniform: [1ms, 5ms]}}",
+    "disk: {fsync: {mean: 5ms, stddev: 1ms}}": "disk: {fsync: {normal: {mean: 5ms, sd: 1ms}}}",
+    "network: {regions: {eu-1: [n1], us: [n2]}, latency: {eu-1-us: 40ms}}": (
+        "network: {regions: {place: {n1: eu-1, n2: us}, matrix: {eu-1: {us: 80ms}}}}"
+    ),
+    "nodes: 5": "protocol: {name: raft, nodes: 5}",
+    "protocol: {type: raft, electionTimeout: 1s}": "protocol: {name: raft, election_timeout: [1s, 2s]}",
+    "protocol: {name: lease, ttl: 4s}": "protocol: {name: lease, timeout: 4s}",
+    "workload: {name: job-scheduler, every: 5s}": "workload: {name: job-scheduler, interval: 5s}",
+    "name: My test": "title: My test",
+    "expect: {availability: 90%, downtime: 1s}": "expect: {availability: '>= 90%', downtime: < 1s}",
+    "expect: {split_brain: no, p99_failover: 1s}": "expect: {split_brain_time: 0, failover_time.p99: < 1s}",
+}
+
+
+@pytest.mark.parametrize(("form", "usual"), FORMS.items())
+def test_another_form_gives_the_same_scenario(form: str, usual: str) -> None:
+    assert leadersim.loads(complete(form)).written == leadersim.loads(complete(usual)).written
+    assert mistakes(complete(form)) == []
+
+
+def test_constructors_accept_the_same_forms() -> None:
+    crash, raft = Crash("n1", at=0, for_="2s"), Raft(election_timeout="1s..2s")
+    scenario = Scenario(duration="5 s", protocol=raft, network=Network(loss=0), faults=[crash])
+
+    assert scenario.faults[0].duration_ns == 2 * SECOND
+    assert scenario.protocol.parameters.election_timeout == (SECOND, 2 * SECOND)
+
+
+@pytest.mark.parametrize("duration_ns", [0, 9 * MS, 1500 * MS, 900 * SECOND])
+def test_a_printed_duration_is_read(duration_ns: int) -> None:
+    assert duration(format_duration(duration_ns)) == duration_ns
+
+
+@pytest.mark.parametrize(("written", "changed"), [("for", "restart_after"), ("restart_after", "for")])
+def test_either_key_overrides_the_length_of_a_crash(written: str, changed: str) -> None:
+    text = complete(f"- {{at: 1s, crash: n1, {written}: 1s}}")
+
+    assert leadersim.loads(text, overrides=[f"faults.0.{changed}=3s"]).faults[0].duration_ns == 3 * SECOND
+
+
+@pytest.mark.parametrize("setting", ["nodes.start", "nodes.service_time", "disk.write", "disk.fsync"])
+def test_a_value_for_some_nodes_delays_only_those(setting: str) -> None:
+    """Five nodes can elect without two of them, but not without three."""
+
+    def is_elected(slow: str) -> bool:
+        scenario = leadersim.loads("{duration: 2s, protocol: raft}", overrides=[f"{setting}={{{slow}: 1h}}"])
+        return bool(leadersim.run(scenario).metrics["detail.leaderships"])
+
+    assert is_elected("n1..n2")
+    assert not is_elected("n1..n3")
+
+
+@pytest.mark.parametrize(("guess", "corrected"), GUESSES.items())
+def test_a_guess_gets_a_corrected_line_that_loads(guess: str, corrected: str) -> None:
+    error = refuse(guess)
+
+    assert {problem.corrected_line for problem in error.problems} == {corrected}
+    assert str(error).endswith(corrected)
+    leadersim.loads(complete(corrected))
+
+
+@pytest.mark.parametrize(
+    "guess",
+    [
+        "seeds: 20",  # `seed: 20` would be one run
+        "workload: {name: distributed-lock, every: 5s}",  # it has `retry`
+        "expect: {unavailability: < 1%}",
+        "network: {latency: 1ms, delay: 2ms}",
+        "- {at: 1s, crash: n1, for: 1s, restart_after: 2s}",
+        "- {at: 1s, kill: n9}",
+        "- {at: 1s, drift: 5%}",
+        "- {at: [1s, 2s], crash: n1}",
+    ],
+)
+def test_no_line_is_offered_if_it_is_invalid_or_may_mean_something_else(guess: str) -> None:
+    assert not any(problem.corrected_line for problem in refuse(guess).problems)
+
+
+def test_an_override_is_not_copied_into_a_corrected_line() -> None:
+    (problem,) = refuse("network: {delay: 2ms}", "network.loss=5%").problems
+
+    assert not problem.corrected_line
+
+
+def test_no_mistake_hides_another() -> None:
+    text = "protocol: {name: raft, nodes: x}\nnemesis:\n- {at: 1, kill: random}\nexpect: {uptime: > 99%}"
+
+    assert [(problem.line, problem.path) for problem in refuse(text).problems] == [
+        (2, "protocol.nodes"),
+        (3, "nemesis"),
+        (4, "nemesis.0.at"),
+        (4, "nemesis.0.kill"),  # the key
+        (4, "nemesis.0.kill"),  # its value
+        (5, "expect.uptime"),
+        (5, ""),  # the quotes
+    ]
