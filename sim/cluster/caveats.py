@@ -92,7 +92,7 @@ def add_caveats(cluster: Cluster) -> list[Record]:
         records[-1],
         deviations=tuple(met.items()),
         notes=tuple(dict.fromkeys(notes)),
-        idle_faults=tuple(find_idle_faults(cluster)),
+        idle_faults=tuple(find_idle_faults(cluster, scenario.faults)),
     )
     return [*records[:-1], ended]
 

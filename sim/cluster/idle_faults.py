@@ -18,13 +18,13 @@ from sim.trace.records import FaultStarted, LinksCut, LinksHealed, Record, Start
 _EMPTY_WITH_FEW_SERVERS = {"minority", "minority without the leader"}
 
 
-def find_idle_faults(world: World) -> Iterator[tuple[int, str]]:
+def find_idle_faults(world: World, faults: Sequence[Fault]) -> Iterator[tuple[int, str]]:
     """Yield the index of each entry of `faults:` that struck only in vain, and the reason as a sentence."""
     occurrences: dict[int, list[FaultStarted]] = {}
     for record in world.trace.events:
         if type(record) is FaultStarted and not record.custom:
             occurrences.setdefault(record.fault, []).append(record)
-    for index, fault in enumerate(world.scenario.faults):
+    for index, fault in enumerate(faults):
         if index in occurrences and (reason := _explain_idleness(world, fault, occurrences[index])):
             yield index, reason
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Annotated, Final, Literal, Self
+from typing import Annotated, Final, Literal, Self, cast
 
 from pydantic import Field, model_validator
 
@@ -80,7 +80,11 @@ def _read_drift(written: object, context: Context) -> Drift:
         None if isinstance(written, Mapping) else distributions.read(written, quantities.rate_error, context)
     )
     if not isinstance(rate, Constant):
-        return Drift(by_node=_list_by_node(_RATE_ERRORS.read(written, context), context))
+        return Drift(
+            by_node=_list_by_node(
+                cast("Mapping[str, Distribution]", _RATE_ERRORS.read(written, context)), context
+            )
+        )
     if rate.value < 0:
         raise ValueError(
             f"found {written}, but one number is a bound in both directions; write "

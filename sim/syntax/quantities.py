@@ -212,7 +212,7 @@ bandwidth = Quantity(
     "expected a bandwidth above zero, up to 1024GiB/s", per=8,
 )  # fmt: skip
 rate_error = Quantity(
-    "rateError", RATE_ERRORS, _WHOLE, "a rate error such as 100ppm or -5%", -99 * 10**7, 9 * 10**9,
+    "rateError", RATE_ERRORS, _WHOLE, "a rate error such as 100ppm or 5%", -99 * 10**7, 9 * 10**9,
     "outside the limits of -99% and 900%",
 )  # fmt: skip
 positive_rate_error = Quantity(

@@ -88,6 +88,6 @@ def test_a_hosted_program_is_safe_within_its_margin_and_not_blamed_beyond_it() -
     violations = [record for record in beyond.records if type(record) is Violated]
 
     assert (within.metrics["leader_changes"], within.metrics["split_brain_time"]) == (1, 0)
-    assert beyond.metrics["split_brain_time"] > 0
+    assert beyond.metrics["split_brain_incidents"] == 1
     assert violations
     assert all(violation.broken_assumption for violation in violations)
