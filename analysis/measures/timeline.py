@@ -87,7 +87,7 @@ def build_timeline(records: Sequence[Record]) -> Timeline:
     """
     replay = _Replay(records)
     records_at = group_by(records, _AT)
-    moments = []
+    moments: list[Moment] = []
     for at_ns in sorted(records_at.keys() | replay.silent_changes_ns):
         # An instant is applied as a whole, because a state that begins and ends within it has no duration.
         has_changed = replay.advance(at_ns, records_at.get(at_ns, ()))

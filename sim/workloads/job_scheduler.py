@@ -186,7 +186,7 @@ class ScheduleChecker(AnomalyChecker):
         if self.first_read_ns is None:
             # The leader awaits the reply, and then opens connections for the jobs that were due before it.
             connected_ns = self.world.now + 3 * self._round_trip_ns
-            if not self.world.scenario.warm_up:  # or else its end starts the measurement
+            if self.world.kernel.start_ns == 0:  # after a warm-up, its end starts the measurement
                 self._first_job = self._find_last_job(connected_ns) + 1
             self._deliveries.expect(connected_ns + self._parameters.interval + self._parameters.work)
         super().on_read(term)

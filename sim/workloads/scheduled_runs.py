@@ -35,7 +35,7 @@ class SkippedRuns(AnomalyChecker):
         """Count the runs that were due within the duration, except one that may still be taking the lock."""
         world = self.world
         end_ns = min(world.scenario.duration_ns, world.now - world.scenario.client_timeout_ns)
-        from_ns = 0 if world.scenario.warm_up else min(self._begun, default=0) * self._interval_ns
+        from_ns = 0 if world.kernel.start_ns < 0 else min(self._begun, default=0) * self._interval_ns
         for run, due_ns in enumerate(range(world.kernel.start_ns, end_ns, self._interval_ns)):
             if due_ns >= from_ns and run not in self._begun:
                 detail = f"no node began the run that was due at {due_ns / 1e9:g} s"

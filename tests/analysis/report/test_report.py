@@ -23,7 +23,14 @@ from sim.engine.recorder import Level
 from sim.trace.records import Message, Violated, get_start
 
 pytestmark = pytest.mark.slow
-SHORT = ["duration=2s", "faults.0.at=1s", "faults.1.at=1900ms", "faults.1.for=50ms", "workload.rate=10/s"]
+SHORT = [
+    "warm_up=0s",
+    "duration=2s",
+    "faults.0.at=1s",
+    "faults.1.at=1900ms",
+    "faults.1.for=50ms",
+    "workload.rate=10/s",
+]
 
 
 @pytest.fixture(scope="module")
@@ -125,7 +132,7 @@ def test_a_report_opens_with_the_lanes_and_the_first_failover() -> None:
     parts = ["</h1>", "<leader-lanes>", 'class="conclusion', "n5 crashed", "<details>", "election time</th>"]
 
     assert [page.index(part) for part in parts] == sorted(map(page.index, parts))
-    assert index == 1
+    assert index == 0  # the first election was in the warm-up, and has no excerpt
     assert {"request vote", "vote granted", "append entries"} <= {message[3] for message in messages}
     animated = len(json.dumps(data["animation"], separators=(",", ":")))
     assert animated <= 150_000  # see ANIMATED_MESSAGES
