@@ -117,18 +117,23 @@ def events(facts: Facts, brief: bool = False) -> list[Event]:
         # An effect is shown at the time of its fault, so an outage that began much later is its own event.
         elif outage.fault and abs(outage.fault.at_ns - outage.from_ns) <= SECOND:
             by_fault[id(outage.fault)].insert(0, event)
-        elif outage.fault:
-            name = outage.fault.description or outage.fault.noun
-            found.append(replace(event, what=f"an outage began (cause: {name})"))
-        elif facts.start.warm_up_ns and outage.from_ns == 0:
-            found.append(replace(event, what="the warm-up ended during an outage"))
         else:
-            found.append(event)
+            found.append(_name_origin(event, outage, facts))
     faults = [_fault(span, by_fault[id(span.start)], facts) for span in facts.faults]
     found += map(_interruption, interruptions.values())
     if not brief:
         found += _programs(facts)
     return sorted([*faults, *found, *_voters(facts), *_harms(facts)], key=lambda event: event.at_ns)
+
+
+def _name_origin(event: Event, outage: Outage, facts: Facts) -> Event:
+    """Return the event of an outage that is listed by itself, with where it came from if that is known."""
+    if outage.fault:
+        name = outage.fault.description or outage.fault.noun
+        return replace(event, what=f"an outage began (cause: {name})")
+    if facts.start.warm_up_ns and outage.from_ns == 0:
+        return replace(event, what="the warm-up ended during an outage")
+    return event
 
 
 def _outages_during(change: LeaderChange, facts: Facts) -> list[Outage]:

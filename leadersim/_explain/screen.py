@@ -245,6 +245,8 @@ def _chain(incident: Result, steps: Sequence[ChainStep]) -> Table:
     decimals = 3 if is_quick or any(step.is_raw for step in steps) else 1
     time_of_day_ns = incident.metrics.facts.start.time_of_day_ns
     rows = [[format_instant(step.at_ns, time_of_day_ns, decimals), step.text] for step in steps]
+    if in_warm_up := sum(step.at_ns < 0 for step in steps):
+        rows.insert(in_warm_up, [format_instant(0, time_of_day_ns, decimals), "the warm-up ended"])
     return Table([Column(kind="number"), Column()], rows)
 
 

@@ -83,6 +83,12 @@ def test_the_wait_for_a_leader_after_the_warm_up_is_an_outage() -> None:
     assert "warm-up-too-short" in list_codes(result)
 
 
+def test_leader_changes_in_the_warm_up_are_left_out() -> None:
+    metrics = run(protocol="raft", network={"loss": "40%"}, warm_up="20s", duration="1ms").metrics
+    assert len(metrics.facts.leaderships) > 5
+    assert metrics["leader_changes"] in (0, 1)  # one may be under way at the time 0
+
+
 def test_triggers_ignore_the_warm_up() -> None:
     faults = [{"at": "1s", "stop": "leader"}, {"when": {"event": "leader_elected"}, "crash": "that node"}]
     first, second = run(protocol={"name": "raft", "nodes": 5}, faults=faults).metrics.facts.of(FaultStarted)
@@ -93,7 +99,6 @@ def test_split_brain_in_the_warm_up_counts_also_in_a_saved_run(tmp_path: Path) -
     # Each node declares itself the leader long before it hears of the others.
     result = run(protocol="bully", network={"latency": "2s"}, warm_up="30s")
     assert result.metrics.facts.split_brain[0].to_ns < 0
-    assert result.metrics["leader_changes"] == 0
     result.write(tmp_path / "run")
     assert leadersim.read(tmp_path / "run").summary.findings == result.summary.findings
 
