@@ -208,8 +208,8 @@ def _check_only(request: Request) -> Exit:
                 sys.stdout.write(rendered(Answer(blocks=[Code(f"{path}: ok")])))
                 sys.stdout.write(rendered(Answer(findings=notices[path], verbose=True)))
         sys.stdout.flush()
-        for problem in dict.fromkeys(problem for found in problems.values() for problem in found):
-            say(str(problem))
+        if distinct := {problem for found in problems.values() for problem in found}:
+            say(*str(ScenarioError(list(distinct))).splitlines())
     return Exit.BAD_INPUT if any(problems.values()) else Exit.PASS
 
 

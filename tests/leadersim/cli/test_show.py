@@ -270,6 +270,7 @@ def test_dry_run_names_good_and_bad_files(monkeypatch: pytest.MonkeyPatch, capsy
             "file": "1-bad.yaml", "ok": False, "findings": [],
             "problems": [
                 {"file": "1-bad.yaml", "line": 2, "column": 3, "path": "faults.0", "message": "is wrong"}
+                | {"is_refusal": False, "corrected_line": ""}
             ],
         },
     ]  # fmt: skip
