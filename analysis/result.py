@@ -277,7 +277,7 @@ class Result(Run, Displayed):
         blocks += events_table(self.metrics.facts, None if verbose else EVENTS_MAX)
         if verbose:
             blocks += of_one_run(self.metrics, self.verdict)
-        steps = [*answer.steps, *year_steps(self.summary, self.scenario)]
+        steps = [*self.summary._steps("result"), *year_steps(self.summary, self.scenario)]
         return replace(answer, blocks=blocks, steps=steps)
 
     def _repr_html_(self) -> str:
@@ -376,7 +376,10 @@ def year_steps(summary: Summary, scenario: Scenario | None) -> list[Step]:
         return []
     return [
         Step(
-            "next", "Rare faults seldom strike in one run. Estimate what they do in a year.", _as_year(replay)
+            "next",
+            "Rare faults seldom strike in one run. Estimate what they do in a year.",
+            _as_year(replay),
+            "leadersim.year(result.scenario)",
         )
     ]
 

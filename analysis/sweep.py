@@ -253,6 +253,8 @@ class Sweep(Displayed):
 
     def _answer(self, verbose: bool = False) -> Answer:
         answer = self.summary._answer(verbose)
+        if isinstance(self.summary, Summary) and answer.steps:
+            answer = replace(answer, steps=[*self.summary._steps("sweep.result()")])
         if not self.unfinished:
             return answer
         return replace(answer, conclusion=conclude_unfinished(self._missing_runs))

@@ -341,12 +341,13 @@ class Comparison(Displayed):
         """Return how to replay, and to explain, the worst run of the worst configuration."""
         if self.purpose == "tune" and self.best:  # the settings that failed are no longer of interest
             return []
-        if commands := [
-            notice.fields["command"] for notice in self._notices if notice.code == "fault-to-add"
-        ]:
-            return [Step("next", command=commands[0])]
+        for notice in self._notices:
+            if notice.code == "fault-to-add":
+                call = f"leadersim.tune(..., overrides={notice.fields.get('set')!r})  # and your own"
+                return [Step("next", command=notice.fields["command"], call=call)]
         worst = min(self.summaries, key=lambda summary: rank_of(summary.status))
-        return [] if worst.ok else list(worst._steps())
+        result = f"sweep.result(summary=sweep.summaries[{self.summaries.index(worst)}])"
+        return [] if worst.ok else list(worst._steps(result))
 
     def _conclusion(self) -> Conclusion:
         status = self.status

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from analysis.render import html, markdown, terminal
-from analysis.render.model import Answer
+from analysis.render.model import Answer, Step
 
 
 class Displayed:
@@ -14,15 +16,20 @@ class Displayed:
     def _answer(self) -> Answer:
         raise NotImplementedError
 
+    def _answer_with_calls(self) -> Answer:
+        answer = self._answer()
+        steps = [Step(step.label, command=step.call) if step.call else step for step in answer.steps]
+        return replace(answer, steps=steps)
+
     def as_markdown(self) -> str:
         """Return what `print` shows as Markdown, for a ticket or a pull request."""
         return markdown.render(self._answer())
 
     def __str__(self) -> str:
-        return terminal.render(self._answer()).rstrip("\n")
+        return terminal.render(self._answer_with_calls()).rstrip("\n")
 
     def __repr__(self) -> str:
         return str(self)
 
     def _repr_html_(self) -> str:
-        return html.card(self._answer())
+        return html.card(self._answer_with_calls())

@@ -56,11 +56,15 @@ class Conclusion:
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """What the reader can do next: advice in `text`, or a `command`. The `label` is a word such as "why"."""
+    """What the reader can do next: advice in `text`, or a `command`. The `label` is a word such as "why".
+
+    A result that shows itself in Python has the `call` instead of both, if there is one.
+    """
 
     label: str
     text: str = ""
     command: str = ""
+    call: str = ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -392,16 +392,19 @@ class Summary(Runs, Displayed):
             return "Nothing unsafe happened, but the scenario may not have tested what it was meant to."
         return f"Nothing unsafe happened, but there is a warning: {warning.title}."
 
-    def _steps(self) -> Iterator[Step]:
+    def _steps(self, worst: str = "") -> Iterator[Step]:
+        """Yield how to replay and explain the worst run. `worst` is a Python expression for its `Result`."""
+        arguments = f"{worst}.scenario, seed={self.worst_seed}"
         deciding, replay = self.deciding, self.replay(self.worst_seed)
         if deciding is not None and deciding.seed is None:  # no single run shows it, as with a percentile
             return
         if replay and (not self.ok or (deciding is not None and self.runs > 1)):
-            yield Step("replay", command=replay)
+            yield Step("replay", command=replay, call=worst and f"leadersim.run({arguments})")
         if not replay or deciding is None:
             return
         if deciding.metric or deciding.code == "expectation-failed":
-            yield Step("why", command=build_explain_command(replay))
+            call = worst and f"leadersim.explain({arguments})"
+            yield Step("why", command=build_explain_command(replay), call=call)
 
 
 def with_seed(command: str, seed: int) -> str:

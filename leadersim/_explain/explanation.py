@@ -99,8 +99,8 @@ def explain(
         likely = list(likely_mitigations(incident, loaded))
         with pool_for(None, jobs, TYPICAL_RUNS * run_s, uses=case) as pool:
             diagnosis = diagnose(case, signature, pool=pool, tolerated=tolerated, likely=likely)
-        if incident.verdict.status == "unsafe_as_expected":  # the file would fail once the harm is gone
-            flags = (*flags, "--set", "expect={}")
+        # A file that expects the harm would fail once it is gone.
+        changes = ["expect={}"] if incident.verdict.status == "unsafe_as_expected" else []
         explained = Explained(
             finding,
             story_of(case, signature, diagnosis.irrelevant, diagnosis.causes),
@@ -108,6 +108,7 @@ def explain(
             blame_for(case, diagnosis),
             replay,
             ("leadersim", "run", source, *flags),
+            changes,
         )
     return Explanation(incident, explained)
 

@@ -68,6 +68,7 @@ class Explained:
     Attributes:
         replay: The command that repeats the run.
         command: The arguments of the command with which to try a setting, without a seed.
+        overrides: What must change together with any such setting.
     """
 
     finding: Finding
@@ -76,6 +77,7 @@ class Explained:
     blame: Blame | None
     replay: str
     command: Sequence[str]
+    overrides: Sequence[str] = ()
 
     def as_dict(self) -> dict[str, Any]:
         """Return the part of the JSON output that needs a finding."""
@@ -482,7 +484,9 @@ def _advice(explained: Explained) -> Mitigation | None:
 
 def _steps(explained: Explained) -> Iterator[Step]:
     if advice := _advice(explained):
-        changes = flags(None, advice.settings)
-        yield Step("try", command=quoted([*explained.command, *changes, "--seeds", str(CHECKING_SEEDS)]))
+        changes = [*explained.overrides, *advice.settings]
+        command = quoted([*explained.command, *flags(None, changes), "--seeds", str(CHECKING_SEEDS)])
+        call = f"leadersim.sweep(explanation.incident.scenario, overrides={changes}, seeds={CHECKING_SEEDS})"
+        yield Step("try", command=command, call=call)
     else:
-        yield Step("replay", command=explained.replay)
+        yield Step("replay", command=explained.replay, call="explanation.incident")

@@ -260,7 +260,8 @@ class FuzzResult(Displayed):
         if self.counterexample is None:
             blocks = [*apart, *self._skipped()]
             conclusion = self._nothing_found()
-            steps = [Step("continue", command=self.command)]
+            call = f"leadersim.fuzz(..., first={self.first + self.stats.cases})"
+            steps = [Step("continue", command=self.command, call=call)]
             if self.coverage and not (self.ok or self.coverage.random):  # it would start all over
                 steps = [
                     Step("next", f"Repeat the search with a higher {Argument.SECONDS} or {Argument.CASES}.")
@@ -341,6 +342,7 @@ class FuzzResult(Displayed):
 
     def _next_steps(self) -> list[Step]:
         arguments = [str(self.file or "FILE")]
+        source = repr(str(self.file)) if self.file else "result.scenario"
         if ":" in self.protocol:  # a scenario runs no code by itself
             arguments.append("--trust")
         steps = [
@@ -348,14 +350,14 @@ class FuzzResult(Displayed):
                 "replay",
                 "" if self.file else "Copy the YAML above into a FILE.",
                 quoted(["leadersim", "run", *arguments]),
+                f"leadersim.{'replay' if has_steps(self.scenario) else 'run'}({source})",
             )
         ]
         if has_steps(self.scenario):
-            return [
-                *steps,
-                Step("next", "With --verbose, the replay also shows every saved record and sent message."),
-            ]
-        return [*steps, Step("why", command=quoted(["leadersim", "explain", *arguments]))]
+            text = "With --verbose, the replay also shows every saved record and sent message."
+            return [*steps, Step("next", text)] if is_command_line() else steps
+        command = quoted(["leadersim", "explain", *arguments])
+        return [*steps, Step("why", command=command, call=f"leadersim.explain({source})")]
 
     def _skipped(self) -> Iterator[Block]:
         if not self.skipped:

@@ -71,8 +71,10 @@ class _Packer(cloudpickle.Pickler):  # type: ignore[misc]
     def reducer_override(self, value: object) -> object:
         if value is dataclasses.MISSING:  # a copy would look like the default of a field
             return getattr, (dataclasses, "MISSING")
-        if isinstance(value, type | FunctionType) and vars(sys.modules[MAIN]).get(value.__name__) is value:
-            self.used[f"{MAIN}:{value.__name__}"] = value
+        if isinstance(value, type | FunctionType):
+            name = value.__name__
+            if vars(sys.modules[MAIN]).get(name) is value:
+                self.used[f"{MAIN}:{name}"] = value
         return super().reducer_override(value)
 
 

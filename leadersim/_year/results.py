@@ -297,7 +297,7 @@ class Year(Displayed):
             return []
         source, flags = origin(self.scenario)
         command = quoted(["leadersim", "year", source, *flags, "--show", str(deciding.seed)])
-        return [Step("example", command=command)]
+        return [Step("example", command=command, call=f"leadersim.run(year.incident({deciding.seed}))")]
 
     def worst(self) -> Row:
         """Return the row of the worst incident: the one in which the most severe nonzero figure is highest.

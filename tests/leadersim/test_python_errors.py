@@ -58,6 +58,17 @@ def test_advice_names_arguments(tmp_path: Path) -> None:
     assert "--" not in shown
 
 
+def test_the_call_that_a_result_suggests_replays_the_run_that_failed() -> None:
+    scenario = TOY | {"expect": {"leader_changes": 0}, "faults": [{"at": "400ms", "crash": "leader"}]}
+    failed = leadersim.run(scenario, seed=5)
+    grid = leadersim.sweep(scenario, seeds=[5], vary={"faults.0.crash": ["a follower", "leader"]})
+
+    for result in failed, leadersim.sweep(scenario, seeds=[5]), grid:
+        call = str(result).partition("replay: ")[2].splitlines()[0]
+        assert eval(call, {"leadersim": leadersim, "result": result, "sweep": result}).digest == failed.digest
+        assert "leadersim run " in result.as_markdown()  # a ticket has no Python session
+
+
 def test_each_argument_exists_under_both_of_its_names(capsys: pytest.CaptureFixture[str]) -> None:
     keywords = {*inspect.signature(leadersim.load).parameters}
     for name in ("run", "compare", "check", "fuzz", "year"):
