@@ -26,7 +26,6 @@ slow: .venv/.installed-dev ## run the tests that take longer, except those of pa
 lint: .venv/.installed-dev ## check format, lint, types and imports; changes nothing
 	$(BIN)/ruff format --check .
 	$(BIN)/ruff check .
-	$(BIN)/python -m nbstripout --verify notebooks/*.ipynb
 	$(BIN)/mypy
 	$(BIN)/lint-imports --no-logo --cache-dir .cache/import-linter
 
@@ -53,7 +52,7 @@ soak: .venv/.installed-dev ## run the long random tests (half an hour), or only 
 	$(if $(PART),$(if $(SOAK_$(PART)),,$(error PART must be results, models, commands or rest)))
 	$(PYTEST) --numprocesses $(WORKERS) --dist worksteal --hypothesis-profile=explore -m soak $(SOAK_$(PART))
 
-docs: .venv/.installed-dev ## build the documentation in out/site, and run its notebooks
+docs: .venv/.installed-dev ## build the documentation in out/site
 	$(BIN)/python -m sphinx --fail-on-warning --keep-going --quiet --doctree-dir .cache/doctrees $(WITH) docs out/site
 	@echo "Open out/site/index.html"
 

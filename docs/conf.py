@@ -30,11 +30,7 @@ suppress_warnings = ["myst.xref_missing"] if os.environ.get("LEADERSIM_DRAFT") e
 myst_enable_extensions = ["attrs_block", "colon_fence", "deflist"]
 myst_heading_anchors = 3
 
-# Notebooks are kept without outputs. `make docs` runs those that have changed.
-nb_execution_mode = os.environ.get("LEADERSIM_NOTEBOOKS", "cache")
-nb_execution_cache_path = str(HERE.parent / ".cache" / "notebooks")
-nb_execution_raise_on_error = True
-nb_execution_timeout = 900
+nb_execution_mode = "off"  # notebooks are committed with their outputs
 
 smartquotes = False  # they would change the strings and the --options that docstrings quote
 default_role = "code"

@@ -1,7 +1,7 @@
 # `make -C tools` lists the targets.
 include ../tools/common.mk
 
-.PHONY: constraints matrix wheel pictures
+.PHONY: constraints matrix notebooks wheel pictures
 
 # This installs only uv, because the changed dependencies may conflict with the old pins.
 constraints: ## renew constraints.txt after a change of the dependencies; UPGRADE=1 raises all versions
@@ -12,6 +12,9 @@ constraints: ## renew constraints.txt after a change of the dependencies; UPGRAD
 
 matrix: installed ## compare digests across Pythons, with oldest and newest dependencies
 	cd .. && $(BIN)/python -m tools.matrix
+
+notebooks: installed ## renew the outputs of the notebooks (two minutes)
+	cd .. && $(BIN)/python -m tools.notebooks
 
 wheel: installed ## build dist/*.whl; test it and `make setup` beside a user's own sim.py
 	cd .. && $(BIN)/python -m tools.wheel

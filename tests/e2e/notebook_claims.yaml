@@ -1,19 +1,25 @@
 # For each notebook: phrases of its prose, and for each a Python expression that is true after the last cell has run.
 # The bounds are what the wording allows. If a model changes and a claim fails, correct the notebook and the claim.
 1-which-protocol:
-  all three have a new leader after 3 to 4 s: drift.configurations.election_s.round().between(3, 4).all()
-  The lease is safe within its bound of 10%, and unsafe at -20%: >-
-    (unsafe := drift.configurations.groupby("protocol").unsafe.agg(list))["Lease"] == [False] * 3 + [True] * 2
-  it is still safe at -30%: not any(unsafe["ZooKeeper"])
-  Raft is unsafe even with a perfect clock: all(unsafe["Raft"])
-  The unsafe configurations have the highest: >-
-    drift.configurations.query("unsafe").availability.min() > drift.configurations.query("not unsafe").availability.max()
-  Latency does not change which protocols are safe: distance.configurations.eval("unsafe == (protocol == 'Raft')").all()
-  less downtime than ZooKeeper at every latency, and its lead grows: >-
-    (lead := distance.configurations.pivot(index="vary.network.latency_s", columns="protocol", values="downtime_s")
-    .eval("ZooKeeper - Lease")).gt(0).all() and lead.idxmax() > lead.idxmin()
-  all three are unsafe after a pause, and with them none is: paused.configurations.eval("unsafe != `vary.workload.fenced`").all()
-  it has the least downtime of the safe choices: drift.configurations.query("protocol == 'Lease' and not unsafe").best.all()
+  each of six faults: election.shape == split_brain.shape == availability.shape == (6, 4)
+  The lease and ZooKeeper need a little less than one timeout: >-
+    (share := tabulate(timeouts, "election_s", "vary.timeout_s").div([2, 4, 8], axis=0))
+    [["lease", "zookeeper"]].stack().between(2 / 3, 1).all()
+  adds about a quarter of the timeout: 1 / 6 < share.eval("raft - (lease + zookeeper) / 2").mean() < 1 / 3
+  After a pause, fencing rejected writes of all three: rejected.loc["paused-leader", three].gt(0).all()
+  Raft's own log needs no fencing: >-
+    split_brain["raft-log"].eq(0).all() and result.runs.query("protocol == 'raft-log'").lost_writes.eq(0).all()
+  accepts stale writes from all three: stale.loc["stale_writes", three].gt(0).all()
+  CheckQuorum is often too late: overlap.split_brain_runs["CheckQuorum"] >= 4
+  in time in every run, at the price of more downtime: >-
+    overlap.split_brain_runs["leader lease"] == 0 and overlap.downtime_s.idxmax() == "leader lease"
+  allows for a drift of 0.1%, and has split brain at 10%: >-
+    (split := tabulate(drift, "split_brain_runs", "vary.drift")).lease[0.1] > split.lease[0] == 0
+    and leadersim.load("partitioned-leader", protocol="lease").protocol.parameters.rate_bound == 0.001
+  none at 10%, but has some at 30%: split.zookeeper[0.3] > split.zookeeper[0.1] == 0
+  overlaps even without drift: split.raft[0] > 0
+  nearly as long as its database is down: 16 < downtime.lease["server-down"] < 20
+  Raft and ZooKeeper carry on: downtime.loc["server-down", ["raft", "zookeeper"]].lt(8).all()
 
 2-first-run:
   0.22 s after the crash, and 0.31 s after the partition: >-
@@ -56,19 +62,19 @@
   A 4 s pause is sometimes enough: 0 < stale.loc[4, False] < 1
   With fencing there are no stale writes: stale[True].eq(0).all()
   Within the bound of 1% there is no overlap: >-
-    (overlap := clocks.configurations.set_index("vary.faults.0.clock.rate").split_brain_max_s)[-0.01] == 0 and overlap.iloc[1:].gt(0).all()
-  for 1.5 s if its clock is 25% slow: round(overlap[-0.25], 1) == 1.5
+    (overlap := clocks.configurations.set_index("vary.drift").split_brain_max_s)[0.01] == 0 and overlap.iloc[1:].gt(0).all()
+  for about 2.5 s at a drift of 25%: abs(overlap[0.25] - 2.5) < 0.1
 
 5-choosing-timeouts:
   The shortest timeout is the fastest at 1 ms and 15 ms: >-
-    (means := grid.runs.pivot_table("failover_time", f"vary.{timeout}", f"vary.{latency}_s"))
-    .idxmin()[[0.001, 0.015]].eq("[50ms, 100ms]").all()
+    (means := grid.runs.pivot_table("failover_time", "vary.timeout_s", "vary.latency_s"))
+    .idxmin()[[0.001, 0.015]].eq(0.05).all()
   in most runs no leader lasts long enough to commit anything: >-
-    (cell := grid.runs.groupby([f"vary.{timeout}", f"vary.{latency}_s"]).get_group(("[50ms, 100ms]", 0.04)))
+    (cell := grid.runs.groupby(["vary.timeout_s", "vary.latency_s"]).get_group((0.05, 0.04)))
     .availability.median() == 0
   most of its failovers never ended: cell["failover_time.at_least"].notna().mean() > 0.5
-  150 to 300 ms is the best of the three: means[0.04].idxmin() == "[150ms, 300ms]"
-  each of the five stalls replaces a healthy leader. The longer timeouts tolerate them all: changes.tolist() == [5, 0, 0]
+  150 ms is the best of the three: means[0.04].idxmin() == 0.15
+  each of the five stalls replaces a healthy leader. The longer timeouts tolerate them all: changes.leader_changes.tolist() == [5, 0, 0]
 
 6-your-own-protocol:
   n2 takes over when n1 is killed, and gives way when n1 returns: >-

@@ -1,4 +1,4 @@
-"""The notebooks run from top to bottom, what their prose says is true, and they are kept without outputs."""
+"""The notebooks run from top to bottom, what their prose says is true, and their outputs are current."""
 
 from __future__ import annotations
 
@@ -10,29 +10,21 @@ from typing import Any
 
 import pytest
 import yaml
+from matplotlib.figure import Figure
 
 from tests.support.paths import ROOT
+from tools.notebooks.display import describe
+from tools.notebooks.execution import NOTEBOOKS, execute, start_kernel
 
-NOTEBOOKS = sorted((ROOT / "notebooks").glob("*.ipynb"))
 CLAIMS: dict[str, dict[str, str]] = yaml.safe_load(
     Path(__file__).with_name("notebook_claims.yaml").read_text("utf-8")
 )
-SETUP = """
-%reset -f
-import gc, os
-import leadersim._sweep.pools
-gc.freeze()  # so that the collections after each run do not visit the libraries
-leadersim._sweep.pools.cores = lambda: 1  # other tests use the other cores
-os.chdir({folder!r})
-"""
 
 
 @pytest.fixture(scope="module")
 def kernel() -> Iterator[Any]:
-    """Return a kernel for all notebooks, so that pandas and matplotlib are imported once."""
-    manager = pytest.importorskip("jupyter_client").KernelManager(kernel_name="python3")
-    yield manager
-    manager.shutdown_kernel(now=True)
+    with start_kernel() as manager:
+        yield manager
 
 
 def cells_of(path: Path, kind: str) -> list[dict[str, Any]]:
@@ -47,25 +39,32 @@ def text_of(path: Path, kind: str) -> str:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("path", NOTEBOOKS, ids=lambda path: path.stem)
-def test_notebook_runs_and_its_claims_hold(path: Path, tmp_path: Path, kernel: Any) -> None:
-    """Each claim is evaluated in the kernel after the last cell. Every plot is displayed."""
-    nbclient = pytest.importorskip("nbclient")
-    nbformat = pytest.importorskip("nbformat")
-    notebook, code = nbformat.read(path, as_version=4), nbformat.v4.new_code_cell
-    own = notebook.cells
-    checks = {phrase: code(f"print(bool({claim}))") for phrase, claim in CLAIMS[path.stem].items()}
-    notebook.cells = [code(SETUP.format(folder=str(tmp_path))), *own, *checks.values()]
-    client = nbclient.NotebookClient(notebook, timeout=900, km=kernel)
-    try:
-        client.execute()
-    finally:
-        client.kc.stop_channels()
+def test_the_claims_hold_and_the_outputs_are_current(path: Path, kernel: Any) -> None:
+    """Each claim is evaluated after the last cell. A figure's text is a hash of what it shows."""
+    claims = CLAIMS[path.stem]
+    fresh, truths = execute(path, kernel, claims.values())
 
-    drawing = [cell for cell in own if cell.cell_type == "code" and re.search(r"\bplots?[.(]", cell.source)]
-    shown = [cell for cell in drawing if any("image/png" in each.get("data", {}) for each in cell.outputs)]
-    printed = {phrase: "".join(each.text for each in cell.outputs) for phrase, cell in checks.items()}
-    assert [phrase for phrase, text in printed.items() if text != "True\n"] == []
-    assert shown == drawing != []
+    assert [phrase for phrase, is_true in zip(claims, truths, strict=True) if not is_true] == []
+    assert without_images(path.read_text("utf-8")) == without_images(json.dumps(fresh)), (
+        "make -C tools notebooks"
+    )
+
+
+def without_images(notebook: str) -> Any:
+    """Return the cells of a notebook, with None for each image."""
+    return json.loads(notebook, object_hook=lambda part: part | dict.fromkeys(part.keys() & {"image/png"}))[
+        "cells"
+    ]
+
+
+@pytest.mark.parametrize("kind", ["plot", "bar", "scatter", "fill_between"])
+def test_the_text_of_a_figure_follows_its_data_and_words_but_not_its_size(kind: str) -> None:
+    def draw(height: float = 2, label: str = "a", width: float = 4) -> str:
+        figure = Figure(figsize=(width, 3))
+        getattr(figure.add_subplot(xlabel=label), kind)([0, 1], [1, height])
+        return describe(figure)
+
+    assert draw() == draw(width=9) not in (draw(height=2.001), draw(label="b"))
 
 
 @pytest.mark.parametrize("name", sorted({*CLAIMS, *(path.stem for path in NOTEBOOKS)}))
@@ -77,7 +76,14 @@ def test_claims_are_quoted_from_the_notebook(name: str) -> None:
 
 
 @pytest.mark.parametrize("path", NOTEBOOKS, ids=lambda path: path.stem)
-def test_notebook_has_no_outputs_and_no_test_code(path: Path) -> None:
-    """Without outputs, a change is a diff that can be read. (nbstripout in `make lint test` knows more.)"""
-    assert [cell for cell in cells_of(path, "code") if cell["outputs"] or cell["execution_count"]] == []
+def test_a_repository_viewer_can_show_the_notebook(path: Path) -> None:
+    """It is small, shows every plot, and has no scripts, warnings, local paths or test code."""
+    cells = cells_of(path, "code")
+    drawing = [cell for cell in cells if re.search(r"\bplots?[.(]", "".join(cell["source"]))]
+    shown = [cell for cell in cells if any("image/png" in each.get("data", {}) for each in cell["outputs"])]
+    text = json.dumps(without_images(path.read_text("utf-8")))
+
+    assert shown == drawing != []
+    assert path.stat().st_size < 250_000
+    assert re.findall(r"<script|<iframe|<progress|stderr| at 0x|[ '\"]/\w+/", text) == []
     assert re.findall(r"\b(?:assert|tempfile|schema)\b", text_of(path, "code")) == []

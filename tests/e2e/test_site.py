@@ -21,12 +21,12 @@ ASKED = re.compile(r"""(?:\bsrc=|<link[^>]*\bhref=|url\(|@import\s+)["']?(?:http
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Return the folder of the site, in which notebooks have not run: test_notebooks.py runs them."""
+    """Return the folder of the site."""
     folder = tmp_path_factory.mktemp("site")
     build = [sys.executable, "-m", "sphinx", "--fail-on-warning", "--keep-going", "--quiet"]
     built = subprocess.run(
         [*build, "--doctree-dir", folder / "doctrees", ROOT / "docs", folder / "html"],
-        env=os.environ | {"LEADERSIM_NOTEBOOKS": "off", "PYTHONPATH": str(ROOT)},
+        env=os.environ | {"PYTHONPATH": str(ROOT)},
         capture_output=True,
         text=True,
     )

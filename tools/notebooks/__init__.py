@@ -1,0 +1,1 @@
+"""Executes the notebooks, whose outputs are committed: `make -C tools notebooks`."""
