@@ -535,7 +535,7 @@ class DatabasePrimary(_Workload):
         Args:
             rate: Commands per second from all clients together.
             clients: Number of clients.
-            attempt_timeout: Timeout after which an unanswered request is retried. Must be at most deadline; set it above the round-trip time.
+            attempt_timeout: Timeout after which an unanswered request is retried. Must be at most deadline. 0 means 300ms, or three round trips if those take longer.
             deadline: A client stops retrying a command this long after it first sent it.
             retry_interval: Delay before a retry when the server refused the request and named no leader.
             arrival: Distribution of the gaps between commands: poisson (exponential) or steady (constant).
@@ -595,7 +595,7 @@ class RateLimiter(_Workload):
         Args:
             rate: Requests per second from all clients together. Set it above limit / window to exercise the limit.
             clients: Number of clients.
-            attempt_timeout: Timeout after which an unanswered request is retried. Must be at most deadline; set it above the round-trip time.
+            attempt_timeout: Timeout after which an unanswered request is retried. Must be at most deadline. 0 means 300ms, or three round trips if those take longer.
             deadline: A client stops retrying a command this long after it first sent it.
             retry_interval: Delay before a retry when the server refused the request and named no leader.
             arrival: Distribution of the gaps between commands: poisson (exponential) or steady (constant).

@@ -1016,6 +1016,15 @@ setting-refused:
   title: refused settings
   one: "This was not tried, because it is not valid: {reason}."
   about: "`compare` and `tune` leave out the values that a protocol refuses, and try the others."
+impatient-clients:
+  severity: note
+  title: clients that give up too soon
+  one: >-
+    A command takes up to four round trips of {rtt:seconds}, but clients wait only {timeout:seconds}, so there may be
+    downtime under a healthy leader. Raise both `client_timeout` and `workload.deadline`.
+  about: >-
+    A write to a replicated log takes two or three round trips, and one to an external store three, or four on a new connection.
+    A command that misses its deadline counts as downtime, which then says nothing about the election.
 unequal-timeouts:
   severity: note
   title: unequal timeouts

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -17,12 +17,14 @@ from leadersim._arguments import Overrides, Source, checked, settings
 from leadersim._run.replay_command import shortest
 from leadersim._run.rules import finding_of, rules_broken_by
 from leadersim.config import Scenario
-from protocols.api import Remark
+from protocols.api import SECOND, Remark
 from sim.errors import Problem, ScenarioError
+from sim.run import topology_of
 from sim.scenario import model
 from sim.scenario.loading import build, find, parse_path, read_document
 from sim.syntax import yaml_document
 from sim.syntax.trust import Trust, Trusted
+from sim.workloads.client import ROUND_TRIPS_MAX, ClientParameters
 
 
 @checked
@@ -94,7 +96,18 @@ def notices_of(scenario: model.Scenario) -> tuple[Finding, ...]:
     if scenario.dropped:
         fields = {"parameters": list(scenario.dropped), "protocol": scenario.protocol.name}
         found.append(Finding("parameters-left-out", fields))
-    return tuple(found)
+    return (*found, *_find_impatient_clients(scenario))
+
+
+def _find_impatient_clients(scenario: model.Scenario) -> Iterator[Finding]:
+    """Yield a finding if the latency alone can make a command take longer than its client waits."""
+    clients = scenario.workload and scenario.workload.parameters
+    if not isinstance(clients, ClientParameters) or scenario.protocol.spec.workload:
+        return
+    round_trip_ns = topology_of(scenario).environment.contender_round_trip_ns
+    patience_ns = min(clients.deadline, scenario.client_timeout_ns)
+    if ROUND_TRIPS_MAX * round_trip_ns > patience_ns:
+        yield Finding("impatient-clients", {"rtt": round_trip_ns / SECOND, "timeout": patience_ns / SECOND})
 
 
 def _only_file(name: str | Path) -> Path:

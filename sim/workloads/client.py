@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
+from functools import cached_property
 from typing import TYPE_CHECKING, TypeVar
 
 from protocols.api import MS, Handler, Host, NodeId, Refused, Reply, Request, parameter
@@ -27,6 +28,9 @@ if TYPE_CHECKING:
     from sim.rng.streams import Stream
 
 SERIALS = 1_000_000_000  # the size of the range of serials reserved for each incarnation of a client
+USUAL_ATTEMPT_NS = 300 * MS
+ROUND_TRIPS_MAX = 4
+"""The longest command needs that of the client, and a handshake, a read and a write at the store."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,11 +40,11 @@ class ClientParameters:
     rate: int = parameter(10 * MS, "rate", "Commands per second from all clients together.", 1)
     clients: int = parameter(2, "count", "Number of clients.", 1)
     attempt_timeout: int = parameter(
-        300 * MS,
+        0,
         "duration",
-        "Timeout after which an unanswered request is retried. Must be at most deadline; set it above the "
-        "round-trip time.",
-        1,
+        "Timeout after which an unanswered request is retried. Must be at most deadline. 0 means 300ms, or "
+        "three round trips if those take longer.",
+        0,
     )
     deadline: int = parameter(
         1000 * MS, "duration", "A client stops retrying a command this long after it first sent it.", 1
@@ -167,10 +171,23 @@ class RetryingClient:
         command.attempts += 1
         command.waiting = False
         command.target = self._choose_server(command)
-        self._timeouts.add(self._parameters.attempt_timeout, (command, command.attempts))
+        self._timeouts.add(self._attempt_ns, (command, command.attempts))
         host = self._host
         oldest_open = next(iter(self._open))
         host.send(command.target, Request(host.id, command.serial, oldest_open, command.command))
+
+    @cached_property
+    def _attempt_ns(self) -> int:
+        """The timeout of an attempt. By default it allows for the latency, as an operator would.
+
+        A replicated command takes two round trips, and may wait a third for the previous batch. With less,
+        the client would turn away from a healthy leader.
+        """
+        if self._parameters.attempt_timeout:
+            return self._parameters.attempt_timeout
+        network = self._world.network
+        round_trip_ns = max(network.slow_round_trip_ns(self._host.id, server) for server in self._servers)
+        return min(max(USUAL_ATTEMPT_NS, 3 * round_trip_ns), self._parameters.deadline)
 
     def _choose_server(self, command: Command) -> NodeId:
         return self._target

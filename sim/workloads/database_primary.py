@@ -23,7 +23,13 @@ from protocols.api import NodeId, Outcome, ProtocolSpec, Request, parameter, rec
 from sim.rng.distributions import Constant
 from sim.workloads import replicated_database
 from sim.workloads.application import RETRY_BUDGET, Application, Applications
-from sim.workloads.client import ClientParameters, check_clients, create_clients, name_clients
+from sim.workloads.client import (
+    USUAL_ATTEMPT_NS,
+    ClientParameters,
+    check_clients,
+    create_clients,
+    name_clients,
+)
 from sim.workloads.registry import BUILT_IN, RESOURCE, ExtraNode, WorkloadSpec, keeps_log
 from sim.workloads.resource import Action, AnomalyChecker, Resource, ResourceImage, StoreReply, StoreWrite
 from sim.workloads.stale_reads import ReadChecker
@@ -112,7 +118,7 @@ class Primary(Application):
 
     def __init__(self, node: Node, world: World, parameters: Parameters) -> None:
         work = Constant(parameters.work)
-        super().__init__(node, world, parameters.fenced, parameters.attempt_timeout, work)
+        super().__init__(node, world, parameters.fenced, parameters.attempt_timeout or USUAL_ATTEMPT_NS, work)
         self.calls.retry_budget = RETRY_BUDGET
         self._deadline_ns = parameters.deadline
         self._in_progress: set[Update] = set()

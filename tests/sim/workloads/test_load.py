@@ -32,6 +32,16 @@ def test_latency_alone_causes_no_downtime(protocol: str, workload: str, latency:
     assert result.verdict.status == "pass"
 
 
+def test_clients_allow_for_the_latency_or_the_run_says_that_they_cannot() -> None:
+    """At 150 ms a write to the log takes up to 0.9 s, and one to a store 1.2 s. Clients wait for 1 s."""
+    keys = {"network": {"latency": "150ms"}, "warm_up": "auto"}
+    workload = DATABASE | {"rate": "5/s"}
+
+    assert run({"name": "raft", "timeout": "4s"}, workload, **keys).metrics["availability"] == 1
+    assert "impatient-clients" in [finding.code for finding in run(LEASE, workload, **keys).summary.findings]
+    assert run(LEASE, workload | {"deadline": "2s"}, client_timeout="2s", **keys).metrics["availability"] == 1
+
+
 def test_clients_stay_with_a_leader_that_becomes_slower_than_their_attempt_timeout() -> None:
     slower = {"at": "2s", "degrade": {"from": "leader", "to": "r1", "latency": "200ms"}, "for": "2s"}
 
