@@ -28,7 +28,7 @@ from analysis.compare.dimensions import (
     find_varied_dimensions,
 )
 from analysis.compare.three_results import election_time, per_run, warnings_of
-from analysis.formatting import format_count, format_seconds
+from analysis.formatting import format_count
 from analysis.grouping import group_by
 from analysis.plots.panels import (
     BAR_INCHES,
@@ -52,7 +52,7 @@ from analysis.plots.style import (
 )
 from analysis.render import Finding
 from analysis.render.finding import MODEL_LIMIT
-from analysis.summary.layout import on_slow_requests
+from analysis.summary.layout import describe_period, on_blocked_elections, on_slow_requests
 from analysis.summary.summary import Summary
 from analysis.summary.varied import SETTINGS
 from analysis.sweep import Sweep, Variants, report_missing_runs
@@ -435,8 +435,8 @@ def _write_caption(summaries: Sequence[Summary], warnings: Sequence[str]) -> str
 def _describe_runs(summaries: Sequence[Summary]) -> Iterator[str]:
     seeds = join_words(list(dict.fromkeys(summary.seeds for summary in summaries)), "or")
     yield f"Simulated by leadersim with {truncate(seeds, 40)}; thin lines span all runs."
-    if periods := [period for summary in summaries for period in summary.values("period_s").values()]:
-        yield f"Availability refers to up to {format_seconds(max(periods))}."
+    if period := describe_period(summaries):
+        yield f"Availability refers to {period}."
     stores = {summary.setting("fencing") for summary in summaries} - {"", None}
     if stores == {"fenced"}:
         yield "The external store checks fencing tokens."
@@ -484,6 +484,7 @@ def _list_remarks(summaries: Sequence[Summary]) -> Iterator[str]:
             yield " ".join(summaries[0].description.split())
         elif faults := dict.fromkeys(row["name"] for row in summaries[0].rows("faults") if row["hits"]):
             yield f"Faults: {join_words(list(faults))}."
+    yield from on_blocked_elections(summaries)
     yield from on_slow_requests(summaries)
 
 

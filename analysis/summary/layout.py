@@ -14,7 +14,6 @@ from analysis.summary.figures import (
     DOWNTIME,
     FIGURES,
     Compared,
-    count_runs_with_rejections,
     harm_columns,
     has_partial_outages,
 )
@@ -118,25 +117,35 @@ def _title(words: str) -> str:
 
 
 def _comparison_legend(summaries: Sequence[Runs]) -> Iterator[str]:
-    periods = [period for summary in summaries for period in summary.values("period_s").values()]
-    if periods:
-        period = format_seconds(max(periods))
-        is_warm = all(summary.above_zero("warm_up_s") for summary in summaries)
-        since = "after their warm-up" if is_warm else "from their first leader on"
-        yield f"Downtime and availability are means over runs of up to {period}, {since}."
-        yield "Downtime adds up all outages of a run."
+    if period := describe_period(summaries):
+        whose = "the average client's" if any(map(has_partial_outages, summaries)) else "the mean"
+        yield f"Downtime is {whose} total in {period}."
     yield from on_slow_requests(summaries)
-    if any(map(count_runs_with_rejections, summaries)):
-        yield "Rejected writes are those of an old leader, which fencing stopped."
     if any(summary.runs_with("split_brain_time") for summary in summaries):
-        yield "Split brain is given as the share of the runs that had any."
-    if any(map(has_partial_outages, summaries)):
-        yield "Downtime is that of the average client; some were not served for longer."
+        yield "Split brain is a share of the runs."
     if any(len(summary.times("election_time")) > 1 for summary in summaries):
         yield "Where leaders changed in several ways, p50 is that of the slowest frequent one."
-    if any(row["blocked_s"] for summary in summaries for row in summary.rows("leader_changes")):
-        yield "Some election times include time in which no election was possible."
+    yield from on_blocked_elections(summaries)
     yield from _on_safety(summaries)
+
+
+def describe_period(summaries: Sequence[Runs]) -> str:
+    """Return the period to which downtime and availability refer, or "" if there is no run."""
+    periods = {period for summary in summaries for period in summary.values("period_s").values()}
+    if not periods:
+        return ""
+    length = format_seconds(max(periods))
+    if len(periods) > 1:
+        length = f"up to {length}"
+    if all(summary.above_zero("warm_up_s") for summary in summaries):
+        return f"runs of {length}"
+    return f"runs of {length} from their first leader on"
+
+
+def on_blocked_elections(summaries: Sequence[Runs]) -> Iterator[str]:
+    """Yield a sentence if some election time is that of a fault rather than that of the protocol."""
+    if any(row["blocked_s"] for summary in summaries for row in summary.rows("leader_changes")):
+        yield "Some elections had to wait for a fault to end."
 
 
 def on_slow_requests(summaries: Sequence[Runs]) -> Iterator[str]:
