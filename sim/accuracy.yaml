@@ -191,7 +191,7 @@ protocols:
         agreement: The settings were read in source code.
 
   etcd-naive-blind-put etcd-naive-key-per-node:
-    agreement: These unsafe recipes run on the server model of etcd, but were not measured themselves.
+    agreement: These unsafe recipes run on the server model of `etcd`, but were not measured themselves.
     deviations:
       - *etcd-members
       - *etcd-disk
@@ -431,7 +431,7 @@ protocols:
       curator-5: *read
 
   zk-create-watch zk-naive-create:
-    agreement: These recipes run on the server model of zookeeper, but were not measured themselves.
+    agreement: These recipes run on the server model of `zookeeper`, but were not measured themselves.
     deviations:
       - *zookeeper-servers
       - *zookeeper-disk

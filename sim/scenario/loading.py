@@ -18,7 +18,7 @@ from protocols.api import ProtocolSpec, Remark, find_main_timer, timer_fields
 from protocols.registry import BUILT_IN, SERVER_ELECTIONS
 from sim.errors import Problem, ScenarioError, UserError
 from sim.interface import Argument
-from sim.scenario.common_settings import derives_timers, expand_path, translate_nodes
+from sim.scenario.common_settings import FULL_PATHS, derives_timers, expand_path, translate_nodes
 from sim.scenario.components import find_protocol, list_keys
 from sim.scenario.expectations import key_by_metric, parse_conditions
 from sim.scenario.hardware import Clocks, Disk
@@ -38,7 +38,7 @@ from sim.syntax.corrections import Mistake, WrongKey
 from sim.syntax.links import Network
 from sim.syntax.quantities import describe, split_range
 from sim.syntax.trust import Trust
-from sim.syntax.vocabulary import find_synonyms
+from sim.syntax.vocabulary import find_meant, find_synonyms
 from sim.syntax.yaml_document import Document, Path, Place, parse_value
 from sim.trace.expectation import MetricInfo
 from sim.untrusted.file_kinds import FileKind, kind_of, mismatch
@@ -216,9 +216,8 @@ def _find_nested_key(key: str, values: Mapping[str, object]) -> str:
             blocks[block] = list_keys(registry.get(name))
     for block, model in (("network", Network), ("clocks", Clocks), ("disk", Disk)):
         blocks[block] = keys_of(model)
-    paths = (
-        f"{block}.{name}" for name in (key, *find_synonyms(key)) for block in blocks if name in blocks[block]
-    )
+    names = (key, *find_synonyms(key), find_meant(key, FULL_PATHS))
+    paths = (f"{block}.{name}" for name in names for block in blocks if name in blocks[block])
     return next(paths, "")
 
 

@@ -355,7 +355,7 @@ class Scenario(Model):
         spec, parameters = self.protocol.spec, self.protocol.parameters
         timers = list_timer_notices(self.protocol, self._as_written()["protocol"])
         combined = list_workload_notices(self.protocol, self.workload)
-        return tuple(dict.fromkeys((*timers, *spec.notices(parameters), *combined, *self._notices)))
+        return tuple(dict.fromkeys((*spec.notices(parameters), *timers, *combined, *self._notices)))
 
     @property
     def written(self) -> dict[str, Any]:

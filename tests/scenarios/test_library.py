@@ -136,8 +136,7 @@ def test_leader_crash_behaves_as_designed() -> None:
 @pytest.mark.parametrize("protocol", BUILT_IN)
 def test_leader_crash_loads_on_every_protocol(protocol: str) -> None:
     """Users try `--protocol` on this scenario, so it sets nothing that only Raft has."""
-    dropped = ("nodes",) if protocol == "redis-sentinel" else ()  # it counts sentinels and replicas
-    assert load(FOLDER / "basics/leader-crash.yaml", protocol=protocol).dropped == dropped
+    assert load(FOLDER / "basics/leader-crash.yaml", protocol=protocol).dropped == ()
 
 
 def test_unfenced_and_fenced_store_suffer_the_same_faults() -> None:

@@ -329,7 +329,8 @@ def _protocols() -> list[Item]:
 
     items = []
     family_of = {name: family for family, members in registry.FAMILIES.items() for name in members}
-    for name in dict.fromkeys([*family_of, *registry.names()]):
+    names = registry.names()
+    for name in sorted(names, key=[*family_of, *names].index):
         spec = registry.get(name)
         item = _component(spec) | {"presets": [_preset(spec, preset) for preset in spec.presets]}
         item["family"] = family_of.get(name, "Your own")
@@ -354,6 +355,10 @@ def _workloads() -> list[Item]:
 
 def _list_derived_timers(spec: ProtocolSpec) -> list[str]:
     """Return the names of the timers that `timeout` sets, by trying one that every product allows."""
+    from sim.scenario.common_settings import derives_timers
+
+    if not derives_timers(spec):
+        return []
     try:
         return list(spec.derive_timers(spec.parameters(), 30 * SECOND))
     except (TypeError, ValueError):  # a parameter has no default, or the protocol has no timeout

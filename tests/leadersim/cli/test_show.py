@@ -56,6 +56,8 @@ def test_protocols_are_listed_as_objects(capsys: Capture) -> None:
         {
             "name": "toy",
             "summary": "A toy protocol",
+            "family": "Your own",
+            "timers": [],
             "parameters": [
                 {
                     "name": "timeout", "unit": "duration_range", "default": ["150ms", "300ms"],
@@ -94,7 +96,8 @@ def test_the_list_of_protocols_has_one_line_for_each(capsys: Capture) -> None:
     """A last line points to the details."""
     *lines, footer = shown("protocols", capsys)
 
-    assert [line.split()[0] for line in lines] == registry.names()
+    assert [line for line in lines if line in registry.FAMILIES] == list(registry.FAMILIES)
+    assert sorted(line.split()[0] for line in lines if line not in registry.FAMILIES) == registry.names()
     assert "leadersim show raft" in footer
 
 

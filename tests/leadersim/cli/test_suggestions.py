@@ -24,7 +24,7 @@ def test_help_is_also_a_command(guess: str, meant: str) -> None:
         ("compare leader-crash -n 100", "did you mean --seeds?"),
         ("fuzz raft --runs=100", "did you mean --cases?"),
         ("fuzz raft --timeout 10s", "did you mean --for?"),
-        ("run leader-crash --nodes 5", "did you mean --set protocol.nodes=N?"),
+        ("run leader-crash --nodes 5", "did you mean --set nodes=N?"),
         ("run leader-crash --duration 5s", "did you mean --set duration=TIME?"),
         ("run leader-crash --workers 2", "did you mean --jobs?"),
         ("run leader-crash --sedes 2", "--seeds"),

@@ -194,7 +194,7 @@ def test_packet_loss_delays_a_reply_and_does_not_drop_it() -> None:
         ({"min-slaves-to-write": 1}, "min_replicas_to_write"),
         ({"down_after_milliseconds": 5000}, "without a unit"),
         ({"appendonly": True}, "persistence"),
-        ({"nodes": 3}, "replicas"),
+        ({"nodes": 3, "replicas": 3}, "replicas"),
         ({"quorum": 4}, "at most sentinels"),
         ({"replica_priority": "1 2"}, "3 whole numbers"),
     ],

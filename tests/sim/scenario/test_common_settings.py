@@ -118,6 +118,6 @@ def test_the_short_names_stand_for_paths() -> None:
 
 def test_a_setting_of_the_servers_points_to_their_protocol() -> None:
     scenario = leadersim.load(RAFT, ["protocol={name: etcd, election_timeout: 2s}"])
-    assert "name: etcd-cluster" in scenario.notices[0]
+    assert "name: etcd-cluster" in scenario.notices[-1]
     with pytest.raises(ScenarioError, match="belongs to etcd-cluster"):
         leadersim.load(RAFT, ["protocol={name: etcd, snapshot_count: 5}"])

@@ -111,7 +111,7 @@ def test_the_preset_of_a_replaced_protocol_is_dropped() -> None:
 @pytest.mark.parametrize(
     ("preset", "advice"),
     [
-        ("etcd-3.5", "use the protocol etcd-cluster or etcd"),
+        ("etcd-3.5", "use the protocol etcd or etcd-cluster"),
         ("hashicorp-raft-1.7", "use the protocol hashicorp-raft"),
         ("pysyncobj", "did you mean 'pysyncobj-0.3'?"),
     ],
