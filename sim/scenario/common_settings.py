@@ -6,7 +6,7 @@ from collections.abc import Container, Mapping
 from dataclasses import fields, replace
 from typing import Any
 
-from protocols.api import ProtocolSpec, timer_fields
+from protocols.api import ProtocolSpec, find_main_timer, read_timeout_ns, timer_fields
 from sim.syntax import quantities
 from sim.syntax.base import RefusedValue, list_required_fields
 
@@ -34,15 +34,23 @@ def apply_timeout(
 ) -> Any:
     """Return the parameters with the timers that a timeout implies, apart from those that are `stated`.
 
+    A stated main timer takes the place of the timeout, since the other timers must suit the one in effect.
+
     Raises:
         RefusedValue: The protocol cannot have this timeout.
         ValueError: It is not a duration.
     """
     timeout_ns = quantities.positive_duration(timeout)
+    main = find_main_timer(parameters)
+    is_replaced = main is not None and main.name in stated
+    if is_replaced:
+        timeout_ns = read_timeout_ns(parameters) or timeout_ns
     defaults = {timer.name: preset.get(timer.name, timer.default) for timer in timer_fields(parameters)}
     try:
         timers = spec.derive_timers(replace(parameters, **defaults), timeout_ns)
     except ValueError as error:
+        if is_replaced:  # the protocol's own checks judge the stated value
+            return parameters
         raise RefusedValue(f"{spec.name} {error}") from None
     derived = {name: value for name, value in timers.items() if name not in stated}
     for timer in timer_fields(parameters):

@@ -36,8 +36,9 @@ def list_timer_notices(protocol: ProtocolBlock, written: Mapping[str, object]) -
         shown[timer.name] = f"{timer.name} {write_flow_style(value)}"
 
     if "timeout" in written and derives_timers(protocol.spec):
+        source = shown[main.name] if main.name in written else f"the timeout of {written['timeout']}"
         if derived := [text for name, text in shown.items() if name not in written]:
-            yield Remark(f"the timeout of {written['timeout']} gives {join_words(derived)}")
+            yield Remark(f"{source} gives {join_words(derived)}")
         if main.name in written:
             yield f"the setting {shown[main.name]} takes precedence over the timeout of {written['timeout']}"
     elif main.name not in written and (cluster := registry.SERVER_ELECTIONS.get(protocol.name)):

@@ -50,6 +50,28 @@ def test_a_timer_that_is_given_beside_timeout_wins(overrides: list[str]) -> None
     assert (parameters.ttl, parameters.renew_interval) == (3 * SECOND, 2 * SECOND)
 
 
+@pytest.mark.parametrize(
+    ("protocol", "main_timer", "timeout"),
+    [
+        ("raft", "election_timeout=150ms..300ms", "150ms"),
+        ("lease", "ttl=1s", "1s"),
+        ("zookeeper", "session_timeout=30s", "30s"),
+    ],
+)
+def test_the_other_timers_follow_a_main_timer_that_replaces_timeout(
+    protocol: str, main_timer: str, timeout: str
+) -> None:
+    file = {"duration": "1s", "protocol": {"name": protocol, "timeout": "4s"}}
+    scenario = leadersim.load(file, [f"protocol.{main_timer}"])
+    assert scenario.protocol == leadersim.load(file, {"timeout": timeout}).protocol
+    assert not any("4s gives" in notice for notice in scenario.notices)
+
+
+def test_a_protocol_without_a_timeout_runs_once_its_own_timer_is_given() -> None:
+    scenario = leadersim.load("crashed-leader", {"protocol.lock_at_most_for": "20s"}, "shedlock")
+    assert scenario.protocol.parameters.lock_at_most_for == 20 * SECOND
+
+
 def test_the_main_timer_never_contradicts_timeout_silently() -> None:
     with pytest.raises(ScenarioError, match="leave one of them out"):
         leadersim.load(LEASE, ["protocol.ttl=8s", "timeout=3s"])
