@@ -91,7 +91,7 @@ class Incidents:
         lead_ns: The earliest time of an incident's first fault.
         jitter_ns: The length of the window in which the first fault occurs.
         anomalies: The names of the anomalies that are measured, the most severe first.
-        warm_up: Entries of `faults:` that precede every incident, and are not measured.
+        handover: Entries of `faults:` that precede every incident, and are not measured.
     """
 
     values: dict[str, Any]
@@ -100,7 +100,7 @@ class Incidents:
     lead_ns: int
     jitter_ns: int
     anomalies: tuple[str, ...] = ()
-    warm_up: tuple[dict[str, Any], ...] = ()
+    handover: tuple[dict[str, Any], ...] = ()
 
     @classmethod
     def of(cls, scenario: Scenario) -> Incidents:
@@ -129,9 +129,9 @@ class Incidents:
         start_ns, quiet = _settle(values)
         # Processes that start late miss the first run of a scheduled job.
         start_ns += topology_of(scenario).start_record.schedule_ns
-        warm_up: tuple[dict[str, Any], ...] = ()
+        handover: tuple[dict[str, Any], ...] = ()
         if "session_lifetime" in scenario.protocol.spec.guarantees:
-            warm_up, start_ns = _handover(values, start_ns)
+            handover, start_ns = _handover(values, start_ns)
         n = len(topology_of(scenario).group.contenders)
         kinds = []
         for band in arrivals.bands:
@@ -158,7 +158,7 @@ class Incidents:
             start_ns + SETTLED_NS,
             max(MIN_JITTER_NS, timer_ns),
             anomalies,
-            warm_up,
+            handover,
         )
 
     @property
@@ -198,7 +198,7 @@ class Incidents:
             },
             "faults": (
                 *(self._entry(first_ns, strike, who or stratum.who) for strike in strikes),
-                *self.warm_up,
+                *self.handover,
             ),
         }
         return self.values | changed, first_ns
@@ -234,7 +234,7 @@ def measure(incidents: Incidents, number: int, who: str = "") -> Rows:
         if not (is_split or is_down or metrics["detail.at_end.pending_writes"]):
             break
     # One of several faults may well find its target gone already.
-    missed = bool(metrics["detail.missed_faults"]) and len(values["faults"]) == 1 + len(incidents.warm_up)
+    missed = bool(metrics["detail.missed_faults"]) and len(values["faults"]) == 1 + len(incidents.handover)
     stratum = incidents.kinds[(number - 1) % len(incidents.kinds)]
     if missed and not who and stratum.who:
         # The fault strikes any contender, also while none leads, as between two runs of a scheduled job.

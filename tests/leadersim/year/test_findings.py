@@ -135,7 +135,7 @@ def test_an_outage_that_does_not_end_for_some_clients_has_no_downtime() -> None:
     written = {"duration": "1h", "protocol": QUIET_RAFT, "workload": CLIENTS, "faults": [fault]}
     incidents = Incidents.of(leadersim.load(written))
     for_ever = {"at": "50s", **CUT_OFF}
-    (row,) = measure(replace(incidents, warm_up=(for_ever,)), 1)["runs"]
+    (row,) = measure(replace(incidents, handover=(for_ever,)), 1)["runs"]
 
     assert (row["not_recovered"], row["downtime"]) == (0, None)
 
