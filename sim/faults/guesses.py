@@ -84,8 +84,7 @@ def _guess_targets(action: str, value: object, rest: dict[str, object]) -> objec
     match action, value:
         case "heal", None | "all" | "network" | "partition":
             return True
-        # A majority and a minority would be drawn independently, and could overlap.
-        case "partition", "halves" | ("majority", "minority") | ("minority", "majority"):
+        case "partition", "halves":
             return ("minority", "others")
         case "partition", (str() as side) | (side,):
             return (side, "others")
@@ -144,7 +143,7 @@ def _pop_targets_and_amount(value: object, rest: dict[str, object]) -> tuple[obj
         ((key, amount),) = value.items()
         if key in WORDS or DEFAULT_NAME.fullmatch(key):  # `drift: {n1: 5%}`
             return key, amount
-    if isinstance(value, Mapping) and not distributions.is_meant(value):
+    if isinstance(value, Mapping) and not distributions.resembles_distribution(value):
         rest.update(value)
         value = None
     targets, amount = (value, None) if _is_selector(value) else (_pop_targets(rest), value)

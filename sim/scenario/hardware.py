@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Annotated, Final, Literal, Self, cast
+from typing import Annotated, Final, Literal, Self
 
 from pydantic import Field, model_validator
 
@@ -36,7 +36,7 @@ def _make_per_node_syntax(quantity: Quantity[int], schema_name: str, default_met
         def read_one(value: object) -> Distribution:
             return distributions.read(value, quantity, context, default_metric)
 
-        if isinstance(written, Mapping) and not distributions.is_meant(written):
+        if isinstance(written, Mapping) and not _is_one_distribution(written, context):
             return read_per_node(written, context, read_one)
         return read_one(written)
 
@@ -52,6 +52,11 @@ def _make_per_node_syntax(quantity: Quantity[int], schema_name: str, default_met
         return {"anyOf": [single, by_node]}
 
     return Syntax(read, build_schema)
+
+
+def _is_one_distribution(written: Mapping[str, object], context: Context) -> bool:
+    given_names = context.names.given.values() if context.names else ()
+    return written.keys().isdisjoint(given_names) and distributions.resembles_distribution(written)
 
 
 def _list_by_node(setting: object, context: Context) -> Mapping[str, Distribution]:
@@ -76,15 +81,9 @@ class Drift:
 
 def _read_drift(written: object, context: Context) -> Drift:
     """Read one number as a bound, since clocks that all drift alike would test nothing."""
-    rate = (
-        None if isinstance(written, Mapping) else distributions.read(written, quantities.rate_error, context)
-    )
-    if not isinstance(rate, Constant):
-        return Drift(
-            by_node=_list_by_node(
-                cast("Mapping[str, Distribution]", _RATE_ERRORS.read(written, context)), context
-            )
-        )
+    rate = _RATE_ERRORS.read(written, context)
+    if isinstance(written, Mapping) or not isinstance(rate, Constant):
+        return Drift(by_node=_list_by_node(rate, context))
     if rate.value < 0:
         raise ValueError(
             f"found {written}, but one number is a bound in both directions; write "

@@ -68,7 +68,7 @@ def read(value: object, unit: Quantity[int], context: Context, default_metric: s
         return _read_by_fields(BY_FIELDS[name], content, unit)
 
 
-def is_meant(written: Mapping[str, object]) -> bool:
+def resembles_distribution(written: Mapping[str, object]) -> bool:
     """Return whether a mapping is meant as one distribution, and not as a value for each node."""
     return not written or any(key in ("min", "mean", "median") or find_meant(key, NAMES) for key in written)
 

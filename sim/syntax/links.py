@@ -22,7 +22,7 @@ from sim.syntax.base import (
     nearest,
     validation_error,
 )
-from sim.syntax.corrections import WrongValue
+from sim.syntax.corrections import LINE_MAX, WrongValue
 from sim.syntax.csv_tables import RoundTrips, read_round_trips
 from sim.syntax.distributions import DurationDistribution
 from sim.syntax.quantities import Syntax, duration, is_duration, write_duration
@@ -251,6 +251,8 @@ def _guess_matrix(
     """Return the round-trip times for latencies such as `{eu-us: 40ms}`, or {} if they have another form."""
     matrix: dict[str, dict[str, str]] = {}
     for pair, latency in latencies.items():
+        if len(pair) > LINE_MAX:  # trying each dash takes quadratic time, which a hostile file could use
+            return {}
         splits = ((pair[: dash.start()], pair[dash.end() :]) for dash in re.finditer("-", pair))
         source, target = next(((a, b) for a, b in splits if a in regions and b in regions), ("", ""))
         if not source or not is_duration(latency):

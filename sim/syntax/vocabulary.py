@@ -47,6 +47,7 @@ _SYNONYMS = {
     "heartbeat_interval": "heartbeat",
     "renew_interval": "renew renewal renew_every heartbeat heartbeat_interval",
     "interval": "every period",
+    "length": "for duration",
     "fenced": "fencing fence fencing_token fencing_tokens",
     "latency": "delay network_delay network_latency",
     "loss": "packet_loss drop drop_rate loss_rate",

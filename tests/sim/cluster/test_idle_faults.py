@@ -48,6 +48,8 @@ def test_these_partitions_depose_any_leader(protocol: object, sides: list[str]) 
     [
         (LEASE, [{"partition": ["leader", "followers"]}], True),
         (LEASE, [{"crash": "minority"}], True),
+        (LEASE, [{"partition": ["majority", "minority"]}], True),
+        (RAFT, [{"partition": ["majority", "minority"]}], False),
         (LEASE, [{"bridge": "a follower"}], True),
         (REDLOCK, [{"ring": True}], True),
         (RAFT, [{"partition": ["contenders", "servers"]}], True),

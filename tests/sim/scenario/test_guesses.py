@@ -10,6 +10,7 @@ from leadersim.config import Network, Raft, Scenario
 from leadersim.faults import Crash
 from protocols.api import MS, SECOND
 from sim.errors import ScenarioError
+from sim.syntax.corrections import LINE_MAX
 from sim.syntax.quantities import duration
 from tests.sim.scenario.test_json_schema import mistakes
 
@@ -46,7 +47,8 @@ GUESSES = {
     "- {at: 2s, crash: random, restart: 1s}": "- {at: 2s, crash: a contender, restart_after: 1s}",
     "- {at: 2s, every: 5s, pause: n1, for: 1s}": "- {first: 2s, every: 5s, pause: n1, for: 1s}",
     "- {from: 2s, until: 7s, partition: leader}": "- {at: 2s, partition: [leader, others], for: 5s}",
-    "- {at: 2s, partition: [majority, minority]}": "- {at: 2s, partition: [minority, others]}",
+    "- {at: 2s, partition: halves}": "- {at: 2s, partition: [minority, others]}",
+    "disk: {stalls: {every: 5s, for: 1s}}": "disk: {stalls: {every: 5s, length: 1s}}",
     "- {at: 2s, clock_drift: leader, rate: -20%}": "- {at: 2s, clock: {of: leader, rate: -20%}}",
     "- {at: 2s, drift: {n1: 5%}}": "- {at: 2s, clock: {of: n1, rate: 5%}}",
     "- {rate: 6/h, skew: n1, by: 3s}": "- {rate: 6/h, clock: {of: n1, step: 3s}}",
@@ -134,6 +136,20 @@ def test_a_guess_gets_a_corrected_line_that_loads(guess: str, corrected: str) ->
 )
 def test_no_line_is_offered_if_it_is_invalid_or_may_mean_something_else(guess: str) -> None:
     assert not any(problem.corrected_line for problem in refuse(guess).problems)
+
+
+@pytest.mark.parametrize("name", ["normal1", "min"])
+def test_the_name_of_a_node_is_not_taken_for_a_guessed_distribution(name: str) -> None:
+    scenario = leadersim.loads(complete(f"names: {{n2: {name}}}\nclocks: {{offset: {{{name}: 1s}}}}"))
+
+    assert list(scenario.clocks.offset) == ["n2"]
+
+
+def test_a_very_long_key_is_not_searched_for_two_regions() -> None:
+    long = "a-" * LINE_MAX + "a"
+    error = refuse(f"network: {{regions: {{{long}: [n1], us: [n2]}}, latency: {{{long}-us: 40ms}}}}")
+
+    assert "network.regions.matrix" in [problem.path for problem in error.problems]
 
 
 def test_an_override_is_not_copied_into_a_corrected_line() -> None:
