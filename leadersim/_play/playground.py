@@ -165,9 +165,8 @@ class Playground:
             source = self.rows[setup["row"]] if setup.get("row") else self
             faults = [source._fault(fault) for fault in setup["faults"]]
             changes: dict[str, Any] = {"faults": faults, **({"protocol": protocol} if protocol else {})}
-            for name, numbers in setup.get("timeouts", {}).get(setup["protocol"], {}).items():
-                offered = {each["name"]: each for each in _timeouts(self._topology(setup["protocol"]))}
-                changes[f"protocol.{name}"] = _written_timeout(offered[name], numbers)
+            if edited := setup.get("timeouts", {}).get(setup["protocol"]):
+                changes |= _override_timeouts(self._topology(setup["protocol"]), edited)
             if setup["fenced"] is not None:
                 changes["workload.fenced"] = bool(setup["fenced"])
             if self.lesson and setup["protocol"] in self.lesson.workloads:
@@ -301,6 +300,14 @@ def _timeouts(topology: Topology) -> list[dict[str, Any]]:
                 {"name": declared.name, "doc": declared.metadata["doc"], "seconds": is_time, "values": values}
             )
     return offered
+
+
+def _override_timeouts(topology: Topology, edited: Mapping[str, list[float]]) -> dict[str, object]:
+    """Return the overrides with which all of `_timeouts` have the values that the page shows."""
+    offered = {each["name"]: each for each in _timeouts(topology)}
+    if "timeout" in topology.scenario.written["protocol"]:  # the others would follow the main timer
+        edited = {**{name: each["values"] for name, each in offered.items()}, **edited}
+    return {f"protocol.{name}": _written_timeout(offered[name], numbers) for name, numbers in edited.items()}
 
 
 def _written_timeout(offered: Mapping[str, Any], numbers: list[float]) -> Any:

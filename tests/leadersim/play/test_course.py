@@ -364,6 +364,16 @@ def test_all_tabs_of_an_example_get_its_timeout() -> None:
     assert (values["election_timeout"], values["ttl"], values["session_timeout"]) == ([4, 8], [4], [4])
 
 
+def test_a_changed_timeout_leaves_the_others_as_the_page_shows_them() -> None:
+    page = start("crashed-leader")
+    shown = {each["name"]: each["values"] for each in page["timeouts"]["lease"]}
+    setup = page["setup"] | {"protocol": "lease", "timeouts": {"lease": {"ttl": [8]}}}
+
+    parameters = shipped("crashed-leader").scenario(setup).protocol.parameters
+
+    assert [parameters.renew_interval / 1e9] == shown["renew_interval"]
+
+
 def test_a_row_cannot_name_a_file() -> None:
     with pytest.raises(UserError, match="not a setup"):
         shipped("16-comparison").scenario(cell("paused-leader", "raft") | {"row": str(find("03-raft")[0])})
