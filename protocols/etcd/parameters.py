@@ -262,7 +262,12 @@ def check(parameters: EtcdParameters) -> Iterator[str]:
 
 def derive_timers(parameters: EtcdParameters, timeout_ns: int) -> Timers:
     """Return the TTL for a `timeout`. The servers keep their own timers."""
-    require_timeout(timeout_ns, minimum_ns=parameters.minimum_ttl, step_ns=SECOND)
+    if timeout_ns < parameters.minimum_ttl:
+        raise ValueError(
+            f"needs a timeout of at least {seconds(parameters.minimum_ttl)}, as the TTL of its clients' "
+            "leases; for the election among its servers, use etcd-cluster"
+        )
+    require_timeout(timeout_ns, step_ns=SECOND)
     return {"ttl": timeout_ns}
 
 

@@ -313,8 +313,9 @@ def _reject_name(name: str, known: tuple[str, ...]) -> ValueError:
         "n1",
         *(word for word in ("leader", "a follower", "others", "all") if word in known),
         "servers",
+        "[s1, s2]" if "s2" in known else "[n1, n2]",
     ]
-    return ValueError(f"{problem}; expected a name or a word, such as {', '.join(examples)}")
+    return ValueError(f"{problem}; expected a name, a word or a list, such as {', '.join(examples)}")
 
 
 def describe_nodes(names: Names) -> str:

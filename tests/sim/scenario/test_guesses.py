@@ -56,6 +56,7 @@ GUESSES = {
     "- {at: 2s, type: partition, nodes: [n1, n2]}": "- {at: 2s, partition: [[n1, n2], others]}",
     "- {crash: {node: non-leader, at: 2s}}": "- {at: 2s, crash: a follower}",
     "- {at: 2s, disk: n1, fsync: 1s}": "- {at: 2s, disk: {of: n1, fsync: 1s}}",
+    "- {at: 2s, slow_disk: n1, latency: 1s}": "- {at: 2s, disk: {of: n1, fsync: 1s}}",
     "- {at: 2s, loss: 5%, for: 1s}": "- {at: 2s, degrade: {loss: 5%}, for: 1s}",
     "network: {rtt: 20ms}": "network: {latency: 10ms}",
     "network: {delay: 100ms 20ms}": "network: {latency: {uniform: [80ms, 120ms]}}",
