@@ -55,6 +55,7 @@ class SelectorContext:
     stream: Stream  # for words that choose nodes at random
     event_node: str = ""  # the node of the event that triggered the fault
     named: Nodes = ()  # the nodes that the fault's other selectors matched
+    listed: Nodes = ()  # the nodes that the earlier parts of this selector matched
 
     @property
     def leader(self) -> Nodes:
@@ -79,8 +80,9 @@ class SelectorContext:
         return tuple(dict.fromkeys((*self.world.contenders, *self.world.servers)))
 
     def one_of(self, nodes: Nodes) -> Nodes:
-        """Return one of `nodes` at random, or () if `nodes` is empty."""
-        return (self.stream.choice(nodes),) if nodes else ()
+        """Return one of `nodes` at random that the selector does not have yet, or () if there is none."""
+        remaining = tuple(node for node in nodes if node not in self.listed)
+        return (self.stream.choice(remaining),) if remaining else ()
 
     def majority(self, leader: bool | None = None) -> Nodes:
         """Return a random smallest majority of the servers. See `_choose_servers` for `leader`."""
@@ -170,7 +172,7 @@ def resolve(selector: Selector, context: SelectorContext) -> Nodes:
     nodes: list[str] = []
     for part in selector.parts:
         if part in WORDS:
-            nodes += WORDS[part](context)
+            nodes += WORDS[part](replace(context, listed=tuple(nodes)))
         else:
             nodes += _resolve_fixed(part, context.world.group, context.world.regions)
     return tuple(dict.fromkeys(nodes))

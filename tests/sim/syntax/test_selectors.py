@@ -192,3 +192,10 @@ def test_every_word_is_tested() -> None:
     }
     assert tested == set(WORDS)
     assert all(isinstance(word(text, event_node="n1"), tuple) for text in WORDS)
+
+
+@pytest.mark.parametrize(
+    "parts", [("a follower", "another follower"), ("a follower", "a follower"), ("leader", "a contender")]
+)
+def test_each_random_choice_in_a_list_adds_a_node(parts: tuple[str, str]) -> None:
+    assert {len(together(Selector(parts), seed=seed)[0]) for seed in range(30)} == {2}
