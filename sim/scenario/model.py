@@ -10,9 +10,11 @@ from pydantic import ConfigDict, Field, PrivateAttr, ValidationInfo, field_valid
 from pydantic.json_schema import GenerateJsonSchema
 from pydantic_core import core_schema
 
+from protocols.api import find_main_timer, read_timeout_ns
 from sim.faults import Fault, FaultField, check_occurrences, conflicts
 from sim.faults.triggers import Trigger
 from sim.scenario import validation
+from sim.scenario.common_settings import derives_timers
 from sim.scenario.components import Protocol, Workload, WorkloadBlock
 from sim.scenario.expectations import Expect, Preconditions, build_expect_schema
 from sim.scenario.hardware import Clocks, Disk, Nodes
@@ -368,6 +370,13 @@ class Scenario(Model):
             values = values | {"names": dict(self.names)}
         if "machines" in values:
             values = values | {"machines": tuple(dict.fromkeys(self.machines.values()))}
+        block, main = values["protocol"], find_main_timer(self.protocol.parameters)
+        if main and {main.name, "timeout"} <= block.keys() and derives_timers(self.protocol.spec):
+            # Headings state the timeout, so it must be the one that is in effect.
+            block = {key: value for key, value in block.items() if key != "timeout"}
+            if timeout_ns := read_timeout_ns(self.protocol.parameters):
+                block["timeout"] = write_duration(timeout_ns)
+            values = values | {"protocol": block}
         if self.protocol.spec.read_config and (config := self.protocol.parameters.config):
             return values | {"protocol": {**values["protocol"], "config": config.written}}
         return values

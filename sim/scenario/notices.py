@@ -6,13 +6,13 @@ from collections.abc import Iterator, Mapping
 from dataclasses import fields
 
 from protocols import registry
-from protocols.api import Remark, find_main_timer, timer_fields
+from protocols.api import Remark, find_main_timer, read_timeout_ns, timer_fields
 from sim.faults.base import Fault
 from sim.faults.network import Degrade
 from sim.scenario.common_settings import derives_timers
 from sim.scenario.components import ProtocolBlock, WorkloadBlock
 from sim.syntax.links import Network
-from sim.syntax.quantities import write_flow_style, write_parameter
+from sim.syntax.quantities import duration, write_flow_style, write_parameter
 from sim.trace.wording import join_words
 from sim.workloads.fencing import choose_fence
 from sim.workloads.registry import RESOURCE
@@ -39,7 +39,7 @@ def list_timer_notices(protocol: ProtocolBlock, written: Mapping[str, object]) -
         source = shown[main.name] if main.name in written else f"the timeout of {written['timeout']}"
         if derived := [text for name, text in shown.items() if name not in written]:
             yield Remark(f"{source} gives {join_words(derived)}")
-        if main.name in written:
+        if main.name in written and read_timeout_ns(parameters) != duration(written["timeout"]):
             yield f"the setting {shown[main.name]} takes precedence over the timeout of {written['timeout']}"
     elif main.name not in written and (cluster := registry.SERVER_ELECTIONS.get(protocol.name)):
         of_servers = [

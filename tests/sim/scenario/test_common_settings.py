@@ -77,6 +77,7 @@ def test_the_main_timer_never_contradicts_timeout_silently() -> None:
         leadersim.load(LEASE, ["protocol.ttl=8s", "timeout=3s"])
     scenario = leadersim.load(LEASE, ["timeout=3s", "protocol.ttl=8s"])
     assert any("ttl 8s takes precedence" in notice for notice in scenario.notices)
+    assert "timeout=8s" in str(leadersim.compare(scenario, ["lease", "lock-server"], seeds=1))
 
 
 @pytest.mark.parametrize(
