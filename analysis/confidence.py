@@ -132,6 +132,11 @@ def proportion(hits: int, runs: int) -> Estimate:
     return Estimate(hits / runs, low, high)
 
 
+def bound_unseen(runs: int) -> float:
+    """Return the one-sided 95 % limit for the probability of what no run had, which is about 3 / runs."""
+    return 1 - math.pow(0.05, 1 / runs)
+
+
 def is_mostly_positive(differences: Sequence[float]) -> bool:
     """Return whether significantly more differences are positive than negative.
 

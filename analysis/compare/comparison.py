@@ -12,8 +12,8 @@ from analysis.compare.cases import NOT_RUN, Cases, Scenarios, describe_cases
 from analysis.compare.dimensions import Dimension, describe_configurations, dimensions, join_dimensions
 from analysis.compare.three_results import warnings_of
 from analysis.compare.tuning import LEADERS_LOST, Tuning, disqualification_for_tuning
-from analysis.confidence import FEWEST_FOR_A_MEAN
-from analysis.formatting import format_count
+from analysis.confidence import FEWEST_FOR_A_MEAN, bound_unseen
+from analysis.formatting import format_count, format_share
 from analysis.grouping import group_by
 from analysis.measures.clipping import WORST_SERVICE
 from analysis.measures.metrics import list_headlines
@@ -32,7 +32,8 @@ from analysis.render import (
     by_severity,
     rank_of,
 )
-from analysis.summary.figures import count_runs_with_rejections
+from analysis.summary.figures import count_runs_with_rejections, lacks_failover
+from analysis.summary.findings import is_lack_of_evidence
 from analysis.summary.goal import Goal
 from analysis.summary.layout import comparison_table
 from analysis.summary.summary import SUMMARY_METRICS, Summary, estimate_as_dict
@@ -52,8 +53,11 @@ class Comparison(Displayed):
 
     Every configuration is shown. One with a `Summary.disqualification`, such as a run that was unsafe or did
     not recover, is not ranked. Nor does `compare` rank one with fenced split brain, because a second leader
-    lowers the downtime. Configurations are tied if their figures print alike, or if
-    the difference is not significant. For a mean from 100 runs on, that is judged by the 95 % confidence
+    lowers the downtime. It names no winner where a protocol was not tested. A downtime that the scenario's
+    duration has cut short can lose, but neither win nor tie.
+
+    Configurations are tied if their figures print alike, or if the difference is not significant.
+    For a mean from 100 runs on, that is judged by the 95 % confidence
     interval of the paired difference, and with fewer by a one-sided sign test at the 5 % level. With under
     five runs, which no test can decide, a configuration wins if it is better in each. Percentiles differ if
     their 95 % confidence intervals do not overlap. Maxima differ if the means do, or if significantly many
@@ -148,27 +152,17 @@ class Comparison(Displayed):
         findings = (self.disqualification(summary) or Finding("goal-not-measured") for summary in excluded)
         return join_words(list(dict.fromkeys(finding.title for finding in findings)))
 
+    def _is_untested(self, summary: Summary) -> bool:
+        return is_lack_of_evidence(self.disqualification(summary))
+
     def _best_of(self, group: Sequence[Summary]) -> list[Summary]:
-        best = [summary for summary in group if self.is_ranked(summary)]
-        goals = [self._goal]
-        # Downtime stops at the scenario's duration, so it cannot tell outages apart that both outlast it.
-        if self.goal == "downtime" and self._outlasts:
-            goals.append(Goal("longest_outage"))
-        for goal in goals:
-            best.sort(key=lambda summary: goal.value(summary) or 0)
-            best = [summary for summary in best if not goal.is_worse(summary, best[0])]
+        if self.purpose == "compare" and any(map(self._is_untested, group)):
+            return []  # the protocol that was not tested may be the best
+        goal = self._goal
+        ranked = sorted(filter(self.is_ranked, group), key=lambda summary: goal.value(summary) or 0)
+        best = [s for s in ranked if not goal.is_worse(s, ranked[0]) and not goal.is_cut_short(s)]
         # Of two that tie, one with further warnings, such as missed jobs, is the worse.
         return [s for s in best if not any({*warnings_of(other)} < {*warnings_of(s)} for other in best)]
-
-    @cached_property
-    def _outlasts(self) -> bool:
-        for summary in self.summaries:
-            ends = summary.values("period_end_s")
-            for row in summary.rows("outages"):
-                # The period of the availability ends at `duration`.
-                if row["recovered"] and row["to_s"] > ends[row["seed"]]:
-                    return True
-        return False
 
     @cached_property
     def best(self) -> list[Summary]:
@@ -273,8 +267,8 @@ class Comparison(Displayed):
         if unmeasured and not (self.purpose == "tune" and self._is_too_few):
             place = ", ".join(map(self.name, unmeasured))
             yield Finding("goal-not-measured", {"goal": self.goal}, place=place)
-        if self._outlasts and self.best and self.goal == "downtime":
-            yield Finding("outage-outlasts-duration")
+        if cut_short := [s for s in self.summaries if self.is_ranked(s) and self._goal.is_cut_short(s)]:
+            yield Finding("outage-outlasts-duration", place=self._describe(cut_short))
 
     # The answer ---------------------------------------------------------------------------------
 
@@ -331,8 +325,17 @@ class Comparison(Displayed):
     def _marks(self) -> dict[Summary, str]:
         if self.purpose == "sweep":
             return {}
-        marks = {s: "not ranked" for s in self.summaries if s.status == "pass" and not self.is_ranked(s)}
+        marks = {}
+        is_unchecked = any(notice.code == "conditions-left-out" for notice in self._notices)
         for group in self._groups:
+            has_ranking = bool(self._best_of(group))
+            for summary in group:
+                if self._is_untested(summary):
+                    marks[summary] = "not tested"
+                elif summary.status == "pass" and not (has_ranking and self.is_ranked(summary)):
+                    marks[summary] = "not ranked"
+                elif summary.status == "pass" and is_unchecked:
+                    marks[summary] = "ranked"  # "PASSED" would claim that it met the scenario's conditions
             best = [summary for summary in group if summary in self.best]
             marks |= dict.fromkeys(best, "tie" if len(best) > 1 else "best")
         return marks
@@ -364,7 +367,9 @@ class Comparison(Displayed):
             return self._advice(status)
         label = "RANKED" if status == "pass" else "NOT RANKED"
         if len(self._groups) == 1:
-            return Conclusion(status, label, self._describe_ranking(self.summaries))
+            return Conclusion(
+                status, label, " ".join([self._describe_ranking(self.summaries), *self._limits()])
+            )
         if self.best and status != "pass":
             label = "PARTLY RANKED"
         sentences = list(self._safety_by_protocol())
@@ -372,7 +377,20 @@ class Comparison(Displayed):
             sentences += self._best_by_case()
         else:
             sentences.insert(0, "Each scenario is ranked by itself, and there is no overall winner.")
-        return Conclusion(status, label, " ".join(sentences))
+        return Conclusion(status, label, " ".join([*sentences, *self._limits()]))
+
+    def _limits(self) -> Iterator[str]:
+        """Yield what a "none" in the table does not prove."""
+        if kept := [s for s in self.summaries if self.is_ranked(s) and lacks_failover(s)]:
+            yield (
+                f"For {self._describe(kept)}, the leader was not replaced, so the safety of a failover was "
+                "not tested. The fault and the duration must outlast the timeout for that."
+            )
+        if self.best and self._runs < FEWEST_FOR_A_MEAN:
+            yield (
+                f'After only {format_count(self._runs, "run")} each, "none" can hide a true rate of up to '
+                f"{format_share(bound_unseen(self._runs))}."
+            )
 
     def _verdict_of_sweep(self, status: str) -> Conclusion:
         if status == "pass":
@@ -428,7 +446,8 @@ class Comparison(Displayed):
         sound = {}
         for label, own in group_by(self.summaries, lambda summary: summary.protocol).items():
             unsafe = [summary for summary in own if summary.unsafe]
-            others = [summary for summary in own if not (summary.unsafe or self.is_ranked(summary))]
+            untested = [summary for summary in own if self._is_untested(summary)]
+            others = [s for s in own if not (s.unsafe or s in untested or self.is_ranked(s))]
             if unsafe and all(summary.setting("fencing") == "unfenced" for summary in unsafe):
                 where, reasons = self._where(unsafe), self._reasons(unsafe)
                 yield f"With an unfenced external store, {label} is unsafe {where} ({reasons})."
@@ -436,7 +455,9 @@ class Comparison(Displayed):
                 yield f"{label} is unsafe {self._where(unsafe)} ({self._reasons(unsafe)})."
             if others:
                 yield f"{label} is not ranked {self._where(others)} ({self._reasons(others)})."
-            if not unsafe and not others:
+            if untested:
+                yield f"{label} was not tested {self._where(untested)} ({self._reasons(untested)})."
+            if not (unsafe or others or untested):
                 sound[label] = self._where(own)
         for where, labels in group_by(sound, sound.__getitem__).items():
             names = join_words(labels, "or")
@@ -460,7 +481,7 @@ class Comparison(Displayed):
         if equals := [summary for group in self._groups for summary in self._find_ties_with_warnings(group)]:
             titles = dict.fromkeys(title for summary in equals for title in warnings_of(summary).values())
             yield f"{self._describe(equals)}: as good, but with a warning of {join_words([*titles], 'or')}."
-        if unranked and winners:
+        if unranked:
             yield f"No protocol can be ranked {self._where(unranked)}."
         if warned := [summary for summary in self.best if warnings_of(summary)]:
             titles = dict.fromkeys(title for summary in warned for title in warnings_of(summary).values())
@@ -474,17 +495,28 @@ class Comparison(Displayed):
             for summary in group
             if summary not in best and self.is_ranked(summary) and warnings_of(summary)
         )
-        return [other for other in others if not self._goal.is_worse(other, best[0])]
+        return [other for other in others if best and self._is_tie(other, best[0])]
+
+    def _is_tie(self, summary: Summary, best: Summary) -> bool:
+        return not (self._goal.is_worse(summary, best) or self._goal.is_cut_short(summary))
+
+    def _describe_exclusions(self, group: Sequence[Summary]) -> Iterator[str]:
+        """Yield why some configurations of a group, or all, have no rank."""
+        if untested := [summary for summary in group if self._is_untested(summary)]:
+            yield f"The runs leave {self._describe(untested)} untested: {self._reasons(untested)}."
+        elif any(map(self.is_ranked, group)) and not self._best_of(group):
+            yield f"The lowest {self._goal.label} is only a lower bound. Lengthen the duration."
+        if excluded := [s for s in group if not self.is_ranked(s) and s not in untested]:
+            yield f"These findings rule out {self._describe(excluded)}: {self._reasons(excluded)}."
 
     def _describe_ranking(self, group: Sequence[Summary]) -> str:
         """Return whole sentences on which configurations of a group are the best."""
         best, goal = self._best_of(group), self._goal
-        excluded = [summary for summary in group if not self.is_ranked(summary)]
-        exclusion = f"These findings rule out {self._describe(excluded)}: {self._reasons(excluded)}."
+        exclusion = " ".join(self._describe_exclusions(group))
         if not best:
             return exclusion
         others = [summary for summary in group if summary not in best and self.is_ranked(summary)]
-        equals = [other for other in others if not goal.is_worse(other, best[0])]
+        equals = [other for other in others if self._is_tie(other, best[0])]
         avoided = [
             title
             for other in equals
@@ -495,14 +527,12 @@ class Comparison(Displayed):
         if len(best) > 1:
             tied = self._join_names(best)
             sentences = [f"{tied} tie for the lowest {goal.label}; their differences are not significant."]
-        elif not others and excluded:
+        elif not others and exclusion:
             sentences = [f"In this scenario, only {name} can be ranked. Its {goal.label} is {value}."]
         elif avoided:
             sentences = [
                 f"{name} ties for the lowest {goal.label} ({value}), and avoids this finding: {avoided[0]}."
             ]
-        elif equals:
-            sentences = [f"{name} ties for the lowest {goal.label} ({value}), and recovers soonest."]
         else:
             sentences = [f"{name} has the lowest {goal.label}: {value}."]
         if len(best) > 1 and avoided:
@@ -510,7 +540,7 @@ class Comparison(Displayed):
             sentences.append(f"{self._join_names(equals)}: as good, but with a warning of {titles}.")
         if len(best) == 1 and (warnings := warnings_of(best[0])):
             sentences.append(f"Mind the warnings for {name}: {join_words([*warnings.values()])}.")
-        if excluded:
+        if exclusion:
             sentences.append(exclusion)
         return " ".join(sentences)
 

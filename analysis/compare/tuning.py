@@ -12,9 +12,10 @@ from functools import cached_property
 from itertools import permutations
 from typing import NamedTuple
 
+from analysis.confidence import bound_unseen
 from analysis.render import Finding
 from analysis.render.finding import MODEL_LIMIT
-from analysis.summary.findings import UNTESTED
+from analysis.summary.findings import UNTESTED, is_lack_of_evidence
 from analysis.summary.goal import Goal
 from analysis.summary.summary import Summary
 from sim.trace.wording import join_words
@@ -127,7 +128,7 @@ class Tuning:
             stability = {"ours": ours, "theirs": theirs, "other": self.name(most_stable)}
             yield Finding("less-stable", stability, place=self.name(best))
         yield from self._edges(best)
-        rate = 1 - 0.05 ** (1 / best.runs)  # the one-sided 95 % bound, about 3 / runs
+        rate = bound_unseen(best.runs)
         yield Finding("limits-of-advice", {"count": best.runs, "rate": rate}, place=self.name(best))
         if best.setting("fencing") == "unfenced":
             yield Finding("unfenced-store")
@@ -184,7 +185,7 @@ class Tuning:
     def _against(self, best: Summary, other: Summary) -> str:
         """Return a sentence on how an alternative compares with the recommended configuration."""
         name = f"The present {self.name(other)}" if other.candidate.is_own else self.name(other)
-        figure = "an unknown value" if self.goal.value(other) is None else self.goal.text(other)
+        figure = "an unknown value" if self.goal.value(other) is None else self.goal.cell(other)
         lost = f"({LEADERS_LOST.text(other)} per run instead of {LEADERS_LOST.text(best)})"
         clauses = []
         if LEADERS_LOST.is_worse(other, best):
@@ -192,7 +193,8 @@ class Tuning:
         elif LEADERS_LOST.is_worse(best, other):
             clauses.append(f"loses fewer leaders {lost}")
         if finding := disqualification_for_tuning(other):
-            clauses.append(f"is ruled out by {finding.title}")
+            verb = "was not tested because of" if is_lack_of_evidence(finding) else "is ruled out by"
+            clauses.append(f"{verb} {finding.title}")
         elif avoided := [
             finding.title for finding in other.findings if finding.code in _harms(other) - _harms(best)
         ]:

@@ -17,6 +17,7 @@ from analysis.formatting import format_percent, format_share
 from analysis.measures.distribution import Observed, format_observed
 from analysis.plots.style import ANOMALY, FAINT, INK, SOFT, line_style, truncate
 from analysis.summary.figures import availability_title, count_runs_with_rejections
+from analysis.summary.findings import is_lack_of_evidence
 from analysis.summary.summary import Summary
 from sim.escaping import escape
 
@@ -124,6 +125,8 @@ def _label_bar(protocol: str, summary: Summary | None) -> str:
     label = truncate(escape(protocol))
     if summary is None or summary.disqualification is None:
         return label
+    if is_lack_of_evidence(summary.disqualification):
+        return f"{label} (not tested)"
     return f"{label} (UNSAFE)" if summary.unsafe else f"{label} (ruled out)"
 
 

@@ -102,7 +102,7 @@ def comparison(source: Source, x: str | None = None) -> Axes:
     three lines, and says so if the table has further warnings.
 
     Without a varied setting, each scenario has a group of bars. With one, each protocol has a line, on which
-    a red ring marks an unsafe configuration, and a grey square one that is ruled out for another reason.
+    a red ring marks an unsafe configuration, and a grey square one that is not ranked for another reason.
     Values that are not single quantities, such as ranges, are shown in their given order, and not connected.
     Each combination of further settings and scenarios gets a row of panels. With one protocol, the second
     setting gets the lines.
@@ -313,8 +313,16 @@ class _Axis:
         elif not self.is_to_scale:
             width = _LABEL_CHARACTERS // len(ticks)
             ax.set_xticks(ticks, [fill(text, width, break_on_hyphens=False) for text in self._texts])
-        elif min(abs(right - left) for left, right in pairwise(ticks)) > abs(span) / 11:
+        elif _has_room_for_labels(ticks):
             ax.set_xticks(ticks, [f"{tick:g}" for tick in ticks])
+
+
+def _has_room_for_labels(ticks: Sequence[float]) -> bool:
+    """Return whether each of these numbers can be written at its place on an axis, apart from the next."""
+    character = 1.2 * abs(ticks[-1] - ticks[0]) / _LABEL_CHARACTERS  # the axis has margins
+    return all(
+        abs(right - left) > character * (len(f"{left:g}{right:g}") / 2 + 1) for left, right in pairwise(ticks)
+    )
 
 
 def _series_style(number: int, axis: _Axis) -> dict[str, Any]:
@@ -343,7 +351,7 @@ def _draw_panel(ax: Axes, panel: Panel, shown: Sequence[Summary], axis: _Axis, l
             if own[text].unsafe:
                 ax.plot(x, y, label="unsafe", zorder=4, clip_on=False, **_UNSAFE)
             elif own[text].disqualification:
-                ax.plot(x, y, label="ruled out", zorder=4, clip_on=False, **_RULED_OUT)
+                ax.plot(x, y, label="not ranked", zorder=4, clip_on=False, **_RULED_OUT)
             if spread.highest.censored:
                 top = y if spread.typical.censored else high
                 ax.annotate("↑", (x, top), (0, 5), textcoords="offset points", ha="center", size=13)
@@ -411,7 +419,7 @@ def _legend(summaries: Sequence[Summary], lines: Dimension, axis: _Axis) -> list
     if any(summary.unsafe for summary in summaries):
         handles.append(Line2D([], [], label="unsafe", **_UNSAFE))
     if any(summary.disqualification and not summary.unsafe for summary in summaries):
-        handles.append(Line2D([], [], label="ruled out", **_RULED_OUT))
+        handles.append(Line2D([], [], label="not ranked", **_RULED_OUT))
     return handles
 
 

@@ -577,7 +577,7 @@ outage-outlasts-duration:
   severity: warning
   title: outages beyond the duration
   one: Some outages outlast the scenario's duration, and downtime counts only until then. Lengthen it.
-  about: The ranking understates the downtime of the slower configurations.
+  about: Such a downtime is a lower bound, so it can lose in a ranking, but neither win nor tie.
 less-stable:
   severity: warning
   title: more leader changes
@@ -1033,16 +1033,18 @@ unequal-timeouts:
     Failover takes about as long as the timeout, whatever the protocol, and their defaults differ by a factor of
     hundreds. `--set timeout=4s` gives all of them the same.
 conditions-left-out:
-  severity: note
+  severity: warning
   title: conditions that were left out
-  one: The comparison leaves out the conditions in {keys:and}, which were written for one protocol.
+  one: >-
+    The scenario's own conditions in {keys:and} were not checked. `leadersim run` with the same `--protocol`
+    checks them for each protocol.
   about: >-
     `compare` judges every protocol by the verdict alone. To check a condition for all of them, pass it with
     `--set`, as in `--set "expect.downtime=< 5s"`.
 parameters-left-out:
   severity: note
   title: parameters that were left out
-  one: The scenario's {parameters:and} cannot be applied to {protocol}, which uses its own defaults instead.
+  one: The scenario's {parameters:and} cannot be applied, so defaults are used instead.
   about: With `--protocol`, the parameters that the new protocol does not have are left out.
 notice:
   severity: note

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from functools import partial
 from operator import attrgetter
 from statistics import fmean, median
+from textwrap import fill
 from typing import NamedTuple
 
 from analysis.findings import ANOMALY_CODES
@@ -298,7 +299,7 @@ class Compared(NamedTuple):
 
 
 def _mean(title: str, metric: str) -> Compared:
-    return Compared(title, Goal(metric).text, Goal(metric))
+    return Compared(title, Goal(metric).cell, Goal(metric))
 
 
 def _typical(title: str, metric: str) -> Compared:
@@ -309,7 +310,16 @@ def _election_columns(compared: Sequence[Runs]) -> list[Compared]:
     metric = "election_time"
     tail = "p99" if min(runs.runs for runs in compared) >= PERCENTILES["p99"][1] else "max"
     slow = Compared(f"election\ntime {tail}", partial(_time, metric, tail), Goal(metric, tail))
-    return [_typical("election\ntime", metric), slow]
+    usual = _typical("election\ntime", metric)
+    return [
+        usual._replace(cell=lambda runs: "no failover" if lacks_failover(runs) else usual.cell(runs)),
+        slow,
+    ]
+
+
+def lacks_failover(runs: Runs) -> bool:
+    """Return whether faults hit nodes, and yet no run had to replace a leader."""
+    return any(row["hits"] for row in runs.rows("faults")) and not runs.rows("leader_changes")
 
 
 def _split_brain_columns(compared: Sequence[Runs]) -> Iterator[Compared]:
@@ -320,7 +330,9 @@ def _split_brain_columns(compared: Sequence[Runs]) -> Iterator[Compared]:
 
 def _downtime_columns(compared: Sequence[Runs]) -> Iterator[Compared]:
     yield _mean("downtime", "downtime")._replace(essential=True)
-    yield Compared(availability_title(compared), Goal("availability").text, essential=True)
+    # It follows from the downtime, and so gives way if the columns on safety need the room.
+    has_room = sum(each.essential for each in (*_split_brain_columns(compared), *harm_columns(compared))) <= 2
+    yield Compared(availability_title(compared), Goal("availability").text, essential=has_room)
     if any(runs.runs_with("split_brain_time") for runs in compared):
         yield _mean("exactly\none leader", "one_leader_share")
 
@@ -347,11 +359,13 @@ def availability_title(compared: Sequence[Runs]) -> str:
 
 
 def harm_columns(compared: Sequence[Runs]) -> Iterator[Compared]:
-    """Yield a column for each harm that any run had."""
+    """Yield a column for each harm that any run had. Those that can explain a verdict are essential."""
+    deciding = {"not_recovered", *(next(filter(runs.runs_with, ANOMALY_CODES), "") for runs in compared)}
     titles = {"not_recovered": "no recovery"} | {metric: anomaly_title(metric) for metric in ANOMALY_CODES}
     for metric, title in titles.items():
         if any(runs.runs_with(metric) for runs in compared):
-            yield Compared(f"runs with\n{title}", partial(_runs_with, metric))
+            lines = fill(f"runs with {title}", len("runs with"), break_long_words=False)
+            yield Compared(lines, partial(_runs_with, metric), essential=metric in deciding)
 
 
 def _time(metric: str, percentile: str, runs: Runs) -> str:

@@ -27,7 +27,8 @@ UNTESTED = (
 """The warnings that the runs may not have tested what they were meant to."""
 UNSAFE_SETTINGS = ("unsafe-settings", "stale-leader-after-partition", "no-safety-margin")
 """The broken rules that keep a configuration out of every ranking, unless its store checks fencing tokens."""
-_RULING_OUT = (*UNTESTED, *UNSAFE_SETTINGS, "stale-writes-pending")
+_UNDECIDED = (*UNTESTED, "stale-writes-pending")
+_RULING_OUT = (*_UNDECIDED, *UNSAFE_SETTINGS)
 SUBJECTS = ("name", "property", "fault", "notice", "bound")
 """The fields that tell apart findings which share a code, but are each about something else."""
 _SUMMED = {"fenced-split-brain": "rejected", "uncaught-exception": "count", "program-exited": "count"}
@@ -36,6 +37,11 @@ _RANKED_BY = {"job-overlap": "split_brain_time"}
 """The metric by which the worst run is chosen, for findings without a `duration` or a `count`."""
 _ONLY_AS_REASON = ("expectations-unknown", "liveness-not-checked")
 """The findings that are left out unless they decide the verdict of their run."""
+
+
+def is_lack_of_evidence(finding: Finding | None) -> bool:
+    """Return whether a finding says that the runs tested too little, and not that something is wrong."""
+    return finding is not None and (finding.code in _UNDECIDED or finding.verdict == "inconclusive")
 
 
 def disqualification(found: Iterable[Finding], tolerated: Container[str] = ()) -> Finding | None:

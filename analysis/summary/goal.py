@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from math import inf
 
 from analysis.confidence import Estimate, is_mostly_positive, is_rarer, quantile
 from analysis.measures.distribution import Distribution, Observed, format_observed
@@ -10,6 +11,9 @@ from analysis.measures.election_time import TIMES
 from analysis.measures.metrics import METRICS
 from analysis.summary.runs import Runs
 from sim.trace.expectation import PERCENTILES, split_percentile
+
+_NEGLIGIBLE = 0.01
+"""The share of the downtime that may go uncounted. Under random faults, some run always ends in an outage."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,6 +48,18 @@ class Goal:
         """Return its value as it is shown, or "-"."""
         value = self.value(runs)
         return "-" if value is None else format_observed(Observed(value), METRICS[self.metric].unit)
+
+    def is_cut_short(self, runs: Runs) -> bool:
+        """Return whether its value is a lower bound, because outages went on after the `duration`."""
+        if self.metric != "downtime":
+            return False
+        counted, overruns = runs.values("downtime"), runs.values("overrun_s")
+        return sum(overruns.get(seed, inf) for seed in counted) > _NEGLIGIBLE * sum(counted.values())
+
+    def cell(self, runs: Runs) -> str:
+        """Return its `text`, marked if it is a lower bound."""
+        is_bound = self.value(runs) is not None and self.is_cut_short(runs)
+        return f"> {self.text(runs)}" if is_bound else self.text(runs)
 
     def is_worse(self, ours: Runs, theirs: Runs) -> bool:
         """Return whether our value is higher, significantly and by enough to show in a table."""

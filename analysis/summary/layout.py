@@ -98,7 +98,7 @@ def comparison_table(
     shown = [column for figure in FIGURES for column in figure.compared(summaries)]
     for goal in goals:
         if all(column.goal != goal for column in shown):
-            shown.append(Compared(_title(goal.label), goal.text, goal))
+            shown.append(Compared(_title(goal.label), goal.cell, goal))
     shown += harm_columns(summaries)
     columns = [Column(_title(title), names_row=True) for title in titles]
     for figure in shown:

@@ -94,8 +94,7 @@ def notices_of(scenario: model.Scenario) -> tuple[Finding, ...]:
     for each in scenario.notices:
         found.append(Finding("model-remark" if isinstance(each, Remark) else "notice", {"notice": str(each)}))
     if scenario.dropped:
-        fields = {"parameters": list(scenario.dropped), "protocol": scenario.protocol.name}
-        found.append(Finding("parameters-left-out", fields))
+        found.append(Finding("parameters-left-out", {"parameters": list(scenario.dropped)}))
     return (*found, *_find_impatient_clients(scenario))
 
 

@@ -2,7 +2,7 @@
 schema: 2
 name: partitioned-with-drift
 title: The leader is cut off, and clocks drift
-description: The leader is cut off for 20 s, but not from its store. Its clock is slow, and those of the others are fast.
+description: The leader is cut off, but not from its store. Its clock is slow, and those of the others are fast.
 warm_up: auto
 duration: 30s
 protocol: {name: raft, nodes: 3, timeout: 4s, pre_vote: true, check_quorum: true}
@@ -11,4 +11,4 @@ network: {latency: 2ms}
 clocks: {drift: 10%}
 workload: {name: external-store, rate: 2/s, work: 450ms, fenced: true}
 faults:
-  - {at: 1s..5s, partition: [leader, others], for: 20s}
+  - {at: 1s..5s, partition: [leader, others]}

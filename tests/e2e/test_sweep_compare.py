@@ -51,4 +51,4 @@ def test_compare_names_the_settings_left_out(tmp_path: Path, capsys: pytest.Capt
 
     status(["compare", str(file), "--protocol", "raft,etcd-cluster", "--seeds", "1", "--jobs", "1"])
 
-    assert "election_timeout cannot be applied to etcd-cluster" in " ".join(capsys.readouterr().out.split())
+    assert "etcd-cluster: The scenario's election_timeout cannot" in " ".join(capsys.readouterr().out.split())

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from itertools import pairwise
 from typing import Any
 
 import numpy as np
@@ -12,6 +13,7 @@ from matplotlib.axes import Axes
 import leadersim
 from analysis import plots
 from analysis.compare.cases import NOT_RUN, Cases
+from analysis.compare.comparison import Comparison, Purpose
 from analysis.compare.dimensions import describe_configurations, find_varied_dimensions
 from analysis.render import Answer, Column, Finding, Table, terminal
 from analysis.summary.summary import Summary
@@ -21,7 +23,7 @@ from sim.errors import UserError
 from sim.trace.records import Record
 from tests.support.answers import codes
 from tests.support.cli_fakes import S
-from tests.support.handmade_runs import crash, elected
+from tests.support.handmade_runs import crash, elected, fault
 from tests.support.handmade_summaries import failover, summary_of
 
 LATENCY = "network.latency"
@@ -133,7 +135,7 @@ def test_a_configuration_that_is_ruled_out_is_marked_in_every_panel() -> None:
         Sweep([at("A", 10, failover(S)), at("A", 20, failover(None))], "compare")
     ).figure
 
-    assert [len(drawn(ax, "ruled out")) for ax in figure.axes[1:]] == [1, 1]
+    assert [len(drawn(ax, "not ranked")) for ax in figure.axes[1:]] == [1, 1]
 
 
 def test_a_comparison_names_the_timeout_of_clients_that_costs_downtime() -> None:
@@ -239,7 +241,66 @@ def test_tune_does_not_rank_one_drift_against_another() -> None:
 
 def test_a_fault_that_waits_for_the_first_election_does_not_rule_out_raft() -> None:
     """Raft's leader becomes effective only a round trip after it was elected."""
-    fault = {"when": {"event": "leader_elected"}, "times": 1, "clock": {"of": "leader", "rate": "-1%"}}
-    scenario = {"duration": "2s", "protocol": "raft", "network": {"latency": "2ms"}, "faults": [fault]}
+    slow = {"when": {"event": "leader_elected"}, "times": 1, "clock": {"of": "leader", "rate": "-1%"}}
+    scenario = {"duration": "2s", "protocol": "raft", "network": {"latency": "2ms"}, "faults": [slow]}
 
     assert leadersim.run(scenario).summary.disqualification is None
+
+
+def words(comparison: Comparison) -> str:
+    return " ".join(str(comparison).split())
+
+
+@pytest.mark.parametrize("latencies", [[10], [10, 20]])
+@pytest.mark.parametrize("code", ["fault-without-effect", "fault-missed"])
+def test_nobody_wins_against_a_protocol_that_was_not_tested(code: str, latencies: list[int]) -> None:
+    summaries = [at(label, ms, failover(S)) for ms in latencies for label in "AB"]
+    summaries[0]._notices = (Finding(code, {"fault": "a partition", "reason": ""}),)
+    comparison = Comparison(summaries, "compare")
+
+    assert (comparison.status, comparison.best) == ("inconclusive", summaries[2:])
+    assert "not tested" in words(comparison)
+    assert "rule out" not in words(comparison)
+
+
+@pytest.mark.parametrize("purpose", ["compare", "tune"])
+@pytest.mark.parametrize(("bound_s", "winners"), [(1, []), (2, ["exact"]), (3, ["exact"])])
+def test_a_downtime_that_was_cut_short_can_only_lose(
+    purpose: Purpose, bound_s: int, winners: list[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("analysis.compare.comparison.FEWEST_FOR_A_MEAN", 1)
+    cut = summary_of(lambda _: failover(5 * S), 1, "cut", duration_ns=(4 + bound_s) * S)
+    comparison = Comparison([cut, summary_of(lambda _: failover(2 * S), 1, "exact")], purpose)
+
+    assert [summary.protocol for summary in comparison.best] == winners
+    assert comparison.ok == bool(winners)
+    assert f"> {bound_s}.0 s" in words(comparison)
+
+
+def test_the_table_and_the_conclusion_say_that_a_leader_was_not_replaced() -> None:
+    summaries = [at("A", 10, [fault(4 * S, 0, "partition", "n1")]), at("B", 10, failover(S))]
+    screen = words(Comparison(summaries, "compare"))
+
+    assert "A no failover" in screen
+    assert "For A, the leader was not replaced" in screen
+
+
+def test_the_conclusion_says_how_little_few_runs_exclude() -> None:
+    """Six runs all miss what happens in 39 % of the runs with a probability of 0.61 ** 6, which is 5 %."""
+    assert "up to 39" in words(Comparison([at(label, 10, *[failover(S)] * 6) for label in "AB"], "compare"))
+
+
+@pytest.mark.parametrize("fenced", [[False], [False, True]])
+def test_the_column_that_decides_a_verdict_stays_in_the_one_table(fenced: list[bool]) -> None:
+    vary = {"workload.fenced": fenced}
+    sweep = leadersim.compare("paused-leader", ["raft", "zookeeper"], vary=vary, seeds=1, jobs=1)
+    table = terminal.render(sweep._answer()).split("\n\n")[1]
+
+    assert {"p50", "stale", "downtime", "UNSAFE"} <= set(table.partition("No room")[0].split())
+
+
+def test_tick_labels_do_not_overlap() -> None:
+    ax = plots.comparison(Sweep([at("A", ms, failover(S)) for ms in (1, 100, 1000)]))
+    boxes = [label.get_window_extent() for label in ax.get_xticklabels()]
+
+    assert not any(left.overlaps(right) for left, right in pairwise(boxes))

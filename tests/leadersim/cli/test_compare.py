@@ -23,6 +23,7 @@ def test_conditions_that_are_left_out_are_named(conditions: str, keys: list[obje
     summary = compare(load(tmp_path / "toy.yaml"), ["raft", "bully"], seeds=1).summary
 
     assert done.returncode == 0
+    assert ("PASSED" in str(summary)) == (not conditions)
     for findings in (json.loads(done.stdout)["findings"], summary.as_dict()["findings"]):
         assert [each["fields"] for each in findings if each["code"] == "conditions-left-out"] == keys
 

@@ -176,7 +176,7 @@ def test_parameters_left_out_are_named(tmp_path: Path, capsys: Capture) -> None:
     status(["run", str(file), "--protocol", "bully", "--json"])
     findings = json.loads(capsys.readouterr().out)["summary"]["findings"]
     assert [each["fields"] for each in findings if each["code"] == "parameters-left-out"] == [
-        {"parameters": ["snapshot_entries"], "protocol": "bully"}
+        {"parameters": ["snapshot_entries"]}
     ]
 
 
