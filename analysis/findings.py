@@ -23,7 +23,7 @@ from analysis.measures.metrics import Metrics, anomaly_metric
 from analysis.measures.outage_reasons import OutageReason
 from analysis.render.finding import CODE_OF_ANOMALY, MODEL_LIMIT, Finding, violation_code
 from protocols.api import SECOND
-from sim.accuracy import IGNORED_FAULT
+from sim.accuracy import IGNORED_FAULT, NOTABLE_DRIFT_PPB
 from sim.trace.expectation import PERCENTILES, VIOLATION_PREFIX
 from sim.trace.records import (
     BoundMeasured,
@@ -69,7 +69,9 @@ def findings_of(
             yield report_unmet(outcome)
     if any(change.new and change.new.node == change.old.node for change in facts.leader_changes):
         yield Finding("same-leader-again")
-    if facts.start.adverse_settings and _may_be_due_to_settings(metrics):
+    # The worst case of drift has a note of its own.
+    is_only_drift = len(facts.start.adverse_settings) == 1 and facts.start.drift_bound_ppb > NOTABLE_DRIFT_PPB
+    if facts.start.adverse_settings and not is_only_drift and _may_be_due_to_settings(metrics):
         yield Finding("adverse-settings", {"settings": list(facts.start.adverse_settings)})
     if facts.start.drift_bound_ppb:
         yield Finding("worst-case-drift" if _has_cut_off_leader(facts) else "drift-untested")

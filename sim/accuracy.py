@@ -34,6 +34,8 @@ Trait = Literal[
     "stepped down",
 ]
 """What a run had. "clients" write to the cluster itself, and "no leader" is about the end of the run."""
+NOTABLE_DRIFT_PPB = 1_000_000
+"""Twice the most that NTP corrects, and far more than a sound oscillator has."""
 IGNORED_FAULT = "ignored-fault"
 """The name of a deviation by which a fault has no effect. A run that meets it is inconclusive."""
 

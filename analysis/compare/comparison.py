@@ -215,8 +215,9 @@ class Comparison(Displayed):
             return worst
         if self._broken:
             return "fail"
-        unranked = [summary for group in self._groups if not self._best_of(group) for summary in group]
-        if any(summary.status in ("fail", "unsafe_as_expected") for summary in unranked):
+        unranked = [group for group in self._groups if not self._best_of(group)]
+        excluded = [summary for group in unranked if not any(map(self.is_ranked, group)) for summary in group]
+        if any(summary.status in ("fail", "unsafe_as_expected") for summary in excluded):
             return "fail"
         if unranked or (self.purpose == "tune" and (self._is_too_few or self._tuning.untested)):
             return "inconclusive"

@@ -52,6 +52,7 @@ from analysis.plots.style import (
 )
 from analysis.render import Finding
 from analysis.render.finding import MODEL_LIMIT
+from analysis.summary.findings import is_lack_of_evidence
 from analysis.summary.layout import describe_period, on_blocked_elections, on_slow_requests
 from analysis.summary.summary import Summary
 from analysis.summary.varied import SETTINGS
@@ -102,7 +103,7 @@ def comparison(source: Source, x: str | None = None) -> Axes:
     three lines, and says so if the table has further warnings.
 
     Without a varied setting, each scenario has a group of bars. With one, each protocol has a line, on which
-    a red ring marks an unsafe configuration, and a grey square one that is not ranked for another reason.
+    a red ring marks an unsafe configuration, and a grey square one that is otherwise ruled out or untested.
     Values that are not single quantities, such as ranges, are shown in their given order, and not connected.
     Each combination of further settings and scenarios gets a row of panels. With one protocol, the second
     setting gets the lines.
@@ -268,7 +269,7 @@ class _Axis:
             return cls(dimension, evenly, dimension.name)
         numbers = [dimension.numbers[text] for text in evenly]
         gaps = [abs(right.value - left.value) for left, right in pairwise(numbers)]
-        if min(gaps) < sum(gaps) / max(30, 4 * len(gaps)):  # the closest values would cover each other
+        if min(gaps) < sum(gaps) / (4 * len(gaps)):  # the closest values would cover each other
             return cls(dimension, evenly, f"{dimension.name} (not to scale)")
         units, largest = _AXIS_UNITS[numbers[0].unit], max(abs(number.value) for number in numbers)
         unit = next((unit for unit, size in reversed(units.items()) if size <= largest), next(iter(units)))
@@ -351,7 +352,7 @@ def _draw_panel(ax: Axes, panel: Panel, shown: Sequence[Summary], axis: _Axis, l
             if own[text].unsafe:
                 ax.plot(x, y, label="unsafe", zorder=4, clip_on=False, **_UNSAFE)
             elif own[text].disqualification:
-                ax.plot(x, y, label="not ranked", zorder=4, clip_on=False, **_RULED_OUT)
+                ax.plot(x, y, label="ruled out", zorder=4, clip_on=False, **_RULED_OUT)
             if spread.highest.censored:
                 top = y if spread.typical.censored else high
                 ax.annotate("↑", (x, top), (0, 5), textcoords="offset points", ha="center", size=13)
@@ -419,7 +420,7 @@ def _legend(summaries: Sequence[Summary], lines: Dimension, axis: _Axis) -> list
     if any(summary.unsafe for summary in summaries):
         handles.append(Line2D([], [], label="unsafe", **_UNSAFE))
     if any(summary.disqualification and not summary.unsafe for summary in summaries):
-        handles.append(Line2D([], [], label="not ranked", **_RULED_OUT))
+        handles.append(Line2D([], [], label="ruled out or not tested", **_RULED_OUT))
     return handles
 
 
@@ -504,7 +505,8 @@ def _caveats(summaries: Sequence[Summary], where: Callable[[Sequence[Summary]], 
         warnings.pop("fenced-split-brain", None)  # it has a panel
         caveats = [f"Warning of {title}" for title in warnings.values()]
         if summary.disqualification is not None:
-            caveats = [f"Ruled out, because of {summary.disqualification.title}"]
+            outcome = "Not tested" if is_lack_of_evidence(summary.disqualification) else "Ruled out"
+            caveats = [f"{outcome}, because of {summary.disqualification.title}"]
         for caveat in caveats:
             by_caveat.setdefault(caveat, []).append(summary)
     yield from (f"{caveat}: {where(some)}." for caveat, some in by_caveat.items())

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 
+from sim.accuracy import NOTABLE_DRIFT_PPB
 from sim.engine.clock import BILLION
 from sim.engine.network.spec import LinkSpec
 from sim.rng.distributions import Distribution
@@ -14,9 +15,6 @@ from sim.rng.sampling import find_slowest, quantiles
 from sim.scenario import Scenario
 from sim.scenario.hardware import Clocks
 from sim.syntax.quantities import write_duration
-
-NOTABLE_DRIFT_PPB = BILLION // 1000
-"""Twice the most that NTP corrects, and far more than a sound oscillator has."""
 
 
 def describe_adverse_settings(

@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from sim.cluster.adverse_settings import NOTABLE_DRIFT_PPB
+from sim.accuracy import NOTABLE_DRIFT_PPB
 from sim.faults import Fault
 from sim.faults.network import Heal, ResetConnections
 from sim.faults.process import Restart

@@ -126,7 +126,7 @@ def test_the_plot_says_which_figure_a_limit_of_the_model_affects(others: list[Re
     limited._notices = (Finding("model-limit", {"notice": "Elections are too rare."}),)
     figure = plots.comparison(Sweep([limited, at("raft", 1, failover(S))])).figure
 
-    assert any("etcd: Elections are too rare." in text.get_text() for text in figure.texts)
+    assert any("etcd: Elections are too rare." in " ".join(text.get_text().split()) for text in figure.texts)
 
 
 def test_a_configuration_that_is_ruled_out_is_marked_in_every_panel() -> None:
@@ -135,7 +135,7 @@ def test_a_configuration_that_is_ruled_out_is_marked_in_every_panel() -> None:
         Sweep([at("A", 10, failover(S)), at("A", 20, failover(None))], "compare")
     ).figure
 
-    assert [len(drawn(ax, "not ranked")) for ax in figure.axes[1:]] == [1, 1]
+    assert [len(drawn(ax, "ruled out")) for ax in figure.axes[1:]] == [1, 1]
 
 
 def test_a_comparison_names_the_timeout_of_clients_that_costs_downtime() -> None:
@@ -299,8 +299,16 @@ def test_the_column_that_decides_a_verdict_stays_in_the_one_table(fenced: list[b
     assert {"p50", "stale", "downtime", "UNSAFE"} <= set(table.partition("No room")[0].split())
 
 
-def test_tick_labels_do_not_overlap() -> None:
-    ax = plots.comparison(Sweep([at("A", ms, failover(S)) for ms in (1, 100, 1000)]))
+@pytest.mark.parametrize("latencies", [(1, 100, 1000), (1, 125, 500, 1250)])
+def test_tick_labels_do_not_overlap(latencies: tuple[int, ...]) -> None:
+    ax = plots.comparison(Sweep([at("A", ms, failover(S)) for ms in latencies]))
     boxes = [label.get_window_extent() for label in ax.get_xticklabels()]
 
     assert not any(left.overlaps(right) for left, right in pairwise(boxes))
+
+
+def test_the_notes_of_a_comparison_do_not_repeat_each_other() -> None:
+    comparison = leadersim.compare("partitioned-with-drift", ["lease", "zookeeper"], seeds=1, jobs=1).summary
+    notes = [finding.code for finding in comparison.findings if not finding.is_serious]
+
+    assert sorted(notes) == ["parameters-left-out", "worst-case-drift"]
