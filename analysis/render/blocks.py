@@ -41,6 +41,7 @@ class Column:
     kind: Literal["text", "number", "bars", "brief"] = "text"
     names_row: bool = False
     optional: bool = False
+    goes_last: bool = False  # among the optional columns
 
 
 @dataclass(frozen=True, slots=True)

@@ -354,7 +354,7 @@ def _without_optional(table: Table, width: int) -> Table:
         index: max(_least_width(table, index), min(_natural_width(table, index), _NARROWEST_TEXT))
         for index in range(len(table.columns))
     }
-    for index in sorted(reversed(widths), key=count_values):
+    for index in sorted(reversed(widths), key=lambda i: (table.columns[i].goes_last, count_values(i))):
         if table.columns[index].optional and _total(list(widths.values())) > width:
             del widths[index]
     return _with_columns(table, list(widths))

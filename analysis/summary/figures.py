@@ -296,6 +296,7 @@ class Compared(NamedTuple):
     cell: Callable[[Runs], str]
     goal: Goal | None = None
     essential: bool = False
+    goes_last: bool = False  # among the others
 
 
 def _mean(title: str, metric: str) -> Compared:
@@ -330,9 +331,7 @@ def _split_brain_columns(compared: Sequence[Runs]) -> Iterator[Compared]:
 
 def _downtime_columns(compared: Sequence[Runs]) -> Iterator[Compared]:
     yield _mean("downtime", "downtime")._replace(essential=True)
-    # It follows from the downtime, and so gives way if the columns on safety need the room.
-    has_room = sum(each.essential for each in (*_split_brain_columns(compared), *harm_columns(compared))) <= 2
-    yield Compared(availability_title(compared), Goal("availability").text, essential=has_room)
+    yield Compared(availability_title(compared), Goal("availability").text, goes_last=True)
     if any(runs.runs_with("split_brain_time") for runs in compared):
         yield _mean("exactly\none leader", "one_leader_share")
 

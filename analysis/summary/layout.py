@@ -103,7 +103,8 @@ def comparison_table(
     columns = [Column(_title(title), names_row=True) for title in titles]
     for figure in shown:
         is_needed = figure.essential and any(figure.cell(runs) != "-" for runs in summaries)
-        columns.append(Column(figure.title, "number", optional=not (is_needed or figure.goal in goals)))
+        optional = not (is_needed or figure.goal in goals)
+        columns.append(Column(figure.title, "number", optional=optional, goes_last=figure.goes_last))
     rows = [
         [*names, *("" if runs is None else figure.cell(runs) for figure in shown), verdict]
         for names, runs, verdict in configurations

@@ -309,6 +309,6 @@ def test_tick_labels_do_not_overlap(latencies: tuple[int, ...]) -> None:
 
 def test_the_notes_of_a_comparison_do_not_repeat_each_other() -> None:
     comparison = leadersim.compare("partitioned-with-drift", ["lease", "zookeeper"], seeds=1, jobs=1).summary
-    notes = [finding.code for finding in comparison.findings if not finding.is_serious]
+    notes = [finding.code for finding in comparison.findings]
 
-    assert sorted(notes) == ["parameters-left-out", "worst-case-drift"]
+    assert [*map(notes.count, ("parameters-left-out", "worst-case-drift", "adverse-settings"))] == [1, 1, 0]
