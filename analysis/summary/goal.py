@@ -13,7 +13,9 @@ from analysis.summary.runs import Runs
 from sim.trace.expectation import PERCENTILES, split_percentile
 
 _NEGLIGIBLE = 0.01
-"""The share of the downtime that may go uncounted. Under random faults, some run always ends in an outage."""
+"""The share of the downtime that may go uncounted."""
+_NEGLIGIBLE_AT_RANDOM = 0.25
+"""The same under faults with a rate, where some runs end in an outage however long they are."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,7 +56,8 @@ class Goal:
         if self.metric != "downtime":
             return False
         counted, overruns = runs.values("downtime"), runs.values("overrun_s")
-        return sum(overruns.get(seed, inf) for seed in counted) > _NEGLIGIBLE * sum(counted.values())
+        share = _NEGLIGIBLE_AT_RANDOM if any(row["random"] for row in runs.rows("faults")) else _NEGLIGIBLE
+        return sum(overruns.get(seed, inf) for seed in counted) > share * sum(counted.values())
 
     def cell(self, runs: Runs) -> str:
         """Return its `text`, marked if it is a lower bound."""

@@ -242,8 +242,9 @@ def test_random_fault_that_finds_no_leader_in_a_few_runs_is_a_valid_sample() -> 
 
 
 def test_random_faults_rank_raft_above_a_lease() -> None:
-    """Raft elects within a second, and Kubernetes' lease lasts 15 s."""
-    sweep = leadersim.compare(scenario(RANDOM), ["kubernetes", "raft"], seeds=5, jobs=1)
+    """Raft elects within a second, and Kubernetes' lease lasts 15 s. Some runs end in an outage."""
+    raft = {"name": "raft", "check_quorum": True, "leader_lease_timeout": "120ms"}  # against split brain
+    sweep = leadersim.compare(scenario(RANDOM), {"kubernetes": "kubernetes", "raft": raft}, seeds=5, jobs=1)
 
     assert isinstance(sweep.summary, Comparison)
     assert [summary.protocol for summary in sweep.summary.best] == ["raft"]
