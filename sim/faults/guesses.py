@@ -34,7 +34,7 @@ def recognise_guess(entry: Entry) -> ErrorAt | None:
     for key in ("resume", "unpause", "sigcont"):
         if key in entry and not actions:
             return (key,), BadKey("a pause ends by itself; remove this entry, and give the pause a `for`")
-    if "rolling_restart" in entry:
+    if "rolling_restart" in entry and not actions:
         text = "write an entry for each node, such as {at: 10s, stop: n1, for: 5s}, at different times"
         return ("rolling_restart",), BadKey(text)
     if len(actions) > 1:

@@ -12,7 +12,7 @@ from analysis.measures.metrics import METRICS, metric
 from leadersim._run.loading import json_schema, loads
 from sim.errors import ScenarioError
 
-SCENARIO = "duration: 2s\nprotocol: raft\nexpect: {%s: 2s}\n"
+SCENARIO = "duration: 2s\nprotocol: raft\nexpect: {%s: == 2s}\n"
 
 # A separate process declares the metric before anything reads the catalogue, as if it were in metrics.py.
 PROGRAM = '''
@@ -55,7 +55,7 @@ def test_one_function_is_listed_checked_and_tabulated(tmp_path: Path) -> None:
     assert done.returncode == 0, done.stderr
     words = " ".join(done.stdout.split())
     assert "simulated duration of the run" in words
-    assert "detail.run_duration 2s" in words
+    assert "detail.run_duration == 2s" in words
 
 
 def test_a_name_cannot_be_declared_twice() -> None:
