@@ -1020,11 +1020,21 @@ impatient-clients:
   severity: note
   title: clients that give up too soon
   one: >-
-    A command takes up to four round trips of {rtt:seconds}, but clients wait only {timeout:seconds}, so there may be
-    downtime under a healthy leader. Raise both `client_timeout` and `workload.deadline`.
+    A request can take {needed:seconds} at this latency, but counts as failed after {timeout:seconds}, so there may be
+    downtime under a healthy leader. {remedy}
   about: >-
     A write to a replicated log takes two or three round trips, and one to an external store three, or four on a new connection.
-    A command that misses its deadline counts as downtime, which then says nothing about the election.
+    A leader's own write, without a client, takes one. A request that misses its deadline counts as downtime, which then says nothing about the election.
+derived-tick:
+  severity: note
+  title: a tick that follows the timeout
+  one: >-
+    The timeout has also changed the servers' {name} from {default} to {tick}, and with it the time in which they notice
+    a silent server.
+    For the stock tick, set protocol.{name}={default}, or in a comparison add --protocol '{stock}'.
+  about: >-
+    Sessions expire only at ticks, so `timeout` sets ZooKeeper's tick to a fifteenth of itself. The servers give each other up
+    after `sync_limit` ticks, which is then a third of the timeout, but 10 s with the stock tick.
 unequal-timeouts:
   severity: note
   title: unequal timeouts
@@ -1319,6 +1329,13 @@ timeout-below-round-trip:
   one: >-
     No reply can arrive within the {name} of {timeout:seconds}, because a round trip takes {rtt:seconds}. {remedy}
   about: The contenders give up their requests before the answer can arrive. The default suits a local network.
+timeout-below-exchange:
+  severity: warning
+  rule: true
+  title: a timeout that is too short for the latency
+  one: >-
+    {step} can take {needed:seconds} at this latency, but is given up after {timeout:seconds} ({name}). {remedy}
+  about: The step needs one or more round trips, and no leader lasts without it. The fix allows twice that time.
 heartbeat-below-half-round-trip:
   severity: warning
   rule: true

@@ -18,7 +18,7 @@ from analysis.render.downtime import NOTABLE
 from analysis.result import Result
 from analysis.summary.findings import UNSAFE_SETTINGS, UNTESTED
 from leadersim._explain.injected import injected_faults
-from leadersim._run.loading import load
+from leadersim._run.loading import find_impatient_clients, load
 from leadersim._run.rules import as_settings, rules_broken_by
 from leadersim._run.single import run
 from leadersim._run.trials import deposing_ns, median_failover_s, timeout_ns
@@ -32,14 +32,14 @@ from protocols.api import (
     timeout_fields,
 )
 from protocols.common.validation import round_up
-from sim.cluster.fault_model import combine, strictest_assumptions
+from sim.cluster.fault_model import PPB_PER_PPM, combine, strictest_assumptions
 from sim.cluster.topology import Topology
 from sim.faults.process import Pause
 from sim.rng.distributions import Distribution
 from sim.rng.sampling import quantiles
 from sim.scenario import Scenario
 from sim.scenario.components import ProtocolBlock
-from sim.trace.records import MembersChanged
+from sim.trace.records import BoundMeasured, MembersChanged
 from sim.trace.wording import join_words
 
 
@@ -88,6 +88,7 @@ _TIMEOUTS_PER_RUN = 4
 _SHORTER = (0.25, HALF, 0.7)
 _UNKNOWN = "not known"
 _GIVES_UP_SOONER = "a shorter loss of contact makes a healthy leader give up"
+_SHORTER_LEASE = "the holder counts on its lease for a shorter time"
 STEPS: tuple[tuple[ParameterKind, float, str], ...] = (
     # The kind, the factor and the cost, the cheapest first. A flag or text declares its own change and cost.
     ("validity", 1, _UNKNOWN),
@@ -111,6 +112,7 @@ def mitigations(scenario: Scenario, needed: Collection[int] = ()) -> list[Mitiga
     candidates = (
         *_repairs(scenario.protocol),
         *_fixes(scenario),
+        *_more_patience(scenario),
         *_changes(scenario),
         *_longer_timeouts(scenario, needed),
         *_shorter_timeouts(scenario),
@@ -210,6 +212,12 @@ def _fixes(scenario: Scenario) -> Iterator[Mitigation]:
             yield _delaying(settings, is_likely=True)
         elif settings:
             yield Mitigation(settings, "none; the present value breaks a rule", is_likely=True)
+
+
+def _more_patience(scenario: Scenario) -> Iterator[Mitigation]:
+    """Yield longer limits for requests, if the latency alone exceeds them."""
+    for finding in find_impatient_clients(scenario):
+        yield Mitigation(tuple(finding.fields["set"]), "clients have to wait that long", is_likely=True)
 
 
 def _delaying(settings: tuple[str, ...], is_likely: bool) -> Mitigation:
@@ -316,7 +324,7 @@ def _longer_pauses(scenario: Scenario) -> Iterator[Mitigation]:
     )
     if bound is not None:
         settings = as_settings(protocol.parameters, {field.name: bound})
-        yield Mitigation(settings, "the holder counts on its lease for a shorter time")
+        yield Mitigation(settings, _SHORTER_LEASE)
 
 
 def _longest_ns(length: int | Distribution | None) -> int:
@@ -350,6 +358,9 @@ def likely_mitigations(incident: Result, scenario: Scenario) -> Iterator[Mitigat
         yield Mitigation(("protocol.reads=read_index",), "each read waits for a round of heartbeats")
     if incident.metrics["stale_writes"]:  # only fencing also prevents them under longer faults
         yield from fence(scenario)
+    for bound in incident.metrics.facts.of(BoundMeasured):
+        if bound.bound == "clock_rate" and bound.assumed is not None and bound.measured > bound.assumed:
+            yield from _wider_margins(scenario, ceil(bound.measured / PPB_PER_PPM))
     if any(outage.reason is OutageReason.NO_QUORUM for outage in incident.metrics.facts.outages):
         if len({len(change.voters) for change in incident.metrics.facts.of(MembersChanged)}) > 1:
             # The quorum may have been lost because a server had lost its vote.
@@ -357,6 +368,23 @@ def likely_mitigations(incident: Result, scenario: Scenario) -> Iterator[Mitigat
             yield from (each for each in _changes(scenario) if safeguards.issuperset(each.paths))
         name = "servers" if hasattr(parameters, "servers") else "nodes"
         yield Mitigation((f"protocol.{name}={getattr(parameters, name) + 2}",), "two more machines")
+
+
+def _wider_margins(scenario: Scenario, drift_ppm: int) -> Iterator[Mitigation]:
+    """Yield the lowest value of each ratio with which the protocol promises to tolerate a clock drift.
+
+    Protocols state this margin in different ways, so their assumptions decide, in steps of 1 %.
+    """
+    spec, old = scenario.protocol.spec, scenario.protocol.parameters
+    for field in (each for each in effective_fields(old) if each.metadata["unit"] == "ratio"):
+        lowest = int(100 * getattr(old, field.name)) + 1
+        for percent in range(lowest, lowest + 100):
+            values = {field.name: percent / 100}
+            if not _is_allowed(scenario, values):
+                break
+            if (strictest_assumptions(spec, replace(old, **values)).clock_rate_ppm or 0) >= drift_ppm:
+                yield Mitigation(as_settings(old, values), _SHORTER_LEASE)
+                break
 
 
 def tolerated_findings(incident: Result, explained: str) -> frozenset[str]:

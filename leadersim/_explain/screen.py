@@ -156,7 +156,7 @@ def answer(incident: Result, explained: Explained, verbose: bool = False) -> Ans
     """Return the answer for a run that has something to explain. `verbose` adds the raw steps."""
     own = incident.summary._answer()
     happened = Section("What happened", list(_what_happened(incident, explained, verbose)))
-    blocks = [*_faults(explained), *_conditions(explained.diagnosis), *_prevention(explained)]
+    blocks = [*_faults(explained), *_conditions(explained.diagnosis), *_prevention(incident, explained)]
     others = [f for f in own.findings if f != explained.finding and f.code not in UNTESTED]
     conclusion = _conclusion(incident, explained).qualify(others)
     return Answer(own.title, own.subject, [happened], blocks, others, conclusion, list(_steps(explained)))
@@ -199,7 +199,7 @@ def _remedies(incident: Result, explained: Explained) -> Iterator[Block]:
     yield Paragraph(f"The incident was simulated again with other settings, in search of one that {goal}.")
     if explained.blame is Blame.BUG:
         yield Paragraph("No setting fixes a bug. A setting can at most hide it.")
-    for section in _prevention(explained):
+    for section in _prevention(incident, explained):
         yield from section.blocks
     if advice := _advice(explained):
         assert incident.scenario is not None  # `explain` has loaded it
@@ -358,7 +358,7 @@ def _describe_attempts(diagnosis: Diagnosis, is_outage: bool) -> Iterator[Block]
         yield Paragraph(f"These changes were not enough, or did other harm: {others}.")
 
 
-def _prevention(explained: Explained) -> Iterator[Section]:
+def _prevention(incident: Result, explained: Explained) -> Iterator[Section]:
     diagnosis, is_bug = explained.diagnosis, explained.blame is Blame.BUG
     blocks: list[Block] = []
     is_outage = explained.finding.metric == "longest_outage"
@@ -385,6 +385,12 @@ def _prevention(explained: Explained) -> Iterator[Section]:
         text = (
             f"Setting {_short(stopgap)} only outlasts these faults: it happened again when they were "
             f"{factor} times as long or as large, and less may do. The cost: {stopgap.cost}."
+        )
+        blocks.append(Paragraph(text))
+    if diagnosis.signature.needs_unfenced and any(f.code == "no-workload" for f in incident.summary.findings):
+        text = (
+            "Fencing protects the data during an overlap, but no workload writes here. To try it, add "
+            "`workload: {name: external-store, fenced: true}`."
         )
         blocks.append(Paragraph(text))
     if diagnosis.untried:

@@ -8,6 +8,7 @@ from __future__ import annotations
 import os
 import sys
 from collections.abc import Iterator, Mapping
+from math import ceil
 from pathlib import Path
 from typing import Any
 
@@ -17,13 +18,18 @@ from leadersim._arguments import Overrides, Source, checked, settings
 from leadersim._run.replay_command import shortest
 from leadersim._run.rules import finding_of, rules_broken_by
 from leadersim.config import Scenario
-from protocols.api import SECOND, Remark
+from protocols.api import SECOND, Remark, fields_of_kind
 from sim.errors import Problem, ScenarioError
+from sim.faults.base import Fault
+from sim.faults.process import PowerOff
 from sim.run import topology_of
 from sim.scenario import model
 from sim.scenario.loading import build, find, parse_path, read_document
 from sim.syntax import yaml_document
+from sim.syntax.quantities import write_flow_style, write_parameter
+from sim.syntax.selectors import list_candidates
 from sim.syntax.trust import Trust, Trusted
+from sim.trace.wording import join_words
 from sim.workloads.client import ROUND_TRIPS_MAX, ClientParameters
 
 
@@ -95,18 +101,52 @@ def notices_of(scenario: model.Scenario) -> tuple[Finding, ...]:
         found.append(Finding("model-remark" if isinstance(each, Remark) else "notice", {"notice": str(each)}))
     if scenario.dropped:
         found.append(Finding("parameters-left-out", {"parameters": list(scenario.dropped)}))
-    return (*found, *_find_impatient_clients(scenario))
+    return (*found, *find_impatient_clients(scenario), *_find_derived_tick(scenario))
 
 
-def _find_impatient_clients(scenario: model.Scenario) -> Iterator[Finding]:
-    """Yield a finding if the latency alone can make a command take longer than its client waits."""
-    clients = scenario.workload and scenario.workload.parameters
-    if not isinstance(clients, ClientParameters) or scenario.protocol.spec.workload:
+def find_impatient_clients(scenario: model.Scenario) -> Iterator[Finding]:
+    """Yield a finding if the latency alone can make a request take longer than it may."""
+    if scenario.workload is None or scenario.protocol.spec.workload:
         return
-    round_trip_ns = topology_of(scenario).environment.contender_round_trip_ns
-    patience_ns = min(clients.deadline, scenario.client_timeout_ns)
-    if ROUND_TRIPS_MAX * round_trip_ns > patience_ns:
-        yield Finding("impatient-clients", {"rtt": round_trip_ns / SECOND, "timeout": patience_ns / SECOND})
+    needed_ns = topology_of(scenario).environment.contender_round_trip_ns
+    limits_ns = {"client_timeout": scenario.client_timeout_ns}
+    if isinstance(clients := scenario.workload.parameters, ClientParameters):
+        needed_ns *= ROUND_TRIPS_MAX
+        limits_ns["workload.deadline"] = clients.deadline
+    enough_s = ceil(2 * needed_ns / SECOND)
+    if fix := [f"{name}={enough_s}s" for name, limit_ns in limits_ns.items() if limit_ns <= needed_ns]:
+        times = {"needed": needed_ns / SECOND, "timeout": min(limits_ns.values()) / SECOND}
+        yield Finding("impatient-clients", {**times, "set": fix, "remedy": f"Set {join_words(fix)}."})
+
+
+def _find_derived_tick(scenario: model.Scenario) -> Iterator[Finding]:
+    """Yield a finding if a session's `timeout` has set the servers' tick, and a fault depends on that."""
+    parameters, stated = scenario.protocol.parameters, scenario.written["protocol"]
+    if "timeout" not in stated or not fields_of_kind(parameters, "lease"):
+        return
+    for field in fields_of_kind(parameters, "tick"):
+        tick, default = (
+            write_parameter(each, "duration") for each in (getattr(parameters, field.name), field.default)
+        )
+        is_derived = field.name not in stated and tick != default
+        if is_derived and any(_may_silence_server(fault, scenario) for fault in scenario.faults):
+            block = {**stated, field.name: default}
+            stock = ", ".join(f"{key}: {write_flow_style(value)}" for key, value in block.items())
+            yield Finding(
+                "derived-tick",
+                {"stock": f"stock={{{stock}}}", "name": field.name, "tick": tick, "default": default},
+            )
+
+
+def _may_silence_server(fault: Fault, scenario: model.Scenario) -> bool:
+    """Return whether a fault can keep servers from hearing each other, without closing their connections."""
+    if not (fault.heals or fault.category in ("pause", "disk") or isinstance(fault, PowerOff)):
+        return False
+    if scenario.machines and fault.hits_machine:
+        return True
+    group = topology_of(scenario).group
+    named = [each for each in fault.selectors if each.parts != ("others",)]  # those stay together
+    return not named or any(node in group.servers for each in named for node in list_candidates(each, group))
 
 
 def _only_file(name: str | Path) -> Path:

@@ -58,7 +58,9 @@ class ZooKeeperClient:
         self._changed = changed
         self._event = event
         self._late = late
-        self.connections = Connections(host, self._on_payload, self._on_closed, lambda port: False)
+        self.connections = Connections(
+            host, self._on_payload, self._on_closed, lambda port: False, opened=self._await_server
+        )
         self._servers = host.random.sample(servers, len(servers))  # as in StaticHostProvider
         self._next = 0
         self._last_connected = 0  # the index of that server
@@ -90,6 +92,10 @@ class ZooKeeperClient:
         self._next = (self._next + 1) % len(self._servers)
         self._connection = self.connections.open(server, CLIENT)
         self._connection.send(Connect(self.session, self._password, self.timeout, self.last_zxid))
+        self._await_server(self._connection)
+
+    def _await_server(self, connection: Connection) -> None:
+        """Start the connect timeout. It starts again after TCP's handshake (ClientCnxnSocketNIO)."""
         self._connect_timer.set(self.timeout // len(self._servers))
 
     def _on_connect_timer(self) -> None:

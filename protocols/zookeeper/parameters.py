@@ -9,8 +9,8 @@ initLimit and syncLimit), `FastLeaderElection.java` (finalizeWait and the notifi
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
-from typing import ClassVar
+from dataclasses import dataclass, replace
+from typing import Any, ClassVar
 
 from protocols.api import (
     MS,
@@ -26,7 +26,7 @@ from protocols.api import (
     require_timeout,
     round_timer,
 )
-from protocols.common.validation import check_choices
+from protocols.common.validation import check_choices, round_up
 
 RECIPES = ("sequential", "herd", "curator", "kazoo")
 SESSION_TICKS = 15
@@ -208,18 +208,73 @@ class FixedRecipeParameters(ZooKeeperParameters):
     recipe: ClassVar[str] = "sequential"  # type: ignore[misc]
 
 
+def ensemble_rules(parameters: EnsembleParameters, environment: Environment) -> Iterator[BrokenRule]:
+    """Yield a rule if the ticks are too short for the round trips between servers."""
+    # Joining takes a handshake and a request, and the follower may get the deciding vote one delay later.
+    steps = [("init_limit", "Joining a new leader", 2.5), ("sync_limit", "A ping between servers", 1)]
+    name, step, trips = min(steps, key=lambda each: getattr(parameters, each[0]) / each[2])
+    ticks, needed_ns = getattr(parameters, name), int(trips * environment.round_trip_ns)
+    timeout_ns = ticks * parameters.tick_time
+    if timeout_ns <= needed_ns:
+        yield BrokenRule(
+            "timeout-below-exchange",
+            ("tick_time", name),
+            {"tick_time": round_up(2 * needed_ns // ticks, 10 * MS)},
+            "ZooKeeper, Leader.java and LearnerHandler.java: their timeouts",
+            {
+                "step": step,
+                "needed": needed_ns / SECOND,
+                "timeout": timeout_ns / SECOND,
+                "name": f"{name} ticks",
+            },
+        )
+
+
 def rules(parameters: ZooKeeperParameters, environment: Environment) -> Iterator[BrokenRule]:
+    """Yield the rules of the servers and of their clients. A session also needs the servers' fix."""
+    fix: dict[str, Any] = {}
+    for rule in ensemble_rules(parameters, environment):
+        fix |= rule.fix
+        yield rule
+    # The quickest way to a session is to ask the leading server, which then needs a quorum.
+    needed_ns = environment.contender_round_trip_ns + environment.round_trip_ns
+    timeout_ns = parameters.session_timeout // parameters.servers
+    if timeout_ns > needed_ns:
+        yield from _expiry_rules(parameters)
+        return
+    mended = replace(parameters, **fix)
+    session_ns = round_up(max(2 * needed_ns * parameters.servers, mended.safe_session), SECOND)
+    yield BrokenRule(
+        "timeout-below-exchange",
+        ("session_timeout", "servers"),
+        _lengthen_session(mended, session_ns) | fix,
+        "ZooKeeper, ClientCnxn.java: connectTimeout",
+        {
+            "step": "Opening a session",
+            "needed": needed_ns / SECOND,
+            "timeout": timeout_ns / SECOND,
+            "name": "session_timeout divided by the number of servers",
+        },
+    )
+
+
+def _lengthen_session(parameters: ZooKeeperParameters, least_ns: int) -> dict[str, int]:
+    """Return the settings with which clients ask for at least this session timeout, and get it."""
+    fix = {"session_timeout": least_ns} if parameters.session_timeout < least_ns else {}
+    if parameters.session_bounds[1] < least_ns:
+        fix["max_session_timeout"] = least_ns
+    return fix
+
+
+def _expiry_rules(parameters: ZooKeeperParameters) -> Iterator[BrokenRule]:
     """Yield a rule if a session can expire before a partitioned server disconnects its client."""
     granted, least = parameters.grant_timeout(parameters.session_timeout), parameters.safe_session
     if parameters.servers == 1 or granted >= least:
         return
-    fix = {"session_timeout": least} if parameters.session_timeout < least else {}
-    if parameters.session_bounds[1] < least:
-        fix["max_session_timeout"] = least
     yield BrokenRule(
         "session-too-short",
         ("session_timeout", "sync_limit", "init_limit", "tick_time", "servers"),
-        fix,
+        _lengthen_session(parameters, least),
         "ZooKeeper, Learner.java and LearnerHandler.java: their timeouts",
         {"session": granted / SECOND},
         only_if_stated=True,

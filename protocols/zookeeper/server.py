@@ -244,8 +244,12 @@ class Leader:
     def start(self) -> None:
         """Listen for followers, and start the initLimit timeout for gaining a quorum."""
         self.listening = True
-        self.peer.limit.set(self.parameters.init_limit * self.parameters.tick_time)
+        self._await_quorum()
         self._count_promises()
+
+    def _await_quorum(self) -> None:
+        """Allow initLimit ticks for one stage (getEpochToPropose, waitForEpochAck, waitForNewLeaderAck)."""
+        self.peer.limit.set(self.parameters.init_limit * self.parameters.tick_time)
 
     def stop(self) -> None:
         """Close all connections, so that the followers notice at once."""
@@ -318,6 +322,7 @@ class Leader:
         """Once a quorum has connected, propose an epoch above all that it accepted (getEpochToPropose)."""
         if self._stage == 0 and len(self._promised) >= self.peer.majority:
             self._stage = 1
+            self._await_quorum()
             self.peer.after_step(self._propose_epoch)
 
     def _propose_epoch(self) -> None:
@@ -345,6 +350,7 @@ class Leader:
     def _count_epoch_acks(self) -> None:
         if self._stage == 1 and self.epoch and len(self._acked_epoch) >= self.peer.majority:
             self._stage = 2
+            self._await_quorum()
             self.peer.after_step(self._begin_epoch)
 
     # Synchronisation ----------------------------------------------------------------------------

@@ -20,6 +20,7 @@ from protocols.zookeeper.parameters import (
     check_ensemble,
     derive_ensemble_timers,
     derive_timers,
+    ensemble_rules,
     notices,
     rules,
 )
@@ -37,6 +38,7 @@ ENSEMBLE = ProtocolSpec(
     roles=(Role("contender", "n", lambda parameters: parameters.nodes, _ENSEMBLE_SERVER, ZooKeeperStorage),),
     check=check_ensemble,
     derive_timers=derive_ensemble_timers,
+    rules=ensemble_rules,
     term_name="epoch",
     quorum_rules=lambda parameters: QuorumRules(needed_to_serve=True),
     guarantees=("primary_order", "step_down"),
@@ -96,5 +98,8 @@ NAIVE_CREATE = replace(
         properties=("exclusive_leadership", "token_order"),
         waived_because="every client that sees the deletion leads",
     ),
-    rules=lambda parameters, environment: [BrokenRule.unsafe("this recipe lets several nodes lead at once")],
+    rules=lambda parameters, environment: [
+        BrokenRule.unsafe("this recipe lets several nodes lead at once"),
+        *rules(parameters, environment),
+    ],
 )

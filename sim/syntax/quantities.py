@@ -355,7 +355,7 @@ def write_flow_style(value: object) -> str:
     >>> write_flow_style(["150ms", "300ms"]), write_flow_style(True)
     ('[150ms, 300ms]', 'true')
     """
-    if isinstance(value, list):
+    if isinstance(value, list | tuple):
         return f"[{', '.join(map(write_flow_style, value))}]"
     if isinstance(value, bool):
         return str(value).lower()

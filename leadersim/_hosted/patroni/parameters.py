@@ -12,6 +12,7 @@ from typing import Any
 
 from protocols.api import MS, SECOND, BrokenRule, Environment, Timers, parameter, require_timeout
 from protocols.common.validation import round_up
+from protocols.etcd.parameters import EtcdParameters
 from protocols.quorum_rules import ClusterView, QuorumRules
 
 TIMERS = ("ttl", "loop_wait", "retry_timeout")
@@ -192,8 +193,16 @@ def quorum_rules(parameters: PatroniParameters) -> PatroniRules:
 def rules(parameters: PatroniParameters, environment: Environment) -> Iterator[BrokenRule]:
     """Yield the rules of Patroni's documentation that the settings break.
 
-    etcd's rules do not apply, because the timers of the DCS are not among these settings.
+    The timers of the DCS are not among these settings, so they are named only if etcd cannot keep a leader.
     """
+    timeout_ns, rtt_ns = EtcdParameters().election_timeout, environment.round_trip_ns
+    if parameters.store == "etcd" and timeout_ns <= rtt_ns:
+        fields = {
+            "name": "simulated etcd's election timeout",
+            "timeout": timeout_ns / SECOND,
+            "rtt": rtt_ns / SECOND,
+        }
+        yield BrokenRule("timeout-below-round-trip", ("store",), {}, "the scenario's latency", fields)
     source = "https://patroni.readthedocs.io/en/latest/dynamic_configuration.html"
     adjusted = {name: s for name, s in parameters.timers.items() if s * SECOND != getattr(parameters, name)}
     if adjusted:

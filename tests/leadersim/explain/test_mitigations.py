@@ -8,7 +8,8 @@ from typing import Any
 
 import pytest
 
-from leadersim._explain.mitigations import Mitigation, mitigations, priced
+from leadersim import explain, run
+from leadersim._explain.mitigations import Mitigation, likely_mitigations, mitigations, priced
 from leadersim._run.loading import from_dict
 from protocols import registry
 from protocols.api import SECOND, Assumptions, parameter
@@ -241,3 +242,36 @@ def test_the_cost_of_fencing_includes_the_subscribers() -> None:
     publishing = from_dict({"duration": "1s", "protocol": "raft", "workload": "config-updates"})
 
     assert "subscriber" in mitigations(publishing)[-1].cost
+
+
+def drifting(name: str) -> Scenario:
+    """Return a scenario in which a leader with a slow clock is cut off."""
+    written = {
+        "duration": "4s",
+        "warm_up": "auto",
+        "protocol": name,
+        "faults": [{"at": "1s", "isolate": "leader"}],
+    }
+    return from_dict(written, overrides=["timeout=2s", "drift=10%"])
+
+
+@pytest.mark.parametrize("name", ["lease", "lock-server", "redlock"])
+def test_a_margin_that_covers_the_drift_is_offered(name: str) -> None:
+    incident = run(drifting(name))
+    (margin,) = likely_mitigations(incident, drifting(name))
+
+    assert not incident.verdict.ok
+    assert run(drifting(name), overrides=margin.settings).verdict.ok
+
+
+@pytest.mark.slow
+def test_fencing_is_named_even_if_nothing_writes() -> None:
+    assert "fenced: true" in " ".join(str(explain(drifting("lease"), jobs=1)).split())
+
+
+def test_a_longer_client_timeout_is_offered_if_no_write_can_meet_it() -> None:
+    written = {"duration": "10s", "warm_up": "auto", "protocol": "raft", "workload": "external-store"}
+    slow = from_dict(written, overrides=["timeout=4s", "latency=1s"])
+    (patience,) = (each for each in mitigations(slow) if each.paths == ("client_timeout",))
+
+    assert run(slow, overrides=patience.settings).metrics["availability"] == 1

@@ -15,12 +15,13 @@ import pytest
 import leadersim
 from leadersim import run
 from leadersim._cli import status
-from leadersim._run.loading import from_dict
+from leadersim._run.loading import from_dict, notices_of
 from leadersim.errors import ScenarioError
 from protocols.api import MS
 from sim.trace.records import Crashed, Followed, Led
 from tests.support.faults import at, of, scenario, world
 
+ENSEMBLE: dict[str, Any] = {"name": "zookeeper-ensemble", "tick_time": "200ms"}
 CAPPED = Path(__file__).parents[2] / "data" / "scenarios" / "regressions" / "zk-session-capped.yaml"
 
 
@@ -128,3 +129,47 @@ def test_a_reset_costs_a_leader_its_connection_but_not_its_session() -> None:
     assert [(record.at_ns, record.reason) for record in of(cluster, Followed)] == [
         (8000 * MS, "disconnected")
     ]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("protocol", "latencies"),
+    [
+        (zookeeper(timeout="4s"), ("300ms", "350ms")),  # two round trips in a third of the session
+        (ENSEMBLE | {"init_limit": 50}, ("350ms", "550ms")),  # one round trip in five ticks
+        (ENSEMBLE, ("350ms", "450ms")),  # 2.5 round trips in ten ticks
+    ],
+)
+def test_a_rule_names_the_limit_at_which_latency_prevents_a_leader(
+    protocol: dict[str, Any], latencies: tuple[str, str]
+) -> None:
+    written = {"warm_up": "40s", "duration": "10s", "protocol": protocol}
+    near, far = (leadersim.load(written, {"latency": latency}) for latency in latencies)
+    (rule,) = (each for each in notices_of(far) if each.is_broken_rule)
+
+    assert run(far).metrics["downtime"]
+    for working in (near, leadersim.load(far, rule.fields["set"])):
+        assert run(working).metrics["availability"] == 1
+        assert not any(each.is_broken_rule for each in notices_of(working))
+
+
+@pytest.mark.parametrize(
+    ("fault", "settings", "codes"),
+    [
+        ({"power_off": "service leader"}, {}, {"derived-tick"}),
+        ({"partition": ["s1", "others"]}, {}, {"derived-tick"}),
+        ({"crash": "service leader"}, {}, set()),
+        ({"partition": ["leader", "others"]}, {}, set()),
+        ({"power_off": "service leader"}, {"tick_time": "2s"}, {"session-too-short"}),
+    ],
+)
+def test_a_derived_tick_is_named_if_a_server_falls_silent(
+    fault: dict[str, Any], settings: dict[str, str], codes: set[str]
+) -> None:
+    written = {
+        "duration": "9s",
+        "protocol": zookeeper(timeout="4s", **settings),
+        "faults": [{"at": "5s", **fault}],
+    }
+
+    assert {each.code for each in notices_of(from_dict(written))} - {"model-remark"} == codes

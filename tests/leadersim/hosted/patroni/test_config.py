@@ -15,7 +15,7 @@ from leadersim import find, load, run
 from leadersim._explain.mitigations import mitigations
 from leadersim._hosted.patroni.config import read_config
 from leadersim._hosted.patroni.parameters import TIMERS, PatroniParameters, quorum_rules
-from leadersim._run.loading import from_dict, loads
+from leadersim._run.loading import from_dict, loads, notices_of
 from leadersim.errors import ScenarioError, UserError
 from protocols.api import SECOND
 from sim.scenario import Scenario
@@ -254,3 +254,11 @@ def test_the_tags_that_forbid_a_promotion(tags: str, nodes: tuple[str, ...]) -> 
     """The tags are read as Patroni's `Tags._bool_tag` reads them."""
     config = read_config(f"tags: {tags}")["config"]
     assert quorum_rules(PatroniParameters(nodes=3, config=config)).never_elected == nodes
+
+
+@needs_patroni
+@pytest.mark.parametrize(("latency", "is_named"), [("450ms", False), ("500ms", True)])
+def test_a_round_trip_beyond_the_election_timeout_of_etcd_is_named(latency: str, is_named: bool) -> None:
+    far = load({"duration": "60s", "protocol": "patroni"}, {"latency": latency})
+
+    assert any(each.code == "timeout-below-round-trip" for each in notices_of(far)) == is_named
