@@ -39,7 +39,26 @@ def recognise_guess(entry: Entry) -> ErrorAt | None:
         return ("rolling_restart",), BadKey(text)
     if len(actions) > 1:
         return None
-    return _guess_timing(entry) or _guess_action(entry, actions)
+    return _guess_timing(entry) or _guess_variant(entry) or _guess_action(entry, actions)
+
+
+def _guess_variant(entry: Entry) -> ErrorAt | None:
+    """Recognise an action that has an option of a similar action."""
+    match entry:
+        case {"restart": nodes, "for": _} if _is_selector(nodes):
+            text = "`restart` only starts a node that is down; did you mean 'stop' (graceful) or 'crash'?"
+            return ("restart",), WrongKey(text, "stop")
+        case {"degrade": {"of": _}}:
+            text = "a link has two ends; did you mean 'from' (what they send) or 'to' (what they receive)?"
+            return ("degrade", "of"), WrongKey(text, "from")
+        case {"partition": (source, target), "one_way": True, **rest} | {
+            "partition": (source, target),
+            "mode": "one_way",
+            **rest,
+        }:
+            timing = {key: value for key, value in rest.items() if key in TIMINGS}
+            return _suggest(entry, {**timing, "cut": {"from": source, "to": target}, **rest})
+    return None
 
 
 def _guess_action(entry: Entry, actions: list[str]) -> ErrorAt | None:

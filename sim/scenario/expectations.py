@@ -31,6 +31,7 @@ from sim.trace.expectation import (
 _OPERATOR = re.compile(r"\s*(==|!=|<=|>=|<|>)\s*(.*?)\s*")
 _LINE = re.compile(r"\s*([A-Za-z0-9_.-]+)\s*((?:==|!=|<=|>=|<|>).*)")
 _VIOLATION = re.escape(VIOLATION_PREFIX) + f"({'|'.join(PROPERTIES)})"
+_ANOMALY = f"{DETAIL}anomalies."
 _HIGHER_IS_BETTER = ("availability", "one_leader_share")
 
 SAFETY = "safety"
@@ -209,14 +210,17 @@ def read_figure(name: str, metrics: Mapping[str, MetricInfo]) -> tuple[str, str]
 
 
 def _guess_figure(name: str, metrics: Mapping[str, MetricInfo]) -> str:
-    """Return the main metric that a name such as "p99_failover" means, with its percentile; "" if none."""
+    """Return the metric that a name such as "p99_failover" means, with its percentile; "" if none."""
     if name.startswith(DETAIL) or DETAIL + name in metrics:
         return ""
     words = re.split("[ ._-]", name)
     statistics = [word for word in words if re.fullmatch(r"p\d+|median|mean|max", word)]
     main = [known for known in metrics if not known.startswith(DETAIL)]
     metric = find_meant("_".join(word for word in words if word not in statistics), main)
-    return metric and ".".join((metric, *statistics))
+    if metric:
+        return ".".join((metric, *statistics))
+    anomalies = {known.removeprefix(_ANOMALY): known for known in metrics if known.startswith(_ANOMALY)}
+    return anomalies.get(find_meant(name, anomalies), "")
 
 
 def _check_watched(condition: Condition, context: Context) -> None:

@@ -19,7 +19,7 @@ from sim.scenario.components import Protocol, Workload, WorkloadBlock
 from sim.scenario.expectations import Expect, Preconditions, build_expect_schema
 from sim.scenario.hardware import Clocks, Disk, Nodes
 from sim.scenario.names import GivenNames, Machines
-from sim.scenario.notices import list_timer_notices, list_workload_notices
+from sim.scenario.notices import list_network_notices, list_timer_notices, list_workload_notices
 from sim.syntax.base import SHARED, Context, Duration, Model, PositiveDuration, RateBound, validation_error
 from sim.syntax.corrections import WrongKey
 from sim.syntax.links import Network
@@ -357,7 +357,8 @@ class Scenario(Model):
         spec, parameters = self.protocol.spec, self.protocol.parameters
         timers = list_timer_notices(self.protocol, self._as_written()["protocol"])
         combined = list_workload_notices(self.protocol, self.workload)
-        return tuple(dict.fromkeys((*spec.notices(parameters), *timers, *combined, *self._notices)))
+        links = list_network_notices(self.network, self.faults)
+        return tuple(dict.fromkeys((*spec.notices(parameters), *timers, *combined, *links, *self._notices)))
 
     @property
     def written(self) -> dict[str, Any]:

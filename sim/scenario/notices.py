@@ -8,11 +8,12 @@ from dataclasses import fields
 from protocols import registry
 from protocols.api import Remark, find_main_timer, read_timeout_ns, timer_fields
 from sim.faults.base import Fault
-from sim.faults.network import Degrade
+from sim.faults.network import Degrade, Isolate
 from sim.scenario.common_settings import derives_timers
 from sim.scenario.components import ProtocolBlock, WorkloadBlock
 from sim.syntax.links import Network
 from sim.syntax.quantities import duration, write_flow_style, write_parameter
+from sim.syntax.selectors import REGION
 from sim.trace.wording import join_words
 from sim.workloads.fencing import choose_fence
 from sim.workloads.registry import RESOURCE
@@ -23,6 +24,21 @@ def has_packet_loss(network: Network, faults: tuple[Fault, ...]) -> bool:
     degraded = (fault.degrade for fault in faults if isinstance(fault, Degrade))
     links = (network, *network.links, *degraded)
     return any(link.loss and link.loss.fraction for link in links)
+
+
+def list_network_notices(network: Network, faults: tuple[Fault, ...]) -> Iterator[str]:
+    """Yield the links that `latency` leaves unchanged, and those that `isolate` cuts within a region."""
+    if network.latency is not None and network.regions:
+        yield "`latency` does not change the links within and between regions, which the matrix sets"
+    if network.latency is not None and any(link.latency is not None for link in network.links):
+        yield "`latency` does not change the links that have their own in `network.links`"
+    placed = [REGION + region for region in network.regions.place.values()] if network.regions else []
+    for part in (part for fault in faults if isinstance(fault, Isolate) for part in fault.isolate.parts):
+        if placed.count(part) > 1:
+            yield (
+                f"`isolate` also cuts the nodes of {part} off from each other; to keep them connected, "
+                f"write `partition: [{part}, others]`"
+            )
 
 
 def list_timer_notices(protocol: ProtocolBlock, written: Mapping[str, object]) -> Iterator[str]:

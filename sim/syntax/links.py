@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
+from itertools import combinations_with_replacement, cycle
 from typing import Annotated, Any, NamedTuple
 
 from pydantic import Field, model_validator
@@ -16,6 +17,7 @@ from sim.syntax.base import (
     Context,
     Fraction,
     Model,
+    Names,
     Read,
     collect_errors,
     either,
@@ -27,6 +29,7 @@ from sim.syntax.csv_tables import RoundTrips, read_round_trips
 from sim.syntax.distributions import DurationDistribution
 from sim.syntax.quantities import Syntax, duration, is_duration, write_duration
 from sim.syntax.selectors import FixedTargets, read_per_node
+from sim.trace.wording import join_words
 
 
 class _Burst(Model):
@@ -202,8 +205,30 @@ def _read_regions(written: _Regions, context: Context) -> Regions:
         one_way = {(a, b): _find_one_way_ns(written.matrix, a, b) for a in used for b in used}
     if context.names is not None:
         context.names = context.names._replace(regions=used)
-        context.place = place
+        context.place = place = _complete_placement(place, context.names, context.notices)
     return Regions(place, one_way, written.jitter)
+
+
+def _complete_placement(place: dict[str, str], names: Names, notices: list[str]) -> dict[str, str]:
+    """Place the servers with the contenders if none is placed, and note the nodes that have no region.
+
+    Servers outside the regions would escape their latency and their faults, and so win any comparison.
+    """
+    added: dict[str, str] = {}
+    if place.keys().isdisjoint(names.group.servers):
+        for server, contender in zip(names.group.servers, cycle(names.group.contenders)):
+            if neighbours := [node for node in (*names.machines.get(server, ()), contender) if node in place]:
+                added[server] = place[neighbours[0]]
+    if added:
+        where = join_words([f"{names.given.get(node, node)} in {region}" for node, region in added.items()])
+        notices.append(f"no server is placed in a region, so the servers follow the contenders: {where}")
+    place = place | added
+    if unplaced := [names.given.get(node, node) for node in names.nodes if node not in place]:
+        notices.append(
+            f"no region contains {join_words(unplaced)}, so neither the matrix nor the fault of a region "
+            "applies there; add to `network.regions.place`"
+        )
+    return place
 
 
 def _find_one_way_ns(trips: RoundTrips, source: str, target: str) -> int:
@@ -227,28 +252,38 @@ class Network(LinkChanges):
     @model_validator(mode="before")
     @classmethod
     def _check_guessed_regions(cls, written: object) -> object:
-        """Reject `regions: {eu: [n1], us: [n2]}`, which may come with `latency: {eu-us: 40ms}`."""
+        """Reject `regions: {eu: [n1], us: [n2]}`, and a `latency` that stands for the matrix."""
         if not isinstance(written, Mapping):
             return written
         rest = dict(written)
         regions, latencies = rest.pop("regions", None), rest.get("latency")
-        if not isinstance(regions, Mapping) or {type(nodes) for nodes in regions.values()} != {tuple}:
+        if not isinstance(regions, Mapping):
             return written
-        meant: dict[str, object] = {"place": {str(node): name for name in regions for node in regions[name]}}
-        if isinstance(latencies, Mapping) and (matrix := _guess_matrix(latencies, regions)):
-            meant["matrix"] = matrix
-            del rest["latency"]
+        meant, found = dict(regions), "the latencies of regions in `latency`"
+        if {type(nodes) for nodes in regions.values()} == {tuple}:
+            meant = {"place": {str(node): name for name in regions for node in regions[name]}}
+            found = "lists of nodes in `regions`"
+        place = meant.get("place")
+        if isinstance(latencies, Mapping) and isinstance(place, Mapping) and "matrix" not in meant:
+            used = dict.fromkeys(map(str, place.values()))
+            if matrix := _guess_matrix(latencies, used):
+                meant["matrix"] = matrix
+                del rest["latency"]
+        if meant == regions:
+            return written
         text = (
-            "found lists of nodes in `regions`, expected the region of each node and the round-trip times "
+            f"found {found}, expected the region of each node and the round-trip times "
             "(twice the latencies), as in {place: {n1: eu, n2: us}, matrix: {eu: {us: 80ms}}}"
         )
         raise WrongValue(text, written, {"regions": meant, **rest})
 
 
-def _guess_matrix(
-    latencies: Mapping[str, object], regions: Mapping[str, object]
-) -> dict[str, dict[str, str]]:
-    """Return the round-trip times for latencies such as `{eu-us: 40ms}`, or {} if they have another form."""
+def _guess_matrix(latencies: Mapping[str, object], regions: Collection[str]) -> dict[str, dict[str, str]]:
+    """Return the round-trip times for `{eu-us: 40ms}` or `{within: 1ms, between: 40ms}`, or else {}."""
+    # The pairs of a hostile file's regions could fill the memory.
+    if latencies.keys() == {"within", "between"} and sum(map(len, regions)) <= LINE_MAX:
+        pairs = combinations_with_replacement(regions, 2)
+        latencies = {f"{a}-{b}": latencies["within" if a == b else "between"] for a, b in pairs}
     matrix: dict[str, dict[str, str]] = {}
     for pair, latency in latencies.items():
         if len(pair) > LINE_MAX:  # trying each dash takes quadratic time, which a hostile file could use

@@ -13,7 +13,7 @@ from itertools import chain
 from typing import TYPE_CHECKING, Annotated, TypeVar
 
 from sim.syntax.base import Context, Names, collect_errors, nearest
-from sim.syntax.corrections import WrongValue
+from sim.syntax.corrections import WrongValue, suggest_value
 from sim.syntax.quantities import Syntax, describe
 from sim.syntax.vocabulary import find_meant
 
@@ -27,7 +27,7 @@ Nodes = tuple[str, ...]
 ROLES = ("contenders", "servers", "clients", "resources")
 
 
-_REGION = "region "
+REGION = "region "
 
 
 @dataclass(frozen=True, slots=True)
@@ -182,8 +182,8 @@ def _resolve_fixed(part: str, group: Group, regions: Mapping[str, str]) -> Nodes
     """Return the nodes of a role, of a region, of a range, of a node's name, or of `all`."""
     if part in ROLES:
         return tuple(getattr(group, part))
-    if part.startswith(_REGION):
-        return tuple(node for node, region in regions.items() if _REGION + region == part)
+    if part.startswith(REGION):
+        return tuple(node for node, region in regions.items() if REGION + region == part)
     if match := _RANGE.fullmatch(part):
         prefix, first, last = match.groups()
         return tuple(f"{prefix}{number}" for number in range(int(first), int(last) + 1))
@@ -202,7 +202,7 @@ def list_candidates(selector: Selector, group: Group) -> Nodes:
     """Return the nodes that a selector may match in some run: those of its role, or else all members."""
     nodes: list[str] = []
     for part in selector.parts:
-        widest = "all" if part in WORDS or part.startswith(_REGION) else part
+        widest = "all" if part in WORDS or part.startswith(REGION) else part
         nodes += _resolve_fixed(ROLE_OF_WORD.get(part, widest), group, {})
     return tuple(nodes)
 
@@ -246,6 +246,7 @@ DEFAULT_NAME = re.compile(r"[a-z]{1,8}[1-9][0-9]{0,3}")
 NAME = re.compile(r"[A-Za-z][A-Za-z0-9]*(?:[._-][A-Za-z0-9]+)*")
 """Any name of a node, including those from `names:`."""
 _RANGE = re.compile(r"([a-z]{1,8})([1-9][0-9]{0,3})\.\.\1([1-9][0-9]{0,3})")
+_WORDY_QUORUM = re.compile(r"^(?:a |the )?(majority|minority)(?: of (?:the )?(?:servers|nodes))?")
 
 
 def parse(value: object, names: Names | None, words: Iterable[str] = tuple(WORDS)) -> Selector:
@@ -270,11 +271,11 @@ def _parse_part(value: object, names: Names | None, words: tuple[str, ...]) -> s
     if role in ROLES:
         if names is not None and not getattr(names.group, role):
             raise ValueError(f"found '{text}', but this scenario has none (clients come with a workload)")
-    elif text.startswith(_REGION):
-        _check_region(text.removeprefix(_REGION), names)
+    elif text.startswith(REGION):
+        _check_region(text.removeprefix(REGION), names)
     elif match := _RANGE.fullmatch(text):
         prefix, first, last = match.groups()
-        find_default_name(prefix + last, names)
+        find_default_name(prefix + last, names, words)
         if int(first) > int(last):
             raise ValueError(f"found '{text}', expected the lower number first")
     elif text not in words:
@@ -297,19 +298,27 @@ def find_default_name(name: str, names: Names | None, words: tuple[str, ...] = (
         known = {node: node for node in names.nodes} | {given: node for node, given in names.given.items()}
         if name in known:
             return known[name]
+        if words and name in (names.regions or ()):
+            raise suggest_value(f"found '{name}', which is a region", name, REGION + name)
         if DEFAULT_NAME.fullmatch(name):
             nodes = ", ".join((describe_nodes(names), *names.given.values()))
-            is_peer_to_peer = names.group.servers == names.group.contenders
-            hint = "; `service leader` suits every protocol" if is_peer_to_peer and name[0] == "s" else ""
+            hint = _advise_on_servers(words) if name[0] == "s" else ""
             raise ValueError(f"found '{name}', expected one of the nodes {nodes}{hint}")
     raise _reject_name(name, (*words, *known))
+
+
+def _advise_on_servers(words: tuple[str, ...]) -> str:
+    """Return how to select servers without their names, which differ between protocols."""
+    if "majority" in words:
+        return "; `servers`, `majority`, `a server` and `service leader` suit every protocol"
+    return "; `servers` suits every protocol" if words else ""
 
 
 def _reject_name(name: str, known: tuple[str, ...]) -> ValueError:
     problem = f"found '{name}', which names no node"
     if name in WORDS:
         problem = f"found '{name}', which only the action of a fault can select"
-    elif meant := find_meant(name, (*known, *ROLES)):
+    elif meant := find_meant(_WORDY_QUORUM.sub(r"\1", name), (*known, *ROLES)):
         return WrongValue(f"{problem}; did you mean '{meant}'?", name, meant)
     examples = [
         "n1",
@@ -329,7 +338,7 @@ def describe_nodes(names: Names) -> str:
 def _rank_part(part: str) -> int:
     if part == "all":
         return 1
-    return 2 if part in ROLES or part.startswith(_REGION) or _RANGE.fullmatch(part) else 3
+    return 2 if part in ROLES or part.startswith(REGION) or _RANGE.fullmatch(part) else 3
 
 
 def read_per_node(

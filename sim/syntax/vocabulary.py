@@ -73,6 +73,18 @@ _SYNONYMS = {
     "leader_changes": "elections failovers",
     "availability": "uptime min_availability",
     "lost_writes": "data_loss",
+    # Anomalies, as reports name them
+    "jobs_run_twice": "duplicate_jobs",
+    "jobs_missed": "missed_jobs",
+    "early_starts": "early_jobs",
+    "late_starts": "late_jobs",
+    "updates_overwritten": "overwritten_updates",
+    "two_in_critical_section": "unfenced_overlaps_in_the_critical_section",
+    "missed_notifications": "overlong_waits_for_the_lock",
+    "duplicate_numbers": "reused_configuration_numbers",
+    "older_after_newer": "configurations_out_of_order",
+    "admitted_over_limit": "requests_over_the_limit",
+    "refused_below_limit": "needless_refusals",
 }
 _TYPO_SIMILARITY = 0.75
 """Less similar words are different words, such as `every` and `retry`."""

@@ -98,6 +98,43 @@ def test_message_between_regions_takes_half_the_round_trip() -> None:
     assert link("n1", "n2").extra_latency is None
 
 
+def test_servers_follow_the_contenders_unless_one_is_placed() -> None:
+    def place(nodes: dict[str, str], **parts: object) -> tuple[list[str | None], str]:
+        network = {"regions": {**REGIONS, "place": {"n1": "eu", "n2": "us", **nodes}}}
+        topology = layout(protocol={"name": "zookeeper", "nodes": 2}, network=network, **parts)
+        return [*map(topology.regions.get, topology.group.servers)], " ".join(topology.scenario.notices)
+
+    regions, notices = place({})
+    assert regions == ["eu", "us", "eu"]
+    assert "s1 in eu, s2 in us and s3 in eu" in notices
+    assert "no region contains" not in notices
+
+    regions, _ = place({}, machines=[["n2", "s1"]])
+    assert regions == ["us", "us", "eu"]
+
+    regions, notices = place({"s1": "us"})
+    assert regions == ["us", None, None]
+    assert "no region contains s2 and s3" in notices
+
+
+def test_a_latency_that_misses_some_links_gets_a_notice() -> None:
+    def has_notice(**network: object) -> bool:
+        return "`latency` does not change" in " ".join(layout(network=network).scenario.notices)
+
+    assert has_notice(latency="9ms", regions=REGIONS)
+    assert has_notice(latency="9ms", links=[{"from": "n1", "to": "n2", "latency": "5ms"}])
+    assert not has_notice(latency="9ms", links=[{"from": "n1", "to": "n2", "loss": "5%"}])
+    assert not has_notice(regions=REGIONS)
+
+
+def test_isolating_a_region_of_several_nodes_points_to_a_partition() -> None:
+    faults = [{"at": "1s", "isolate": ["region eu", "region us"]}]
+    notices = " ".join(layout(network={"regions": REGIONS}, faults=faults).scenario.notices)
+
+    assert "partition: [region us, others]" in notices
+    assert "region eu" not in notices
+
+
 def test_jitter_comes_on_top_of_the_time_between_regions() -> None:
     """Jitter is added to the latency between regions, and an override of the latency replaces both."""
     regions = {**REGIONS, "jitter": {"uniform": ["0ms", "3ms"]}}

@@ -6,6 +6,8 @@ import pytest
 
 import leadersim
 from analysis.formatting import format_duration
+from analysis.render.catalogue import catalogue
+from analysis.render.finding import CODE_OF_ANOMALY
 from leadersim.config import Network, Raft, Scenario
 from leadersim.faults import Crash
 from protocols.api import MS, SECOND
@@ -65,6 +67,16 @@ GUESSES = {
     "network: {regions: {eu-1: [n1], us: [n2]}, latency: {eu-1-us: 40ms}}": (
         "network: {regions: {place: {n1: eu-1, n2: us}, matrix: {eu-1: {us: 80ms}}}}"
     ),
+    "network: {regions: {a: [n1], b: [n2]}, latency: {within: 1ms, between: 70ms}}": (
+        "network: {regions: {place: {n1: a, n2: b}, matrix: {a: {a: 2ms, b: 140ms}, b: {b: 2ms}}}}"
+    ),
+    "network: {regions: {place: {all: a}}, latency: {within: 1ms, between: 70ms}}": (
+        "network: {regions: {place: {all: a}, matrix: {a: {a: 2ms}}}}"
+    ),
+    "- {at: 2s, crash: majority of servers}": "- {at: 2s, crash: majority}",
+    "- {at: 2s, restart: n1, for: 5s}": "- {at: 2s, stop: n1, restart_after: 5s}",
+    "- {at: 2s, degrade: {of: n1, loss: 5%}, for: 1s}": "- {at: 2s, degrade: {from: n1, loss: 5%}, for: 1s}",
+    "- {at: 2s, partition: [n1, others], one_way: true}": "- {at: 2s, cut: {from: n1, to: others}}",
     "nodes: 5": "protocol: {name: raft, nodes: 5}",
     "protocol: {type: raft, electionTimeout: 1s}": "protocol: {name: raft, election_timeout: [1s, 2s]}",
     "protocol: {name: lease, ttl: 4s}": "protocol: {name: lease, timeout: 4s}",
@@ -144,6 +156,28 @@ def test_the_name_of_a_node_is_not_taken_for_a_guessed_distribution(name: str) -
     scenario = leadersim.loads(complete(f"names: {{n2: {name}}}\nclocks: {{offset: {{{name}: 1s}}}}"))
 
     assert list(scenario.clocks.offset) == ["n2"]
+
+
+def test_the_name_of_a_region_is_corrected_to_its_selector() -> None:
+    network = "network: {regions: {place: {all: east}, matrix: {east: {east: 1ms}}}}"
+    (problem,) = refuse(f"- {{at: 1s, isolate: east}}\n{network}").problems
+
+    assert problem.corrected_line == "- {at: 1s, isolate: region east}"
+
+
+@pytest.mark.parametrize("protocol", ["raft", "lease"])
+def test_a_missing_server_gets_the_words_that_are_valid_in_its_place(protocol: str) -> None:
+    assert "`servers`, `majority`" in str(refuse(f"protocol: {protocol}\nfaults: [{{at: 1s, crash: s2}}]"))
+    assert "; `servers` suits" in str(refuse(f"protocol: {protocol}\nclocks: {{offset: {{s2: 1s}}}}"))
+
+
+@pytest.mark.parametrize(
+    "anomaly", sorted(CODE_OF_ANOMALY.keys() - {"updates_lost", "stale_writes", "stale_reads"})
+)
+def test_the_title_of_an_anomaly_leads_to_its_metric(anomaly: str) -> None:
+    title = catalogue()[CODE_OF_ANOMALY[anomaly]].title.replace(" ", "_")
+    (problem,) = refuse(f"expect: {{{title}: 0}}").problems
+    assert problem.corrected_line == f"expect: {{detail.anomalies.{anomaly}: 0}}"
 
 
 def test_a_very_long_key_is_not_searched_for_two_regions() -> None:
