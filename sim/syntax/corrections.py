@@ -116,8 +116,8 @@ class Corrector:
             return mistakes
         # What the command line has set must not be copied into the file.
         self._doubtful |= {_find_line(path) for path, place in document.places.items() if place.source}
-        lines = {_find_line(path) for _, path in self._corrected} - self._doubtful
-        texts = {line: _write_line(line, document.values) for line in lines}
+        lines = dict.fromkeys(_find_line(path) for _, path in self._corrected)
+        texts = {line: _write_line(line, document.values) for line in lines if line not in self._doubtful}
         return [
             *(
                 each._replace(corrected_line=texts.get(_find_line(path), ""))
