@@ -33,7 +33,7 @@ from analysis.render import (
     rank_of,
 )
 from analysis.summary.figures import count_runs_with_rejections, lacks_failover
-from analysis.summary.findings import is_lack_of_evidence
+from analysis.summary.findings import has_unfenced_pause, is_lack_of_evidence
 from analysis.summary.goal import Goal
 from analysis.summary.layout import comparison_table
 from analysis.summary.summary import SUMMARY_METRICS, Summary, estimate_as_dict
@@ -44,8 +44,10 @@ from sim.trace.wording import join_words
 
 Purpose = Literal["sweep", "compare", "tune"]
 _SYSTEMS_MAX = 4
+_NEGLIGIBLE_S = 0.001
 _BUGS = ("simulation-failed", "uncaught-exception", "invariant-violated")
 """The findings that show that a protocol has broken one of its own guarantees."""
+_SPARED = Finding("spared-by-timing")
 
 
 class Comparison(Displayed):
@@ -142,6 +144,8 @@ class Comparison(Displayed):
         if own is None and self._goal.metric in WORST_SERVICE and summary.runs_with("may_miss_outages"):
             return self._lack_of_workload
         if own is None and self.purpose == "compare":
+            if has_unfenced_pause(summary):
+                return _SPARED
             return next(
                 (finding for finding in summary.findings if finding.code == "fenced-split-brain"), None
             )
@@ -150,7 +154,9 @@ class Comparison(Displayed):
     def _reasons(self, excluded: Sequence[Summary]) -> str:
         """Return the titles of the findings for which configurations are not ranked."""
         findings = (self.disqualification(summary) or Finding("goal-not-measured") for summary in excluded)
-        return join_words(list(dict.fromkeys(finding.title for finding in findings)))
+        # The title of a rule names what might happen, and would read as if it had.
+        titles = (f"settings that break the rule {f.code}" if f.is_broken_rule else f.title for f in findings)
+        return join_words(list(dict.fromkeys(titles)))
 
     def _is_untested(self, summary: Summary) -> bool:
         return is_lack_of_evidence(self.disqualification(summary))
@@ -262,8 +268,9 @@ class Comparison(Displayed):
         return by_severity(found)
 
     def _qualify_ranking(self) -> Iterator[Finding]:
-        if unobserved := [s for s in self.summaries if self.disqualification(s) is self._lack_of_workload]:
-            yield replace(self._lack_of_workload, place=self._describe(unobserved))
+        for reason in (self._lack_of_workload, _SPARED):
+            if excluded := [s for s in self.summaries if self.disqualification(s) is reason]:
+                yield replace(reason, place=self._describe(excluded))
         unmeasured = [s for s in self.summaries if self.disqualification(s) is None and not self.is_ranked(s)]
         if unmeasured and not (self.purpose == "tune" and self._is_too_few):
             place = ", ".join(map(self.name, unmeasured))
@@ -327,7 +334,6 @@ class Comparison(Displayed):
         if self.purpose == "sweep":
             return {}
         marks = {}
-        is_unchecked = any(notice.code == "conditions-left-out" for notice in self._notices)
         for group in self._groups:
             has_ranking = bool(self._best_of(group))
             for summary in group:
@@ -335,8 +341,6 @@ class Comparison(Displayed):
                     marks[summary] = "not tested"
                 elif summary.status == "pass" and not (has_ranking and self.is_ranked(summary)):
                     marks[summary] = "not ranked"
-                elif summary.status == "pass" and is_unchecked:
-                    marks[summary] = "ranked"  # "PASSED" would claim that it met the scenario's conditions
             best = [summary for summary in group if summary in self.best]
             marks |= dict.fromkeys(best, "tie" if len(best) > 1 else "best")
         return marks
@@ -381,7 +385,13 @@ class Comparison(Displayed):
         return Conclusion(status, label, " ".join([*sentences, *self._limits()]))
 
     def _limits(self) -> Iterator[str]:
-        """Yield what a "none" in the table does not prove."""
+        """Yield what the figures in the table do not prove."""
+        if favoured := [summary for group in self._groups for summary in _find_favoured(group)]:
+            yield (
+                f"The downtime favours {self._describe(favoured)}: a leader that is cut off still counts as "
+                "leading there, but not where it needs a quorum. A workload such as external-store makes "
+                "them comparable."
+            )
         if kept := [s for s in self.summaries if self.is_ranked(s) and lacks_failover(s)]:
             yield (
                 f"For {self._describe(kept)}, the leader was not replaced, so the safety of a failover was "
@@ -574,6 +584,21 @@ class Comparison(Displayed):
             ],
             **self._answer().as_dict(),
         }
+
+
+def _find_favoured(group: Sequence[Summary]) -> Iterator[Summary]:
+    """Yield the configurations in which an impaired leader counted as leading, as a rival's would not."""
+    without_workload = [summary for summary in group if not summary.setting("has_workload")]
+    alone = [summary for summary in without_workload if summary.setting("acts_alone")]
+    if len(alone) == len(without_workload):
+        return
+    for summary in alone:
+        changes = (row for row in summary.rows("leader_changes") if row["recovered"] and not row["planned"])
+        within = (
+            row for row in changes if row["elected_at_s"] <= summary.values("period_end_s")[row["seed"]]
+        )
+        if any(row["downtime_s"] < row["election_s"] - _NEGLIGIBLE_S for row in within):
+            yield summary
 
 
 def tuning_of(comparison: Comparison) -> Tuning:

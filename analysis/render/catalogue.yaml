@@ -547,6 +547,14 @@ safety-not-guaranteed:
     Nothing unsafe happened, but the faults exceeded a limit on which the protocol's safety rests, and no
     store checks fencing tokens. Whether that does harm depends on when they strike. Run more seeds, let the
     faults strike within a range of times, or use fencing.
+spared-by-timing:
+  severity: warning
+  title: safety that rests on timing
+  one: >-
+    A paused leader was replaced, and the store is unfenced. That did no harm only because no pause fell between
+    a leader's check and its write. Most workloads take that time from `workload.work`, which is 0s by default.
+    Raise it, or use fencing.
+  about: A real process can pause at any point, so `compare` does not rank a protocol that was merely spared.
 reads-not-guaranteed:
   severity: warning
   title: fresh reads not guaranteed
@@ -1042,15 +1050,18 @@ unequal-timeouts:
   about: >-
     Failover takes about as long as the timeout, whatever the protocol, and their defaults differ by a factor of
     hundreds. `--set timeout=4s` gives all of them the same.
+unequal-nodes:
+  severity: note
+  title: unequal numbers of nodes
+  one: "The numbers of nodes differ: {sizes:and}. Set `nodes` to give all the same."
+  about: The protocols have different defaults, and a larger cluster survives more faults.
 conditions-left-out:
-  severity: warning
+  severity: note
   title: conditions that were left out
-  one: >-
-    The scenario's own conditions in {keys:and} were not checked. `leadersim run` with the same `--protocol`
-    checks them for each protocol.
+  one: The conditions of a shipped example test its own settings, so they are left out.
   about: >-
-    `compare` judges every protocol by the verdict alone. To check a condition for all of them, pass it with
-    `--set`, as in `--set "expect.downtime=< 5s"`.
+    `compare` checks the `expect:` and `preconditions:` of your own scenarios. To add a condition to an example,
+    pass it with `--set`, as in `--set "expect.downtime=< 5s"`.
 parameters-left-out:
   severity: note
   title: parameters that were left out

@@ -22,6 +22,7 @@ from analysis.measures.columns import Row, times_of
 from analysis.measures.distribution import Distribution, Observed, format_observed
 from analysis.measures.metrics import METRICS, list_labelled
 from analysis.measures.outage_reasons import OutageReason
+from analysis.render import Finding
 from analysis.render.downtime import NOTABLE, REASONS, part_of
 from analysis.summary.goal import Goal
 from analysis.summary.runs import Runs, anomaly_title
@@ -359,12 +360,15 @@ def availability_title(compared: Sequence[Runs]) -> str:
 
 def harm_columns(compared: Sequence[Runs]) -> Iterator[Compared]:
     """Yield a column for each harm that any run had. Those that can explain a verdict are essential."""
-    deciding = {"not_recovered", *(next(filter(runs.runs_with, ANOMALY_CODES), "") for runs in compared)}
+    serious = [metric for metric, code in ANOMALY_CODES.items() if Finding(code).is_serious]
+    deciding = {"not_recovered", *(next(filter(runs.runs_with, serious), "") for runs in compared)}
     titles = {"not_recovered": "no recovery"} | {metric: anomaly_title(metric) for metric in ANOMALY_CODES}
     for metric, title in titles.items():
         if any(runs.runs_with(metric) for runs in compared):
             lines = fill(f"runs with {title}", len("runs with"), break_long_words=False)
-            yield Compared(lines, partial(_runs_with, metric), essential=metric in deciding)
+            yield Compared(
+                lines, partial(_runs_with, metric), essential=metric in deciding, goes_last=metric in serious
+            )
 
 
 def _time(metric: str, percentile: str, runs: Runs) -> str:

@@ -208,6 +208,12 @@ def _on_the_workload(runs: Runs, has_faults: bool) -> Iterator[Finding]:
         yield Finding("asynchronous-replication")
 
 
+def has_unfenced_pause(runs: Runs) -> bool:
+    """Return whether a leader was replaced during a pause, after which the store would accept its writes."""
+    is_exceeded = any(row["bound"] == "pause" and row["exceeded_by"] for row in runs.rows("assumptions"))
+    return is_exceeded and runs.setting("fencing") == "unfenced" and bool(runs.runs_with("stale_leader_time"))
+
+
 def on_assumptions(runs: Runs, protocol: str, was_unsafe: bool) -> Iterator[Finding]:
     """Yield, for each limit that the protocol assumes, how close the worst run came to it."""
     rows = (row for row in runs.rows("assumptions") if row["assumed"] is not None and row["measured"])

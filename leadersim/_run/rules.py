@@ -31,7 +31,7 @@ def finding_of(rule: BrokenRule, parameters: Any, spelled: Sequence[str] | None 
         raise UserError(f"a rule of the protocol has the unknown code {rule.code!r}; use BrokenRule.unsafe")
     settings = as_settings(parameters, rule.fix)
     if spelled is None:
-        spelled = [setting.removeprefix("protocol.") for setting in settings]
+        spelled = settings
     units = {field.name: field.metadata["unit"] for field in fields(parameters)}
     fix = {name: value / SECOND if units[name] == "duration" else value for name, value in rule.fix.items()}
     remedy = f"Set {join_words(spelled)}." if spelled else "No setting can mend this."

@@ -81,7 +81,7 @@ def compare(
 ) -> Sweep:
     """Run several protocols under the same faults and seeds, and rank them by downtime, like `compare`.
 
-    Settings that a protocol does not have are left out, as are the scenario's `expect:` and `preconditions:`.
+    Settings that a protocol does not have are left out, as are the conditions of a shipped example.
     Only protocols that pass and recover in every run, and never have split brain, are ranked.
 
     Args:

@@ -135,6 +135,7 @@ def configurations(
     skipped: list[Finding] | None = None,
     trusted: Trusted = True,
     is_search: bool = False,
+    unchecked: Collection[Source] = (),
 ) -> tuple[Configuration, ...]:
     """Return the configurations, ordered by scenario, then protocol, with the last setting varying fastest.
 
@@ -143,6 +144,8 @@ def configurations(
 
     If `skipped` is a list, it gets a finding for each scenario that is valid only with its own
     protocol, for example because it names a node that the other protocol lacks.
+
+    The scenarios in `unchecked` lose their own `expect:` and `preconditions:`.
 
     Raises:
         ScenarioError: With the mistakes of all configurations.
@@ -156,7 +159,8 @@ def configurations(
     for source, (label, protocol, own), varied in product(
         each_of(scenarios), protocols or [Choice("", "")], _combinations(vary or {})
     ):
-        changes = (*own, *overrides, *settings(varied))
+        cleared = ("preconditions=[]", "expect={}") if source in unchecked else ()
+        changes = (*own, *cleared, *overrides, *settings(varied))
         try:
             if scenario := load_or_skip(source, changes, protocol or None, trusted, skipped):
                 known = {path: numbers[path][text] for path, text in varied.items() if numbers[path]}

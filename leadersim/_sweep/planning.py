@@ -48,6 +48,7 @@ from protocols.api import SECOND, read_timeout_ns
 from sim.errors import UserError
 from sim.scenario import Scenario
 from sim.scenario.common_settings import expand_path
+from sim.scenario.loading import folder as shipped_folder
 from sim.scenario.loading import read_document
 from sim.syntax.quantities import write_duration
 from sim.syntax.times import write_time_of_day
@@ -60,8 +61,6 @@ PROBE_S = 0.25
 """The CPU seconds for which the first seeds run in this process, to measure the cost of a run."""
 _SUDDEN = ("crash", "pause", "partition", "clock")
 """The categories of faults whose effect depends on the phase of the timers at which they begin."""
-_WITHOUT_CONDITIONS = ("preconditions=[]", "expect={}")
-"""With these overrides `compare` drops the conditions, which were written for the scenario's protocol."""
 
 
 def plan(
@@ -88,12 +87,12 @@ def plan(
     if protocols and "protocol" in values:
         raise UserError("the protocols are given twice; list them once, and do not also vary `protocol`")
     chosen = choices(values.pop("protocol") if values.get("protocol") else protocols)
-    left_out = list(_conditions_left_out(listed, trusted)) if purpose == "compare" else []
-    if left_out:
-        overrides = [*_WITHOUT_CONDITIONS, *overrides]
+    unchecked = [each for each in each_of(listed) if purpose == "compare" and _is_self_test(each, trusted)]
     refused: list[Finding] | None = None if purpose == "sweep" else []
     skipped: list[Finding] | None = [] if may_skip else None
-    grid = configurations(listed, chosen, values, overrides, refused, skipped, trusted, purpose == "tune")
+    grid = configurations(
+        listed, chosen, values, overrides, refused, skipped, trusted, purpose == "tune", unchecked
+    )
     names = list(dict.fromkeys(configuration.scenario.name for configuration in grid))
     if purpose == "tune":
         _check_tunable(names, goal, values)
@@ -106,9 +105,11 @@ def plan(
     seeds = seed_list(seeds)
     if len(seeds) > 1:
         grid = tuple(replace(each, notices=(*each.notices, *_fixed_times(each.scenario))) for each in grid)
-    notices = [*(refused or ()), *left_out, *(skipped or ())]
+    notices = [*(refused or ()), *(skipped or ())]
+    if unchecked:
+        notices.append(Finding("conditions-left-out"))
     if purpose == "compare":
-        notices += _unequal_timeouts(grid)
+        notices += _find_unequal_settings(grid)
     arguments = {
         "scenarios": names,
         "protocols": [str(choice) for choice in chosen],
@@ -132,16 +133,23 @@ def _check_tunable(scenarios: Sequence[str], goal: str, vary: Collection[str]) -
         raise UserError(f"expected one scenario to tune, found {len(scenarios)}")
 
 
-def _unequal_timeouts(grid: Sequence[Configuration]) -> Iterator[Finding]:
-    """Yield a finding if different protocols have different timeouts, which would decide the comparison."""
+def _find_unequal_settings(grid: Sequence[Configuration]) -> Iterator[Finding]:
+    """Yield a finding if different protocols differ in timeout or size, which can decide the comparison."""
     first = grid[0]
     rivals = [
         each for each in grid if (each.scenario.name, each.varied) == (first.scenario.name, first.varied)
     ]
+    if len({each.scenario.protocol.name for each in rivals}) < len(rivals):
+        return  # variants of one protocol differ on purpose
     timeouts_ns = {each.label: read_timeout_ns(each.scenario.protocol.parameters) for each in rivals}
     known = {label: write_duration(timeout_ns) for label, timeout_ns in timeouts_ns.items() if timeout_ns}
-    if len({*known.values()}) > 1 and len({each.scenario.protocol.name for each in rivals}) == len(rivals):
+    if len({*known.values()}) > 1:
         yield Finding("unequal-timeouts", {"timeouts": [f"{label} {text}" for label, text in known.items()]})
+    sizes = {each.label: getattr(each.scenario.protocol.parameters, "nodes", None) for each in rivals}
+    if len({*sizes.values()} - {None}) > 1:
+        yield Finding(
+            "unequal-nodes", {"sizes": [f"{label} {size}" for label, size in sizes.items() if size]}
+        )
 
 
 def _fixed_times(scenario: Scenario) -> Iterator[Finding]:
@@ -158,17 +166,12 @@ def _fixed_times(scenario: Scenario) -> Iterator[Finding]:
         yield Finding("fixed-fault-times", {"window": window})
 
 
-def _conditions_left_out(scenarios: Sequence[Source], trusted: Trusted) -> Iterator[Finding]:
-    """Yield a finding if any scenario has conditions. It need not be valid with its own protocol."""
-    written = [_as_written(scenario, trusted) for scenario in each_of(scenarios)]
-    if keys := [key for key in ("expect", "preconditions") if any(values.get(key) for values in written)]:
-        yield Finding("conditions-left-out", {"keys": keys})
-
-
-def _as_written(scenario: Source, trusted: Trusted) -> Mapping[str, Any]:
-    if isinstance(scenario, str | Path):
-        return read_document(scenario, Trust(Path(scenario).parent, trusted)).values
-    return scenario if isinstance(scenario, Mapping) else scenario.written
+def _is_self_test(scenario: Source, trusted: Trusted) -> bool:
+    """Return whether this is the file of a shipped example with conditions, which test its own settings."""
+    if not isinstance(scenario, Path) or not scenario.resolve().is_relative_to(shipped_folder().resolve()):
+        return False
+    written = read_document(scenario, Trust(scenario.parent, trusted)).values
+    return bool(written.get("expect") or written.get("preconditions"))
 
 
 @dataclass(frozen=True)

@@ -25,7 +25,7 @@ def compare(**flags: Any) -> Exit:
         --protocol 'log={protocol: raft, workload: database-primary}'
 
     A name keeps those settings of the scenario that the protocol has, and a mapping replaces them all.
-    The scenario's `expect:` and `preconditions:` are left out.
+    Each protocol must meet `expect:` and `preconditions:`, except those of a shipped example.
     Each scenario and varied value is ranked by itself, among the protocols that pass and recover in every
     run and never have split brain. The command fails if there is none, or if a protocol violates one of its
     own guarantees.

@@ -1,8 +1,7 @@
-"""What `leadersim compare` says about the parts of a scenario that it cannot apply."""
+"""What `leadersim compare` says about the conditions of a scenario, and about unfair comparisons."""
 
 from __future__ import annotations
 
-import json
 from pathlib import Path
 
 import pytest
@@ -11,21 +10,61 @@ from leadersim import compare, load
 from tests.support.program import leadersim
 
 TOY = "duration: 2s\nprotocol: raft\nfaults: [{at: 1s, crash: leader}]\n"
+WARM = {"warm_up": "auto", "duration": "20s", "protocol": {"name": "raft", "nodes": 3, "timeout": "4s"}}
+CRASH = {"faults": [{"at": "1s", "crash": "leader"}]}
 
 
 @pytest.mark.parametrize(
-    ("conditions", "keys"), [("", []), ("expect: {leader_changes: 9}\n", [{"keys": ["expect"]}])]
+    ("conditions", "status"),
+    [
+        ("expect: {leader_changes: 1}", "pass"),
+        ("expect: {leader_changes: 9}", "fail"),
+        ("preconditions: [leader_changes >= 9]", "inconclusive"),
+    ],
 )
-def test_conditions_that_are_left_out_are_named(conditions: str, keys: list[object], tmp_path: Path) -> None:
-    """On the command line, and in Python for a scenario that is already loaded."""
+def test_only_the_conditions_of_examples_are_left_out(conditions: str, status: str, tmp_path: Path) -> None:
     (tmp_path / "toy.yaml").write_text(TOY + conditions)
-    done = leadersim("compare", "toy.yaml", "--protocol=raft,bully", "--seed=1", "--json", folder=tmp_path)
-    summary = compare(load(tmp_path / "toy.yaml"), ["raft", "bully"], seeds=1).summary
+    result = compare([tmp_path / "toy.yaml", "leader-crash"], ["raft", "bully"], seeds=1, jobs=1)
 
-    assert done.returncode == 0
-    assert ("PASSED" in str(summary)) == (not conditions)
-    for findings in (json.loads(done.stdout)["findings"], summary.as_dict()["findings"]):
-        assert [each["fields"] for each in findings if each["code"] == "conditions-left-out"] == keys
+    assert result.summary.status == status
+    assert [bool(summary.rows("expectations")) for summary in result.summaries] == [True, True, False, False]
+    assert "conditions-left-out" in [notice.code for notice in result.notices]
+
+
+@pytest.mark.parametrize(
+    ("pause", "fenced", "is_ranked"), [("12s", False, False), ("12s", True, True), ("1s", False, True)]
+)
+def test_a_lease_that_only_timing_spared_is_not_ranked(pause: str, fenced: bool, is_ranked: bool) -> None:
+    faults = [{"at": "1s", "pause": "leader", "for": pause}]
+    scenario = WARM | {"faults": faults, "workload": {"name": "job-scheduler", "fenced": fenced}}
+    result = compare(scenario, ["lease", "raft"], seeds=1, jobs=1)
+
+    assert result.configurations["ruled_out_by"].iloc[0] == ("" if is_ranked else "spared-by-timing")
+    if not is_ranked:
+        assert "workload.work" in str(result)
+        assert "late" not in str(result).partition("verdict")[0]  # a mere note must not displace a harm
+
+
+@pytest.mark.parametrize(
+    ("changes", "is_favoured"), [({}, True), (CRASH, False), ({"workload": "external-store"}, False)]
+)
+def test_a_cut_off_holder_is_said_to_count_as_leading(changes: dict[str, object], is_favoured: bool) -> None:
+    scenario = WARM | {"faults": [{"at": "1s", "partition": ["leader", "servers"]}]} | changes
+    assert ("favours" in str(compare(scenario, ["lease", "raft"], seeds=1, jobs=1))) == is_favoured
+
+
+def test_a_broken_rule_is_called_one_and_its_fix_can_be_set() -> None:
+    screen = " ".join(str(compare(WARM | CRASH, ["lease", "kubernetes"], seeds=1, jobs=1)).split())
+    fix = screen.partition(" Set ")[2].partition(". ")[0]
+
+    assert "kubernetes: settings that break the rule" in screen
+    assert load(WARM, [fix], "kubernetes")
+
+
+def test_unequal_numbers_of_nodes_are_named() -> None:
+    scenario = WARM | {"protocol": {"name": "lease", "timeout": "4s"}}
+    (notice,) = compare(scenario, ["lease", "raft"], seeds=1, jobs=1).notices
+    assert "lease 3 and raft 5" in str(notice)
 
 
 def test_an_error_names_the_protocol_unless_all_have_it(tmp_path: Path) -> None:

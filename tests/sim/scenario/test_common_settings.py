@@ -109,7 +109,7 @@ def test_a_comparison_goes_on_after_a_refusal_but_not_after_a_typing_error() -> 
 
 
 def test_a_comparison_says_that_the_timeouts_differ() -> None:
-    (notice,) = leadersim.compare(LEASE, ["lease", "raft"], seeds=1).notices
+    notice = leadersim.compare(LEASE, ["lease", "raft"], seeds=1).notices[0]
     assert "lease 9s and raft 150ms" in str(notice)
 
 
