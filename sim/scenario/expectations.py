@@ -204,7 +204,7 @@ def read_figure(name: str, metrics: Mapping[str, MetricInfo]) -> tuple[str, str]
     candidates = sorted(known for known in metrics if known == prefixed or known.startswith(f"{prefixed}."))
     if 0 < len(candidates) <= 12:
         raise BadKey(f"unknown metric '{name}'; choose from {', '.join(candidates)}")
-    meant = find_meant(prefixed, metrics) if name == prefixed else ""
+    meant = find_meant(prefixed, metrics) if "." in name else ""
     hint = f"did you mean '{meant}'?" if meant else "`leadersim show metrics` lists them"
     raise BadKey(f"unknown metric '{name}'; {hint}")
 
