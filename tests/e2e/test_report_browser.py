@@ -74,7 +74,8 @@ def test_keyboard_is_enough(browser: Any, file: Path) -> None:
 
 def test_a_violation_can_be_opened(browser: Any, tmp_path: Path) -> None:
     """A violation's excerpt belongs to no leadership, and includes the messages of clients."""
-    result = run("leader-crash", trace="full", overrides=["warm_up=0s", "duration=2s", "faults=[]"])
+    busy = ["warm_up=0s", "duration=2s", "faults=[]", "workload.rate=100/s"]
+    result = run("leader-crash", trace="full", overrides=busy)
     result.records.insert(-1, Violated(result.records[-1].at_ns, "linearizability", (), "", ""))
     file = tmp_path / "violation.html"
     file.write_text(report([result]))
