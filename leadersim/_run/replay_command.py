@@ -57,9 +57,8 @@ def shortest(source: Path | str) -> str:
     path = Path(source)
     if not path.is_absolute():
         return str(source).replace(os.sep, "/")
-    if path.is_relative_to(Path.cwd()):
-        return path.relative_to(Path.cwd()).as_posix()
     from sim.scenario.loading import folder  # late, so that the pytest plugin does not load the engine
 
-    shipped = path.is_relative_to(folder())
-    return path.relative_to(folder()).with_suffix("").as_posix() if shipped else str(path)
+    if path.is_relative_to(folder()) and Path.cwd() != folder().parent:  # a checkout has them as files
+        return path.relative_to(folder()).with_suffix("").as_posix()
+    return path.relative_to(Path.cwd()).as_posix() if path.is_relative_to(Path.cwd()) else str(path)
