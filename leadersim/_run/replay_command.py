@@ -57,8 +57,10 @@ def shortest(source: Path | str) -> str:
     path = Path(source)
     if not path.is_absolute():
         return str(source).replace(os.sep, "/")
+    is_installed = path.is_relative_to(Path(__file__).resolve().parents[1])  # perhaps in ./.venv
+    if path.is_relative_to(Path.cwd()) and not is_installed:
+        return path.relative_to(Path.cwd()).as_posix()
     from sim.scenario.loading import folder  # late, so that the pytest plugin does not load the engine
 
-    if path.is_relative_to(folder()) and Path.cwd() != folder().parent:  # a checkout has them as files
-        return path.relative_to(folder()).with_suffix("").as_posix()
-    return path.relative_to(Path.cwd()).as_posix() if path.is_relative_to(Path.cwd()) else str(path)
+    shipped = path.is_relative_to(folder())
+    return path.relative_to(folder()).with_suffix("").as_posix() if shipped else str(path)

@@ -5,10 +5,12 @@ from __future__ import annotations
 import pytest
 
 from leadersim._run.replay_command import shortest
-from sim.scenario.loading import folder
+from tests.support.paths import ROOT
 
 
 def test_an_example_below_the_working_directory_keeps_its_name(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.chdir(folder().parents[1])  # as for a .venv in the user's project
+    installed = ROOT / "leadersim" / "scenarios"  # the layout of the wheel
+    monkeypatch.setattr("sim.scenario.loading.folder", lambda: installed)
+    monkeypatch.chdir(ROOT)
 
-    assert shortest(folder() / "basics/leader-crash.yaml") == "basics/leader-crash"
+    assert shortest(installed / "basics/leader-crash.yaml") == "basics/leader-crash"
