@@ -207,7 +207,7 @@ CASES: dict[str, tuple[int, Mapping[str, str | Path | None]]] = {
     "run s.yaml --seeds 3 --jobs 2 -o out": (0, {}),
     "run p.yaml": (0, {"p.yaml": PATRONI, "p.yml": "scope: a\netcd3: {host: a}\n"}),
     "run --baseline baseline.json -o page.html": (0, {}),
-    "compare s.yaml --protocol raft,etcd-cluster --seeds 2 -o page.md": (0, {}),
+    "compare s.yaml --protocol raft,etcd-cluster --set timeout=150ms --seeds 2 -o page.md": (0, {}),
     "tune s.yaml --vary protocol.nodes=3,5 --seeds 2": (3, {}),
     "year y.yaml --max-incidents 22 --jobs 2 -o out": (0, {"y.yaml": f"{YEARLY}description: /etc/group\n"}),
     "fuzz bully --cases 4 --jobs 2 --corpus c": (3, {"c/a.yaml": ".." / TOKEN, "c/b.yaml": None}),
