@@ -161,12 +161,28 @@ class Comparison(Displayed):
     def _is_untested(self, summary: Summary) -> bool:
         return is_lack_of_evidence(self.disqualification(summary))
 
+    def _is_unfair(self, group: Sequence[Summary]) -> bool:
+        """Return whether the lowest downtime may be due only to how a leader that is cut off is counted.
+
+        The election time is measured alike for all protocols, so it must confirm such a win.
+        """
+        ranked = list(filter(self.is_ranked, group))
+        favoured = list(_find_favoured(ranked))
+        if self.purpose != "compare" or not favoured:
+            return False
+        first = min(ranked, key=lambda summary: self._goal.value(summary) or 0)
+        election = Goal("election_time")
+        rivals_s = [election.value(rival) or 0 for rival in ranked if not rival.setting("acts_alone")]
+        return first in favoured and min(rivals_s) <= (election.value(first) or 0)
+
     def _best_of(self, group: Sequence[Summary]) -> list[Summary]:
         if self.purpose == "compare" and any(map(self._is_untested, group)):
             return []  # the protocol that was not tested may be the best
         goal = self._goal
         ranked = sorted(filter(self.is_ranked, group), key=lambda summary: goal.value(summary) or 0)
         best = [s for s in ranked if not goal.is_worse(s, ranked[0]) and not goal.is_cut_short(s)]
+        if self._is_unfair(group):
+            return []
         # Of two that tie, one with further warnings, such as missed jobs, is the worse.
         return [s for s in best if not any({*warnings_of(other)} < {*warnings_of(s)} for other in best)]
 
@@ -515,6 +531,8 @@ class Comparison(Displayed):
         """Yield why some configurations of a group, or all, have no rank."""
         if untested := [summary for summary in group if self._is_untested(summary)]:
             yield f"The runs leave {self._describe(untested)} untested: {self._reasons(untested)}."
+        elif self._is_unfair(group):
+            yield "The protocol with the lowest downtime does not elect sooner, so there is no winner."
         elif any(map(self.is_ranked, group)) and not self._best_of(group):
             yield f"The lowest {self._goal.label} is only a lower bound. Lengthen the duration."
         if excluded := [s for s in group if not self.is_ranked(s) and s not in untested]:

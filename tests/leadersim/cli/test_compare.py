@@ -53,6 +53,15 @@ def test_a_cut_off_holder_is_said_to_count_as_leading(changes: dict[str, object]
     assert ("favours" in str(compare(scenario, ["lease", "raft"], seeds=1, jobs=1))) == is_favoured
 
 
+@pytest.mark.parametrize(("raft_timeout", "best"), [("1s", []), ("8s", ["lease"])])
+def test_a_cut_off_holder_wins_only_if_it_is_also_replaced_sooner(raft_timeout: str, best: list[str]) -> None:
+    scenario = WARM | {"duration": "30s", "faults": [{"at": "1s", "partition": ["leader", "servers"]}]}
+    protocols = [{"name": "lease", "timeout": "4s"}, {"name": "raft", "timeout": raft_timeout}]
+    table = compare(scenario, protocols, seeds=2, jobs=1).configurations
+
+    assert table.loc[table["best"], "protocol"].tolist() == best
+
+
 def test_a_broken_rule_is_called_one_and_its_fix_can_be_set() -> None:
     screen = " ".join(str(compare(WARM | CRASH, ["lease", "kubernetes"], seeds=1, jobs=1)).split())
     fix = screen.partition(" Set ")[2].partition(". ")[0]
