@@ -86,6 +86,9 @@ def fuzz(
     first limit reached. The same seed and the same files give the same sequence of test cases for any number
     of jobs.
 
+    Without `cases` and `seconds`, the limit is a fixed number of simulated events, so the result is the same
+    on every machine. A short protocol takes about 40 CPU seconds.
+
     A `service` is searched differently. One run is recorded, and is repeated with each fault at each of its
     distinct requests. Random scenarios follow. The search goes on after a counterexample, and
     `FuzzResult.failures` has one for each cause.
@@ -98,7 +101,7 @@ def fuzz(
         cases: The maximum number of test cases.
         seconds: The CPU time of the search, in seconds per job. Finishing the last test case and shrinking
             may exceed it by half, or by about 6 s if that is more. `FuzzResult.skipped` lists what was cut
-            short. If neither limit is given, this one is 60.
+            short.
         seed: Selects the sequence of test cases.
         first: The number of the first test case, like `--from`. It selects the sequence in place of `seed`.
         keep: Names of protocol settings to leave at their defaults.
@@ -129,7 +132,7 @@ def fuzz(
     target, folder = fuzz_target(protocol, keep, ignore), None if corpus is None else Path(corpus)
     paths = tuple(map(Path, [start_with] if isinstance(start_with, str | Path) else start_with))
     campaign = FuzzCampaign(target, first_case(seed) if first is None else first, folder, paths)
-    campaign.run(SearchLimits.of(seconds, cases), jobs, scheduler)
+    campaign.run(SearchLimits(seconds, cases), jobs, scheduler)
     result = campaign.result()
     return result if out is None else result._saved(out)
 

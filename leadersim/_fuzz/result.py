@@ -26,7 +26,7 @@ from analysis.render import (
     Table,
 )
 from analysis.verdict import decide
-from leadersim._fuzz.search import Counterexample, FuzzStats, FuzzTarget
+from leadersim._fuzz.search import CASES_MIN, Counterexample, FuzzStats, FuzzTarget
 from leadersim._fuzz.services.screen import covered, failure_sections, not_failures
 from leadersim._fuzz.services.search import Coverage, Failure
 from leadersim._run.replay_command import quoted
@@ -41,11 +41,6 @@ from sim.untrusted.files import read_file, write_text
 
 DRAWN_MAX = 150
 """The most steps that are drawn. A longer counterexample is only saved."""
-CASES_MIN = 100
-"""The fewest test cases with which a search passes.
-
-A bug that shows in 3 % of the test cases is then found with a probability of 95 %.
-"""
 LINES = 8
 """How many lines about skipped files are printed."""
 

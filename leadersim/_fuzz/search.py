@@ -4,6 +4,9 @@ A worker runs a *family* of test cases at a time: one file, or a few generated s
 Results are taken in the order in which the families were planned. Timing and the number of workers
 therefore cannot change the result; a time limit only truncates the sequence.
 
+By default a search ends after an amount of *work*, which is counted in simulated events. It therefore ends at
+the same test case on every machine. The work of a family must not depend on what its worker ran before.
+
 Coverage does not guide the search. Mutating the test cases that take rare branches, with faults aimed at
 those branches, found no more held-out mutants in the same CPU time.
 """
@@ -38,12 +41,21 @@ from leadersim._steps.replay import Replayer, load_steps
 from leadersim._sweep.pools import Pool
 from protocols import registry
 from sim.attempt import EXCEPTION, Attempt
-from sim.engine.run_limits import OutOfTime, cpu_s, time_limit
+from sim.engine.run_limits import OutOfTime, cpu_s, events, time_limit
 from sim.errors import UserError
 from sim.rng.streams import Seed
 from sim.steps.file import has_steps
 from sim.trace.records import Led, ServiceLed, get_start
 
+WORK = 4_000_000
+"""The default budget of a search, in events of the engine. A short protocol takes about 40 CPU seconds."""
+CASE_WORK, STEP_WORK = 200, 1.5
+"""The work of generating and judging a test case, and that of one of `Execution.events`."""
+CASES_MIN = 100
+"""The fewest test cases with which a search passes.
+
+A bug that shows in 3 % of the test cases is then found with a probability of 95 %.
+"""
 BATCH = 8
 """The smallest number of families in a batch. Batches grow with the search, to occupy more workers."""
 SHIPPED = 0.15
@@ -94,6 +106,7 @@ class FuzzStats:
     Attributes:
         cases: The number of test cases run.
         elections: The number of leaders elected in them.
+        work: Their cost, in the unit of `WORK`. The files of the user cost nothing.
         cpu_s: The CPU time of all workers, in seconds.
         unconfirmed: Whether the time ran out while a missed recovery deadline was being confirmed.
         is_finished: Whether the search has reached its limit.
@@ -102,6 +115,7 @@ class FuzzStats:
 
     cases: int = 0
     elections: int = 0
+    work: int = 0
     cpu_s: float = 0.0
     unconfirmed: bool = False
     is_finished: bool = False
@@ -113,15 +127,14 @@ class FuzzStats:
 
 @dataclass(slots=True)
 class SearchLimits:
-    """When to give up: after `seconds` of CPU time per worker or after `cases`. None means no limit."""
+    """When to give up: after `seconds` of CPU time per worker or after `cases`; with neither, at `WORK`."""
 
     seconds: float | None = None
     cases: int | None = None
 
-    @classmethod
-    def of(cls, seconds: float | None, cases: int | None) -> SearchLimits:
-        """Return the limits that a user has asked for, or a minute if they gave none."""
-        return cls(60.0 if seconds is None and cases is None else seconds, cases)
+    def is_work_done(self, stats: FuzzStats) -> bool:
+        """Return whether the default budget applies and is used up."""
+        return self.seconds is None and self.cases is None and stats.work >= WORK
 
     @property
     def budget_s(self) -> float:
@@ -171,6 +184,7 @@ class CaseOutcome:
         skip_reason: Why it, or a part of it, was not judged. This is reported for the user's files.
         is_incomplete: Whether the part that was not judged could have shown a bug.
         is_cut_short: Whether the time ran out. A `finding` is then unconfirmed.
+        work: The cost of generating and running it, in the unit of `WORK`.
     """
 
     trial: Trial
@@ -179,6 +193,7 @@ class CaseOutcome:
     skip_reason: str = ""
     is_incomplete: bool = False
     is_cut_short: bool = False
+    work: int = 0
 
 
 class _Worker:
@@ -207,8 +222,12 @@ def run_family(family: Family) -> tuple[list[CaseOutcome], float, float]:
         time_limit(end_s + family.limits.overtime_s - started_s),
         suppress(OutOfTime),  # while a test case is being generated
     ):
+        if family.given is None:
+            worker.scenarios.reset_caches()
+        counted = events()
         for outcome in islice(_outcomes(family, worker), family.cases):
-            outcomes.append(outcome)
+            outcomes.append(replace(outcome, work=outcome.work + CASE_WORK + events() - counted))
+            counted = events()
             if outcome.finding is not None or cpu_s() >= end_s:
                 break
     return outcomes, cpu_s() - started_s, end_s - cpu_s()
@@ -234,9 +253,10 @@ def _outcomes(family: Family, worker: _Worker) -> Iterator[CaseOutcome]:
 
 def _explore(target: FuzzTarget, cases: StepCases, number: int) -> CaseOutcome:
     ran = explore(cases.setup(number), number)
+    work = round(STEP_WORK * ran.execution.events)
     if ran.finding is None or ran.finding.property in target.ignore:
-        return CaseOutcome(Trial({"steps": []}), elections=ran.elections)
-    return CaseOutcome(Trial(cases.written(ran.execution), 0), ran.finding, ran.elections)
+        return CaseOutcome(Trial({"steps": []}), elections=ran.elections, work=work)
+    return CaseOutcome(Trial(cases.written(ran.execution), 0), ran.finding, ran.elections, work=work)
 
 
 def _replay(target: FuzzTarget, trial: Trial) -> CaseOutcome:
@@ -317,7 +337,9 @@ class FuzzSearch:
                     for outcome in outcomes[: last - stats.cases]:
                         if found := self._take(outcome):
                             return found
-                    if stats.cases >= last or self.left_s <= 0:
+                    # However costly its test cases are, a correct protocol must be able to pass.
+                    is_done = limits.is_work_done(stats) and stats.cases >= CASES_MIN
+                    if is_done or stats.cases >= last or self.left_s <= 0:
                         self.corpus.skip_rest(self._finished)
                         stats.missed = [p for p in self.corpus.required() if p not in self._finished]
                         stats.is_finished = True
@@ -358,6 +380,7 @@ class FuzzSearch:
         if trial.source and not outcome.is_incomplete:
             self._finished.add(trial.source)
         stats.cases += 1
+        stats.work += 0 if trial.source else outcome.work
         stats.elections += outcome.elections
         if outcome.finding is not None:
             return Counterexample(**vars(trial), number=self.first + stats.cases - 1, finding=outcome.finding)

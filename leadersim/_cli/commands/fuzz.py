@@ -41,7 +41,7 @@ if TYPE_CHECKING:
 )  # fmt: skip
 @click.option(
     "--for", "budget_ns", metavar="TIME", type=read_duration,
-    help="CPU time to search for, per process (default: 60s, or no limit with --cases).",
+    help="CPU time to search for, per process (default: a fixed amount of work, about a minute in all).",
 )  # fmt: skip
 @click.option("--cases", type=click.IntRange(min=1), metavar="N", help="Run at most N test cases.")
 @click.option("--seed", type=read_seed, metavar="N", default="0", help="Select the sequence of test cases.")
@@ -119,9 +119,7 @@ def fuzz(
     stopped, codes = "", []
     try:
         with line:
-            campaign.run(
-                SearchLimits.of(None if budget_ns is None else budget_ns / 1e9, cases), jobs, scheduler
-            )
+            campaign.run(SearchLimits(None if budget_ns is None else budget_ns / 1e9, cases), jobs, scheduler)
     except KeyboardInterrupt as interruption:
         may_hang_elsewhere = ":" in protocol and jobs != 1 and not campaign.counterexample
         stopped, codes = _interrupted(interruption, may_hang_elsewhere), [Exit.INTERRUPTED]

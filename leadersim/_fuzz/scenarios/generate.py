@@ -128,6 +128,11 @@ class CaseGenerator:
         self._log = keeps_log(self.spec)
         self._group = lru_cache(maxsize=1)(self._draw_group)
 
+    def reset_caches(self) -> None:
+        """Fill or empty each cache of a probe run, so that later cases cost the same in every process."""
+        self._group.cache_clear()
+        _ = self._has_workload
+
     def case(self, number: int) -> dict[str, Any]:
         """Return test case `number` as a scenario mapping. The number is also its seed."""
         rng = Seed(number).stream(self.stream_name)

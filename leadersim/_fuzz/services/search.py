@@ -20,7 +20,7 @@ from analysis.verdict import Verdict, judge
 from leadersim._cases.editing import Case, without_faults
 from leadersim._cases.oracle import only_guarantees
 from leadersim._fuzz.corpus import Corpus
-from leadersim._fuzz.search import FuzzStats, FuzzTarget, SearchLimits
+from leadersim._fuzz.search import CASE_WORK, CASES_MIN, FuzzStats, FuzzTarget, SearchLimits
 from leadersim._fuzz.services.cases import ServiceCases, whole_seconds
 from leadersim._hosted.requests import RecordedRequest, record_requests
 from leadersim._run.loading import from_dict
@@ -28,7 +28,7 @@ from leadersim._sweep.pools import Pool
 from protocols import registry
 from protocols.api import SECOND
 from sim.attempt import not_deterministic
-from sim.engine.run_limits import OutOfTime, cpu_s, time_limit
+from sim.engine.run_limits import OutOfTime, cpu_s, events, time_limit
 from sim.errors import UserError
 from sim.faults.triggers import begins_like
 from sim.run import simulate
@@ -70,6 +70,7 @@ class CaseRun:
     requests: list[RecordedRequest] = field(default_factory=list)
     problem: str = ""
     cpu_s: float = 0.0
+    work: int = 0
 
     def of(self, kind: type) -> list[Any]:
         """Return the records of one class."""
@@ -112,18 +113,18 @@ def request_of(fault: dict[str, Any]) -> str:
 
 def run_case(case: Case, with_requests: bool = False) -> CaseRun:
     """Run a test case, and judge it as `leadersim run` does."""
-    scenario, started_s = from_dict(case), cpu_s()
+    scenario, started_s, counted = from_dict(case), cpu_s(), events()
     if with_requests:
         run, requests = record_requests(scenario, case["seed"])
     else:
         run, requests = simulate(scenario, case["seed"], digest=False), []
     verdict = judge(Metrics(run), scenario.preconditions, scenario.expect)
-    return CaseRun(case, verdict, run.records, requests, cpu_s=cpu_s() - started_s)
+    return CaseRun(case, verdict, run.records, requests, cpu_s=cpu_s() - started_s, work=events() - counted)
 
 
 def try_case(job: tuple[Case, bool, float]) -> CaseRun:
     """Run a test case within some CPU seconds, in a worker. What cannot be simulated ends only this case."""
-    (case, with_requests, limit_s), started_s = job, cpu_s()
+    (case, with_requests, limit_s), started_s, counted = job, cpu_s(), events()
     try:
         with time_limit(limit_s):
             return run_case(case, with_requests)
@@ -131,7 +132,7 @@ def try_case(job: tuple[Case, bool, float]) -> CaseRun:
         problem = "The time ran out before it ended."
     except UserError as error:
         problem = str(error)
-    return CaseRun(case, problem=problem, cpu_s=cpu_s() - started_s)
+    return CaseRun(case, problem=problem, cpu_s=cpu_s() - started_s, work=events() - counted)
 
 
 @dataclass(slots=True)
@@ -259,7 +260,10 @@ class ServiceSearch:
     @property
     def _is_over(self) -> bool:
         is_late = self.stats.cpu_s >= self.limits.budget_s * self.pool.workers
-        return is_late or self.stats.cases == self.limits.cases
+        # The default budget is extended until the search has a verdict.
+        is_thorough = self._is_random and (self.coverage.planned > 0 or self.stats.cases >= CASES_MIN)
+        is_done = self.limits.is_work_done(self.stats) and (is_thorough or bool(self.failures))
+        return is_late or is_done or self.stats.cases == self.limits.cases
 
     def _judged(
         self, cases: Iterable[Case], source: Path | None = None, with_requests: bool = False
@@ -276,6 +280,7 @@ class ServiceSearch:
         number, stats, verdict = self.first + self.stats.cases, self.stats, ran.verdict
         stats.cpu_s += ran.cpu_s
         stats.cases += 1
+        stats.work += 0 if source else CASE_WORK + ran.work
         stats.elections += len(ran.of(Led))
         if verdict is None or not (verdict.ok or ran.causes()):
             problem = ran.problem if verdict is None else verdict.findings[0].text
@@ -309,8 +314,8 @@ class ServiceSearch:
 def _longest_takeover_ns(ran: CaseRun) -> int:
     """Return the longest wait for a leader after the start or after one was killed, in whole seconds."""
     start, *later = ran.records
-    events = [start, *(r for r in later if type(r) is Led or (type(r) is Crashed and r.cause == "crash"))]
-    waits_ns = (after.at_ns - before.at_ns for before, after in pairwise(events) if type(before) is not Led)
+    changes = [start, *(r for r in later if type(r) is Led or (type(r) is Crashed and r.cause == "crash"))]
+    waits_ns = (after.at_ns - before.at_ns for before, after in pairwise(changes) if type(before) is not Led)
     return whole_seconds(max(waits_ns, default=0))
 
 

@@ -91,3 +91,11 @@ def test_a_counterexample_is_announced_and_saved_without_time_to_shrink_it(
     assert _loop("IN_CONSTRUCTOR") in said.err
     assert "[counterexample-not-shrunk]" in said.out
     assert "(not shrunk)" in out.read_text()
+
+
+def test_the_default_search_ends_when_its_work_is_done(monkeypatch: pytest.MonkeyPatch) -> None:
+    two_families = leadersim.fuzz("lock-server", cases=2 * search.GROUP_SIZE).stats
+    monkeypatch.setattr(search, "WORK", two_families.work)
+    monkeypatch.setattr(search, "CASES_MIN", 1)
+
+    assert leadersim.fuzz("lock-server").stats.cases == two_families.cases

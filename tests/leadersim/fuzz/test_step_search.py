@@ -56,12 +56,15 @@ def test_a_list_of_steps_that_shrinking_leaves_long_is_reported(monkeypatch: pyt
 
 
 @pytest.mark.slow
-def test_the_number_of_workers_does_not_change_the_result() -> None:
-    """The search has two batches, with both kinds of test case."""
+def test_the_number_of_workers_does_not_change_the_result(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The search has two batches, with both kinds of test case. Its families share groups of settings."""
     cases = (search.BATCH + 1) * GROUP_SIZE
-    one, two = (leadersim.fuzz("bully", cases=cases, seed=2, jobs=jobs).stats for jobs in (1, 2))
+    monkeypatch.setattr(search, "WORK", 1)
+    monkeypatch.setattr(search, "CASES_MIN", cases)
+    one, two = (leadersim.fuzz("bully", first=7, jobs=jobs).stats for jobs in (1, 2))
 
-    assert one.cases == two.cases == cases
+    assert one.cases == two.cases >= cases
+    assert one.work == two.work
     assert one.elections == two.elections > 0
 
 
