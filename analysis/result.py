@@ -24,7 +24,7 @@ from analysis.summary.events import events_table
 from analysis.summary.rows import rows_of
 from analysis.summary.runs import TABLES
 from analysis.summary.summary import SUMMARY_METRICS, Summary
-from analysis.verdict import Verdict, judge
+from analysis.verdict import Judged, Verdict, judge
 from sim.errors import TraceError
 from sim.trace.client_stats import Costs, OperationTally
 from sim.trace.expectation import Condition
@@ -55,7 +55,7 @@ _ALWAYS_RECORDED = frozenset(get_args(TraceEvent))
 
 
 @dataclass(eq=False, repr=False)
-class Result(Run, Displayed):
+class Result(Run, Judged, Displayed):
     """The result of one run, as returned by `leadersim.run` and `leadersim.read`.
 
     Start with `summary`, `metrics` and `leader_changes`. These and all tables are computed on first access.
@@ -123,9 +123,10 @@ class Result(Run, Displayed):
         """Whether the run passed, failed or was inconclusive, and why."""
         return judge(self.metrics, self.preconditions, self.expect)
 
-    def __bool__(self) -> bool:
-        """Return `verdict.ok`, so that an `assert` cannot pass by mistake."""
-        return self.verdict.ok
+    @property
+    def status(self) -> str:
+        """The verdict: "pass", "unsafe_as_expected", "fail" or "inconclusive"."""
+        return self.verdict.status
 
     @cached_property
     def summary(self) -> Summary:

@@ -23,7 +23,7 @@ from analysis.summary.rows import rows_of
 from analysis.summary.runs import TABLES as SUMMARY_TABLES
 from analysis.summary.summary import Candidate, Summary
 from analysis.summary.varied import NOT_VARIED, NUMBER_MAX, SETTINGS, SUFFIXES, Number, cells
-from analysis.verdict import judge
+from analysis.verdict import Judged, judge
 from sim.errors import TraceError, UserError
 from sim.interface import Argument
 from sim.trace.expectation import PERCENTILES, Condition, split_percentile
@@ -38,7 +38,7 @@ STORED = (*SUMMARY_TABLES, "split_brain", "leaderships", "runs")
 
 
 @dataclass(frozen=True, eq=False, repr=False)
-class Sweep(Displayed):
+class Sweep(Judged, Displayed):
     """The result of `leadersim.sweep`, `compare`, `tune` or `read`. Every table and plot function accepts it.
 
     In a notebook it is displayed as its `summary`.
@@ -81,9 +81,10 @@ class Sweep(Displayed):
             return self.summaries[0]._with_notices(notices) if notices else self.summaries[0]
         return Comparison(self.summaries, purpose, self.goal, notices, self.scenarios)
 
-    def __bool__(self) -> bool:
-        """Return `summary.ok`, so that an `assert` cannot pass by mistake."""
-        return self.summary.ok
+    @property
+    def status(self) -> str:
+        """The verdict of the `summary`."""
+        return self.summary.status
 
     @property
     def _missing_runs(self) -> Finding:

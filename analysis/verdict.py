@@ -6,9 +6,10 @@ never the default: `decide` is that rule, for every command.
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
-from typing import Literal, cast
+from typing import Literal, Protocol, cast
 
 from analysis.findings import findings_of
 from analysis.measures.expectations import ConditionOutcome, outcome_in
@@ -84,8 +85,34 @@ def decide(parts: Iterable[str | bool | None]) -> str:
     return min(verdicts, key=rank_of, default="inconclusive")
 
 
+class _HasStatus(Protocol):
+    @property
+    def status(self) -> str: ...
+
+
+class Judged:
+    """A base class for results that have a `status`. Each is true exactly if it passed."""
+
+    __slots__ = ()
+
+    def __bool__(self: _HasStatus) -> bool:
+        """Return whether the result passed, so that an `assert` cannot pass by mistake."""
+        return self.status in ACCEPTED
+
+    @property
+    def ok(self) -> bool:
+        """Whether `status` is "pass" or "unsafe_as_expected". The result is true exactly then."""
+        return bool(self)
+
+    def __repr__(self: _HasStatus) -> str:
+        # pytest would squeeze the whole screen into one line, and cut out its middle. The plugin shows it.
+        if sys._getframe(1).f_globals.get("__name__", "").startswith("_pytest."):
+            return f"<{type(self).__name__}: {self.status}>"
+        return str(self)
+
+
 @dataclass(frozen=True, slots=True)
-class Verdict:
+class Verdict(Judged):
     """Whether a run passed, and why. `Result.verdict` returns it.
 
     A run passes only if nothing unsafe happened. Unsafe are:
@@ -130,15 +157,6 @@ class Verdict:
     unexpected: tuple[str, ...]
     reasons: tuple[str, ...]
     findings: tuple[Finding, ...]
-
-    @property
-    def ok(self) -> bool:
-        """Whether the run went as its scenario expects: it passed, or was unsafe as expected."""
-        return self.status in ACCEPTED
-
-    def __bool__(self) -> bool:
-        """Return `ok`, so that an `assert` cannot pass by mistake."""
-        return self.ok
 
 
 def judge(

@@ -76,7 +76,7 @@ if TYPE_CHECKING:
     from leadersim._run.loading import from_dict as from_dict
     from leadersim._run.loading import load as load
     from leadersim._run.loading import loads as loads
-    from leadersim._run.single import Divergence as Divergence
+    from leadersim._run.single import Determinism as Determinism
     from leadersim._run.single import run as run
     from leadersim._run.single import verify_determinism as verify_determinism
     from leadersim._steps.replay import Replay as Replay
@@ -95,7 +95,7 @@ if TYPE_CHECKING:
 
 # Modules are named as in a wheel, which has `sim` and `analysis` inside this package (hatch_build.py).
 _EXPORTS = {
-    "leadersim._run.single": ("run", "verify_determinism", "Divergence"),
+    "leadersim._run.single": ("run", "verify_determinism", "Determinism"),
     "leadersim._sweep": ("sweep", "compare", "tune"),
     "leadersim._analysis.sweep": ("Sweep",),
     "leadersim._analysis.summary.summary": ("Summary",),

@@ -78,7 +78,8 @@ def _bind(signature: inspect.Signature, args: Any, kwargs: Mapping[str, Any]) ->
         raise UserError(f"{error}{hint}") from None
     for name, value in bound.arguments.items():
         is_optional = value is None and "| None" in str(known[name].annotation)
-        if name in CHECKS and value is not known[name].default and not is_optional:
+        is_spec = isinstance(value, ProtocolSpec) and "| ProtocolSpec" in str(known[name].annotation)
+        if name in CHECKS and value is not known[name].default and not (is_optional or is_spec):
             try:
                 bound.arguments[name] = CHECKS[name](value)
             except UserError as error:

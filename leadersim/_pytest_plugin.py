@@ -11,8 +11,6 @@ imports the engine only when there is a scenario or a test requests `simulate`.
 from __future__ import annotations
 
 import re
-import shutil
-import sys
 from collections import defaultdict
 from collections.abc import Callable, Iterator
 from difflib import get_close_matches
@@ -25,6 +23,8 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 import leadersim
+from leadersim import _pytest_results
+from leadersim._pytest_results import render_report
 from leadersim._run import replay_command
 
 if TYPE_CHECKING:
@@ -82,6 +82,7 @@ def pytest_configure(config: pytest.Config) -> None:
     seeds, listed = _requested_seeds(config), _listed_files(config)
     if hasattr(pytest, "version_tuple"):  # since pytest 7; an older one would refuse the collector's hooks
         config.pluginmanager.register(_Collector(listed), "leadersim-scenarios")
+        config.pluginmanager.register(_pytest_results, "leadersim-results")
     elif seeds or listed:
         raise pytest.UsageError("leadersim: scenario files need pytest 7 or newer")
 
@@ -291,7 +292,7 @@ class FileItem(pytest.Item):
         answer = result._answer()
         _record_findings(self, answer, bool(result))
         if not result:
-            pytest.fail(_rendered(answer), pytrace=False)
+            pytest.fail(render_report(answer), pytrace=False)
 
     def repr_failure(self, excinfo: pytest.ExceptionInfo[BaseException], style: Any = None) -> Any:
         """Return the report or the mistake, or the traceback of an unexpected exception."""
@@ -320,24 +321,14 @@ class _Reporter:
             label, finding = LABELS[result.verdict.status], result.summary.deciding
             return defuse_ci_commands(escape(f"{label} with seed {result.seed}: {finding}"))
         self._has_reported = True
-        return _rendered(result._answer())
+        return render_report(result._answer())
 
 
 def _record_findings(item: pytest.Item, answer: Answer, passes: bool) -> None:
     """Keep the findings for JUnit and, since a test that passes has no report, for `pytest -rP`."""
     item.user_properties.append(("findings", " ".join(finding.code for finding in answer.findings)))
     if passes:
-        item.add_report_section("call", "leadersim", _rendered(answer))
-
-
-def _rendered(answer: Answer) -> str:
-    from analysis.render.terminal import Look, render
-
-    # pytest escapes a whole report, line ends too, if its output cannot encode one character of it.
-    # `sys.stdout` is pytest's capture here, which takes everything.
-    unicode = (getattr(sys.__stdout__, "encoding", None) or "").lower().startswith("utf")
-    look = Look(width=shutil.get_terminal_size().columns, unicode=unicode, watched=True)
-    return render(answer, look).rstrip("\n")
+        item.add_report_section("call", "leadersim", render_report(answer))
 
 
 # The fixture ----------------------------------------------------------------------------------------

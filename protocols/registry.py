@@ -193,8 +193,19 @@ def names() -> list[str]:
 
 def find_target(name: str) -> str:
     """Return a `module:Attribute` from which another process can import a protocol, or "" if it has none."""
-    spec = get(name)
-    for module in sorted(sys.modules.keys() - {"__main__", "__mp_main__", "builtins"}):
+    return find_definition(get(name))
+
+
+def is_local(name: str) -> bool:
+    """Return whether only this process knows a protocol by this name."""
+    return name in _registered or name.startswith("__main__:")
+
+
+def find_definition(spec: ProtocolSpec) -> str:
+    """Return the `module:Attribute` that defines a spec, or "" if no module that can be imported has it."""
+    # A module follows those that it imports in `sys.modules`, except that pytest may enter a test early.
+    modules = [name for name in [*sys.modules] if name not in ("__main__", "__mp_main__", "builtins")]
+    for module in sorted(modules, key=lambda name: "test" in name.rpartition(".")[2]):
         for attribute, value in [*getattr(sys.modules[module], "__dict__", {}).items()]:
             if value is spec:
                 return f"{module}:{attribute}"

@@ -37,7 +37,7 @@ from analysis.summary.findings import has_unfenced_pause, is_lack_of_evidence
 from analysis.summary.goal import Goal
 from analysis.summary.layout import comparison_table
 from analysis.summary.summary import SUMMARY_METRICS, Summary, estimate_as_dict
-from analysis.verdict import ACCEPTED, decide
+from analysis.verdict import Judged, decide
 from sim.interface import Argument
 from sim.trace.expectation import PERCENTILES
 from sim.trace.wording import join_words
@@ -50,7 +50,7 @@ _BUGS = ("simulation-failed", "uncaught-exception", "invariant-violated")
 _SPARED = Finding("spared-by-timing")
 
 
-class Comparison(Displayed):
+class Comparison(Judged, Displayed):
     """The summaries of several configurations that ran with the same seeds. `print` shows it as a table.
 
     Every configuration is shown. One with a `Summary.disqualification`, such as a run that was unsafe or did
@@ -244,15 +244,6 @@ class Comparison(Displayed):
         if unranked or (self.purpose == "tune" and (self._is_too_few or self._tuning.untested)):
             return "inconclusive"
         return "pass"
-
-    @property
-    def ok(self) -> bool:
-        """Whether `status` is "pass" or "unsafe_as_expected", with which the command exits with 0."""
-        return self.status in ACCEPTED
-
-    def __bool__(self) -> bool:
-        """Return `ok`, so that an `assert` cannot pass by mistake."""
-        return self.ok
 
     @property
     def _broken(self) -> list[Summary]:

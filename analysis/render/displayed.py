@@ -28,8 +28,5 @@ class Displayed:
     def __str__(self) -> str:
         return terminal.render(self._answer_with_calls()).rstrip("\n")
 
-    def __repr__(self) -> str:
-        return str(self)
-
     def _repr_html_(self) -> str:
         return html.card(self._answer_with_calls())

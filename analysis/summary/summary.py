@@ -51,7 +51,7 @@ from analysis.summary.layout import figures
 from analysis.summary.rows import findings_in
 from analysis.summary.runs import Runs
 from analysis.summary.varied import Number
-from analysis.verdict import ACCEPTED, decide
+from analysis.verdict import ACCEPTED, Judged, decide
 from sim.interface import is_command_line
 from sim.trace.expectation import Condition
 from sim.trace.wording import join_words
@@ -87,7 +87,7 @@ class Candidate:
     faults: tuple[str, ...] = ()
 
 
-class Summary(Runs, Displayed):
+class Summary(Runs, Judged, Displayed):
     """What happened in one run, or in the runs of one configuration. `print` shows it as the command does.
 
     The terminal, JSON, notebooks, reports and pytest all render this value. A duration that the end of a run
@@ -216,15 +216,6 @@ class Summary(Runs, Displayed):
         """
         overall = (finding.verdict for finding in (*self._notices, *self._overall))
         return decide([*self.verdicts, *overall])
-
-    @property
-    def ok(self) -> bool:
-        """Whether all runs went as the scenario expects: `status` is "pass" or "unsafe_as_expected"."""
-        return self.status in ACCEPTED
-
-    def __bool__(self) -> bool:
-        """Return `ok`, so that an `assert` cannot pass by mistake."""
-        return self.ok
 
     @property
     def deciding(self) -> Finding | None:

@@ -19,7 +19,7 @@ from sphinx.application import Sphinx
 from sphinx.ext.napoleon import Config, GoogleDocstring
 
 import leadersim
-from analysis.render.displayed import Displayed
+from analysis.verdict import Judged
 from leadersim._cli import COMMANDS, cli
 from leadersim._cli.commands.show import TOPICS
 from leadersim._run.loading import json_schema
@@ -337,7 +337,7 @@ def _documented(name: str, value: Any) -> str:
         return _directive(f"autoclass:: {name}") + f"\nSee [the keys of `{action}`](scenarios.md#{action}).\n"
     if isinstance(value, type) and value.__module__ != "builtins":
         inherited = ""
-        if value is leadersim.Scenario or issubclass(value, Displayed):
+        if value is leadersim.Scenario or issubclass(value, Judged):
             inherited = "\n   :inherited-members: Model, BaseModel"
         return _directive(f"autoclass:: {name}\n   :members:{inherited}\n   :exclude-members: {PYDANTIC}")
     # The module's docstring explains its constants and type aliases.

@@ -24,7 +24,7 @@ from analysis.render import (
     markdown,
     terminal,
 )
-from analysis.verdict import decide
+from analysis.verdict import Judged, decide
 from leadersim._arguments import Overrides, checked
 from leadersim._check import formats, replays, screen
 from leadersim._check.assessment import Assessment, Detail, assess, lint, report_removed
@@ -50,7 +50,7 @@ UNREADABLE = ("unreadable-file", "value-unresolved")
 
 
 @dataclass(frozen=True, repr=False)
-class Check:
+class Check(Judged):
     """The findings and figures of the elections in some files. `print` shows them as the command does."""
 
     _files: ParsedFiles
@@ -113,15 +113,6 @@ class Check:
         # Without findings, the search for mistakes has passed.
         of_findings = [finding.verdict for finding in self.findings] or ["pass"]
         return decide([*of_findings, *self._verdicts])
-
-    @property
-    def ok(self) -> bool:
-        """Whether the status is "pass", with which the command exits with 0."""
-        return self.status == "pass"
-
-    def __bool__(self) -> bool:
-        """Return `ok`, so that an `assert` cannot pass by mistake."""
-        return self.ok
 
     @property
     def figures(self) -> pd.DataFrame:
@@ -240,7 +231,7 @@ class Check:
         text = "\n".join(terminal.render(answer, look) for answer in answers)
         return f"\n{text}" if self._shown else text
 
-    def __repr__(self) -> str:
+    def __str__(self) -> str:
         return formats.lines(self._shown) + self._after_findings().rstrip("\n")
 
     def _repr_html_(self) -> str:

@@ -11,6 +11,7 @@ from analysis.render import Answer, Displayed, Finding, html, markdown
 from analysis.result import Result
 from analysis.summary.summary import Summary
 from analysis.sweep import gather
+from analysis.verdict import Judged
 from leadersim._arguments import Overrides, Source, checked
 from leadersim._cases.editing import Case
 from leadersim._explain import screen
@@ -146,7 +147,7 @@ def _check_determinism(case: Case, signature: FailureSignature | None) -> None:
 
 
 @dataclass(frozen=True, repr=False, eq=False)
-class Explanation(Displayed):
+class Explanation(Judged, Displayed):
     """The result of `leadersim.explain`. `print` shows it as the command does.
 
     Attributes:
@@ -165,6 +166,11 @@ class Explanation(Displayed):
     def summary(self) -> Summary:
         """The summary of the run that is explained."""
         return self.incident.summary
+
+    @property
+    def status(self) -> str:
+        """The verdict of the run that is explained."""
+        return self.incident.status
 
     @property
     def finding(self) -> Finding | None:

@@ -1,39 +1,49 @@
 """The files that a search starts from: past counterexamples, the user's files and shipped scenarios.
 
 The corpus is a folder in which counterexamples are kept between searches. Its files are untrusted input.
+
+If a caller in Python names no corpus, a folder below `.leadersim` is used, after the example database of
+Hypothesis. It is only a cache: a file in it can fail a search, but is ignored once it is out of date.
 """
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Container, Iterable, Iterator, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 from hashlib import blake2b
 from pathlib import Path
 from typing import Any
 
+from analysis.measures.metrics import METRICS
 from leadersim._cases.editing import Case
 from leadersim._cases.oracle import DEADLINE_FACTOR, STEPS, Trial
+from leadersim._fuzz.random_parameters import timeouts_of
 from leadersim._fuzz.scenarios.generate import case_name
-from leadersim._run.loading import from_dict
+from leadersim._run.current_test import current_test
 from leadersim._run.replay_command import quoted
 from leadersim._steps.replay import load_steps, replay
+from leadersim._sweep.user_code import leaves
 from protocols import registry
 from sim.errors import ScenarioError, UserError
 from sim.interface import Argument
 from sim.rng.streams import Stream
 from sim.scenario import Scenario
 from sim.scenario.components import ProtocolBlock
-from sim.scenario.loading import find, library, read_document
+from sim.scenario.loading import build, find, library, read_document
 from sim.steps.file import has_steps
-from sim.syntax.trust import Trust
-from sim.syntax.yaml_document import to_yaml
+from sim.syntax.trust import Trust, Trusted, find_modules
+from sim.syntax.yaml_document import of_mapping, to_yaml
 from sim.untrusted.file_kinds import FileKind, kind_of
 from sim.untrusted.files import entries, write_text
 from sim.workloads.registry import keeps_log
 
 COUNTEREXAMPLE = "counterexample"
 """The prefix of the files that the fuzzer writes."""
+CACHE_VARIABLE = "LEADERSIM_COUNTEREXAMPLES"
+"""The environment variable that names a folder in place of `.leadersim`. If it is empty, none is used."""
 _NOT_FOR_TEST_CASES = ("expect", "preconditions", "must_tolerate", "stop_when", "stop_after_faults")
 
 
@@ -51,6 +61,10 @@ class Corpus:
         folder: The folder of the corpus, or None.
         scenarios: Further files.
         skipped: One line for each file that could not be used, with the reason.
+        trusted: What the `scenarios` may import and read.
+        is_cache: Whether the folder is that of `choose_cache`.
+        used: The code, as `module:Attribute`, and the data files of the `scenarios`, besides the protocol.
+            Files in the folder may use only these, which the counterexamples of the `scenarios` need.
     """
 
     protocol: str
@@ -58,6 +72,9 @@ class Corpus:
     folder: Path | None = None
     scenarios: tuple[Path, ...] = ()
     skipped: list[str] = field(default_factory=list)
+    trusted: Trusted = False
+    is_cache: bool = False
+    used: set[str] = field(default_factory=set)
     _skipped_files: set[Path | str] = field(default_factory=set)
     _unsuitable: set[Path] = field(default_factory=set)
 
@@ -75,6 +92,11 @@ class Corpus:
                 except UserError as error:
                     raise UserError(_reason(files[0], error)) from None
 
+        for file in self.scenarios if self.trusted else ():
+            with suppress(UserError):  # `own` reports it
+                words = {str(leaf) for leaf in leaves(self._read(file, is_users=False))} - {self.protocol}
+                self.used |= {word for word in words if find_modules([word]) or Path(word).is_absolute()}
+
     def counterexamples(self) -> list[Path]:
         """Return the files of past counterexamples."""
         return self._stored(f"{COUNTEREXAMPLE}-*.yaml")
@@ -82,10 +104,20 @@ class Corpus:
     def required(self) -> list[Path]:
         """Return the files without which the search is incomplete: those of the user, and counterexamples."""
         suitable = (path for path in self.scenarios if path not in self._unsuitable)
-        return list(dict.fromkeys([*self.counterexamples(), *suitable]))
+        kept = [] if self.is_cache else self.counterexamples()
+        return list(dict.fromkeys([*kept, *suitable]))
+
+    def is_cached(self, path: Path | str | None) -> bool:
+        """Return whether a file is in the cache, so that the user has not asked for it."""
+        return self.is_cache and path in self.counterexamples()
 
     def _stored(self, pattern: str) -> list[Path]:
-        return entries(self.folder, pattern) if self.folder else []
+        try:
+            return entries(self.folder, pattern) if self.folder else []
+        except UserError:
+            if self.is_cache:
+                return []
+            raise
 
     def _paths(self) -> list[Path]:
         return list(dict.fromkeys([*self.counterexamples(), *self.scenarios, *self._stored("*.y*ml")]))
@@ -94,9 +126,7 @@ class Corpus:
         """Note the files that were neither `run` nor skipped when the search reached its limit."""
         if left := [path for path in self._paths() if path not in run and path not in self._skipped_files]:
             files = str(left[0]) if len(left) == 1 else f"{left[0]} and {len(left) - 1:,} more"
-            self.skip(
-                files, f"the search reached its limit first; raise {Argument.CASES} or {Argument.SECONDS}"
-            )
+            self.skip(files, f"the search reached its limit first; raise {Argument.SECONDS}")
 
     def own(self) -> Iterator[Trial]:
         """Yield past counterexamples, then the user's scenarios, then the rest of the folder."""
@@ -112,7 +142,8 @@ class Corpus:
 
     def skip(self, path: Path | str, error: UserError | str) -> None:
         """Note that a file cannot be used."""
-        self.skipped.append(_reason(path, error))
+        if not self.is_cached(path):
+            self.skipped.append(_reason(path, error))
         self._skipped_files.add(path)
 
     def shipped(self, rng: Stream) -> Iterator[Trial]:
@@ -138,7 +169,7 @@ class Corpus:
     def _read(self, path: Path, is_users: bool = True) -> dict[str, Any]:
         """Return a file as a test case of the protocol. Raise UserError if it is invalid or unsuitable."""
         kind = FileKind.STEPS if kind_of(path) is FileKind.STEPS else FileKind.SCENARIO
-        document = read_document(path, Trust(path.parent, False), kind)
+        document = read_document(path, Trust(path.parent, path in self.scenarios and self.trusted), kind)
         if document.problems:
             raise ScenarioError(document.problems)
         block = document.values.get("protocol")
@@ -154,22 +185,32 @@ class Corpus:
         if kind is FileKind.STEPS:
             self._check_settings(load_steps(values, trusted=[self.protocol]).protocol)
             return values
-        scenario = from_dict(values, trusted=[self.protocol])
+        scenario = self._validate(values, path)
         if not _blames_the_protocol(scenario):
             del values["workload"]
-            scenario = from_dict(values, trusted=[self.protocol])
+            scenario = self._validate(values, path)
             if is_users:
                 self.skip(path, "only its workload, whose anomalies need not be the fault of the protocol")
         is_steady = scenario.liveness is not None and scenario.liveness.steady_ns is not None
         if is_steady and not (name == self.protocol and _is_quiescent(scenario)):
             liveness = scenario.written["liveness"]
             values["liveness"] = {key: value for key, value in liveness.items() if key != "steady"}
-            scenario = from_dict(values, trusted=[self.protocol])
+            scenario = self._validate(values, path)
             if is_users:
                 self.skip(path, "only `liveness.steady`, as a correct protocol may change its leader here")
         self._check_settings(scenario.protocol)
         case = {"schema": 2, "name": scenario.name, "seed": scenario.seed, **scenario.as_dict()}
         return case | {"faults": case.get("faults", [])}
+
+    def _validate(self, values: Case, path: Path) -> Scenario:
+        """Return the scenario with these values, which may use only what their file is trusted with."""
+        if path not in self.scenarios:
+            trust = Trust(None, [self.protocol, *self.used])
+        elif self.trusted is True:
+            trust = Trust(path.parent, True)
+        else:
+            trust = Trust(path.parent, [self.protocol, *(self.trusted or ())])
+        return build(Scenario, of_mapping(values, "<mapping>"), trust, (), None, METRICS)
 
     def _check_settings(self, protocol: ProtocolBlock) -> None:
         if broken := protocol.broken_rules:
@@ -178,12 +219,32 @@ class Corpus:
         if changed := [name for name in self.keep if getattr(parameters, name) != getattr(defaults, name)]:
             raise _Unsuitable(f"it changes {changed[0]}, which is to be kept")
 
-    def save(self, counterexample: Case) -> None:
-        """Write a counterexample to the folder, if there is one, under a name that its content determines."""
-        if self.folder is not None:
-            text = to_yaml(counterexample)
-            digest = blake2b(text.encode(), digest_size=8).hexdigest()
-            write_text(self.folder / f"{COUNTEREXAMPLE}-{digest}.yaml", text)
+    def save(self, counterexample: Case) -> Path | None:
+        """Write a counterexample to the folder, if there is one, and return its file."""
+        if self.folder is None:
+            return None
+        if self.is_cache:
+            write_text(self.folder / ".gitignore", "*\n")
+        text = to_yaml(counterexample)
+        path = self.folder / f"{COUNTEREXAMPLE}-{_digest(text)}.yaml"
+        write_text(path, text)
+        return path
+
+
+def choose_cache(protocol: str, *arguments: Iterable[str | Path]) -> Path | None:
+    """Return the folder for the counterexamples of searches with these arguments, or None if that is off."""
+    test, base = current_test.get(), os.environ.get(CACHE_VARIABLE, ".leadersim")
+    if not base:
+        return None
+    root = test.rootdir if test and test.rootdir != Path.cwd() else Path()
+    # The recovery deadline of a saved scenario suits only the timeouts for which it was chosen.
+    spec = registry.get(protocol)
+    key = protocol, timeouts_of(spec, spec.parameters()), [sorted(map(str, each)) for each in arguments]
+    return root / base / _digest(repr(key))
+
+
+def _digest(text: str) -> str:
+    return blake2b(text.encode(), digest_size=4).hexdigest()
 
 
 def _reason(path: Path | str, error: UserError | str) -> str:

@@ -24,7 +24,7 @@ from leadersim._cases.oracle import (
     step_budget,
     with_extended_deadline,
 )
-from leadersim._fuzz.corpus import Corpus
+from leadersim._fuzz.corpus import Corpus, choose_cache
 from leadersim._fuzz.result import FuzzResult
 from leadersim._fuzz.scenarios.generate import CaseGenerator, case_name
 from leadersim._fuzz.search import (
@@ -39,11 +39,13 @@ from leadersim._fuzz.search import (
 from leadersim._fuzz.services.search import ServiceSearch
 from leadersim._fuzz.steps.cases import StepCases, explore, is_asynchronous
 from leadersim._fuzz.steps.shrink import shrink_steps
+from leadersim._run.current_test import current_test
 from leadersim._run.loading import from_dict
 from leadersim._run.single import run
 from leadersim._steps.replay import Replayer, load_steps, replay
 from leadersim._sweep.pools import pool_for
 from protocols import registry
+from protocols.api import ProtocolSpec
 from sim.attempt import EXCEPTION, not_deterministic
 from sim.engine.run_limits import OutOfTime, time_left_s, time_limit, work_s
 from sim.engine.watchdog import remember_loops
@@ -53,8 +55,9 @@ from sim.invariants.registry import OF_LOGS
 from sim.steps.execution import Execution
 from sim.steps.file import has_steps
 from sim.syntax.base import nearest
+from sim.syntax.trust import Trusted
 from sim.untrusted.file_kinds import instead_of_protocol
-from sim.untrusted.files import check_writable
+from sim.untrusted.files import check_writable, entries
 
 SHRINK_S = 16.0
 """The shrinking budget, in seconds of `work_s`. With many clients the real CPU time is higher."""
@@ -64,10 +67,11 @@ MORE_CASES = 100
 
 @checked
 def fuzz(
-    protocol: str,
+    protocol: str | ProtocolSpec,
     *,
     corpus: Path | str | None = None,
     start_with: Path | str | Sequence[Path | str] = (),
+    trusted: Trusted = True,
     cases: int | None = None,
     seconds: float | None = None,
     seed: int = 0,
@@ -79,6 +83,8 @@ def fuzz(
     scheduler: str | None = None,
 ) -> FuzzResult:
     """Search for a violation of a protocol's guarantees, and shrink it.
+
+    In a test, write `assert leadersim.fuzz("my_election:SPEC")`.
 
     A test case is either a random order of events (step search), or a scenario with random hardware, clients
     and faults. Both have random settings, and stay within the protocol's fault model.
@@ -94,32 +100,36 @@ def fuzz(
     `FuzzResult.failures` has one for each cause.
 
     Args:
-        protocol: The name of a registered protocol, or "module:SPEC" for your own.
+        protocol: The name of a registered protocol, "module:SPEC" for your own, or the spec itself.
         corpus: A folder in which counterexamples are kept. The next search runs them first.
             Files in it are not trusted, and one that cannot be used is listed in `FuzzResult.skipped`.
-        start_with: Scenarios, step files or folders of your own, which are run first.
-        cases: The maximum number of test cases.
+            The default is a folder below `.leadersim`, in which such files are ignored. The environment
+            variable `LEADERSIM_COUNTEREXAMPLES` replaces that name or, if it is empty, turns this off.
+        start_with: Scenarios, step files or folders of your own, which are run first. Up to a quarter of
+            the search repeats these scenarios with other seeds.
+        trusted: What the files of `start_with` may import and read, as for `load`.
+        cases: The maximum number of test cases. The first run of a file does not count.
         seconds: The CPU time of the search, in seconds per job. Finishing the last test case and shrinking
             may exceed it by half, or by about 6 s if that is more. `FuzzResult.skipped` lists what was cut
             short.
         seed: Selects the sequence of test cases.
-        first: The number of the first test case, like `--from`. It selects the sequence in place of `seed`.
+        first: Where to continue an earlier search, which has printed this number. It replaces `seed`.
         keep: Names of protocol settings to leave at their defaults.
         ignore: Names of properties whose violations are not reported, or "exception" for exceptions in the
             protocol. `leadersim show properties` lists the properties. A test case continues after an ignored
             violation, but not after an exception.
-        out: The file to which a counterexample is written. By default none is. Further failures of a
+        out: A file to which a counterexample is written, besides the corpus. Further failures of a
             service are written beside it, with a number in their names, and so is one test case for each kind
             of violation that breaks no promise.
         jobs: The number of processes that run test cases.
         scheduler: The address or scheduler file of a Dask cluster to use instead of local processes.
 
     Returns:
-        A `FuzzResult`, which is true if a counterexample was found. Its `status` is the verdict.
+        A `FuzzResult`, which is true if the search passed, and false if it failed or is inconclusive.
 
     Raises:
         UserError: The protocol, a setting in `keep` or a property in `ignore` does not exist, a file
-            that `start_with` names is missing or cannot be used, the corpus cannot be written, the
+            that `start_with` names is missing or cannot be used, the corpus cannot be created, the
             scheduler cannot be reached, or a counterexample cannot be replayed because the protocol is not
             deterministic. Unusable files inside a folder are only listed in `skipped`.
         SweepLost: The scheduler disappeared, or workers keep dying.
@@ -129,12 +139,35 @@ def fuzz(
         >>> print(leadersim.fuzz("bully", cases=3).counterexample)
         None
     """
-    target, folder = fuzz_target(protocol, keep, ignore), None if corpus is None else Path(corpus)
+    target = fuzz_target(protocol if isinstance(protocol, str) else _find_name(protocol), keep, ignore)
     paths = tuple(map(Path, [start_with] if isinstance(start_with, str | Path) else start_with))
-    campaign = FuzzCampaign(target, first_case(seed) if first is None else first, folder, paths)
+    folder = choose_cache(target.protocol, keep, ignore, paths) if corpus is None else Path(corpus)
+    files = Corpus(target.protocol, target.keep, folder, trusted=trusted, is_cache=corpus is None)
+    campaign = FuzzCampaign(target, first_case(seed) if first is None else first, files, paths)
     campaign.run(SearchLimits(seconds, cases), jobs, scheduler)
     result = campaign.result()
-    return result if out is None else result._saved(out)
+    if out is not None:
+        try:
+            result = result._saved(out)
+        except UserError as error:  # the verdict must still be reported
+            result = replace(result, skipped=(*result.skipped, f"saving the counterexample: {error}"))
+    if (test := current_test.get()) and not result.ok:
+        test.searches.append(result)
+        test.unread.add(result)
+    return result
+
+
+def _find_name(spec: ProtocolSpec) -> str:
+    """Return a name by which a saved file can refer to a spec. Register one if no module has the spec."""
+    if spec.name in registry.BUILT_IN and registry.get(spec.name) is spec:
+        return spec.name
+    if target := registry.find_definition(spec):
+        return target
+    if spec.is_hosted:
+        raise UserError("other processes must import a service, so assign it at the top level of a module")
+    name = f"local-{spec.name}"  # a variant often keeps the name of its original
+    registry.register(spec, name)
+    return name
 
 
 @dataclass(slots=True)
@@ -147,15 +180,15 @@ class FuzzCampaign:
 
     target: FuzzTarget
     first: int
-    corpus: Path | None
+    corpus: Corpus
     scenarios: tuple[Path, ...]
     stats: FuzzStats = field(default_factory=FuzzStats)
-    skipped: list[str] = field(default_factory=list)
     counterexample: Counterexample | None = None
     scenario: dict[str, Any] = field(default_factory=dict)
     on_found: Callable[[Counterexample], None] = lambda found: None
     report_s: float = inf
     _service: ServiceSearch | None = None
+    _file: Path | None = None
     _stayed_large: bool = False
     _loops: dict[tuple[str, str], int] = field(default_factory=dict)
     _is_shrunk: bool = False
@@ -167,7 +200,7 @@ class FuzzCampaign:
     def run(self, limits: SearchLimits, jobs: int | None, scheduler: str | None) -> None:
         """Search for a counterexample and shrink it."""
         target, self.report_s = self.target, limits.overtime_s / 4
-        corpus = Corpus(target.protocol, target.keep, self.corpus, skipped=self.skipped)
+        corpus = self.corpus
         corpus.add(self.scenarios)
         spec = registry.get(target.protocol)
         for name in spec.guarantees:
@@ -175,14 +208,14 @@ class FuzzCampaign:
                 corpus.skip(
                     name, "This guarantee is about a replicated log, but the storage of no role has a `log`."
                 )
-        if self.corpus:
-            check_writable(self.corpus / "case.yaml")
+        if corpus.folder and not (corpus.is_cache or entries(corpus.folder)):  # it may be read-only
+            check_writable(corpus.folder / "case.yaml")
         if spec.is_service:
             self._search_service(corpus, limits, jobs, scheduler)
             return
         search = FuzzSearch(target, self.first, self.stats, corpus)
         try:
-            with pool_for(scheduler, jobs, uses=target.protocol) as pool, remember_loops(self._loops):
+            with pool_for(scheduler, jobs, uses=self._code) as pool, remember_loops(self._loops):
                 found = search.run(limits, pool)
             if found:
                 with time_limit(search.left_s + limits.overtime_s), remember_loops(self._loops):
@@ -192,26 +225,31 @@ class FuzzCampaign:
             pass  # the result says that the counterexample is not shrunk
         finally:
             if self.counterexample:
-                self._keep(corpus, self.scenario, self.counterexample.source)
+                self._file = self._keep(self.scenario, self.counterexample.source)
 
     def _search_service(
         self, corpus: Corpus, limits: SearchLimits, jobs: int | None, scheduler: str | None
     ) -> None:
-        with pool_for(scheduler, jobs, uses=self.target.protocol) as pool:
+        with pool_for(scheduler, jobs, uses=self._code) as pool:
             self._service = ServiceSearch(self.target, self.first, self.stats, corpus, limits, pool)
             try:
                 self._service.run()
             finally:
                 for failure in self._service.failures:
-                    self._keep(corpus, failure.scenario, failure.source)
+                    failure.file = self._keep(failure.scenario, failure.source)
 
-    def _keep(self, corpus: Corpus, scenario: dict[str, Any], source: Path | None) -> None:
-        """Save a counterexample in the corpus, unless it was read from there."""
+    @property
+    def _code(self) -> list[str]:
+        """The protocol and the faults that workers need."""
+        return [self.target.protocol, *sorted(word for word in self.corpus.used if ":" in word)]
+
+    def _keep(self, scenario: dict[str, Any], source: Path | None) -> Path | None:
+        """Save a counterexample in the corpus, unless it was read from there. Return its file, or None."""
         try:
-            if source not in corpus.counterexamples():
-                corpus.save(scenario)
-        except UserError as error:  # the result must still be reported
-            self.skipped.append(f"saving the corpus: {error}")
+            return source if source in self.corpus.counterexamples() else self.corpus.save(scenario)
+        except UserError as error:  # the verdict must still be reported
+            self.corpus.skip("saving the counterexample", error)
+            return None
 
     def _shrink(self, found: Counterexample) -> None:
         cases = StepCases(self.target.protocol, self.target.keep, self.target.ignore)
@@ -278,7 +316,7 @@ class FuzzCampaign:
         """Return what has been found so far. A counterexample is run again, to see how its scenario fails."""
         if self._service is not None:
             return self._result_of(self._service)
-        found, skipped = self.counterexample, tuple(self.skipped)
+        found, skipped = self.counterexample, tuple(self.corpus.skipped)
         findings: tuple[Finding, ...] = ()
         replayed = None
         if found is not None:
@@ -301,7 +339,7 @@ class FuzzCampaign:
         return FuzzResult(
             self.target,
             self.first,
-            self.corpus,
+            None if self.corpus.is_cache else self.corpus.folder,
             self.scenarios,
             self.stats,
             skipped,
@@ -309,6 +347,8 @@ class FuzzCampaign:
             self.scenario,
             findings,
             replayed,
+            self._file,
+            _needs_trust=bool(self.corpus.used),
         )
 
     def _result_of(self, search: ServiceSearch) -> FuzzResult:
@@ -321,15 +361,17 @@ class FuzzCampaign:
         return FuzzResult(
             self.target,
             self.first,
-            self.corpus,
+            None if self.corpus.is_cache else self.corpus.folder,
             self.scenarios,
             self.stats,
-            tuple(self.skipped),
+            tuple(self.corpus.skipped),
             found,
             scenario,
             tuple(failure.findings[0] for failure in search.failures),
+            file=search.failures[0].file if search.failures else None,
             failures=tuple(search.failures),
             coverage=search.coverage,
+            _needs_trust=bool(self.corpus.used),
         )
 
 

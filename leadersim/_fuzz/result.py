@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from analysis.formatting import format_count
 from analysis.render import (
@@ -25,12 +25,14 @@ from analysis.render import (
     Step,
     Table,
 )
-from analysis.verdict import decide
-from leadersim._fuzz.search import CASES_MIN, Counterexample, FuzzStats, FuzzTarget
+from analysis.verdict import Judged, decide
+from leadersim._fuzz.search import CASES_MIN, WORK, Counterexample, FuzzStats, FuzzTarget
 from leadersim._fuzz.services.screen import covered, failure_sections, not_failures
 from leadersim._fuzz.services.search import Coverage, Failure
+from leadersim._run.current_test import current_test
 from leadersim._run.replay_command import quoted
 from leadersim._steps.replay import Replay
+from protocols import registry
 from sim.attempt import EXCEPTION
 from sim.errors import UserError
 from sim.interface import Argument, is_command_line
@@ -46,10 +48,8 @@ LINES = 8
 
 
 @dataclass(frozen=True, repr=False, eq=False)
-class FuzzResult(Displayed):
-    """The result of `fuzz`. It is true if a counterexample was found. `print` shows it as the command does.
-
-    In a test, assert `ok`: a search that is inconclusive has no counterexample either.
+class FuzzResult(Judged, Displayed):
+    """The result of `fuzz`. It is true if the search passed. `print` shows it as the command does.
 
     Attributes:
         target: What was searched: the `protocol`, and the names in `keep` and `ignore`.
@@ -58,11 +58,11 @@ class FuzzResult(Displayed):
             `cpu_s`, excluding shrinking. `unconfirmed` is true if the time ran out before a missed recovery
             deadline was confirmed or refuted, and `is_finished` if the search reached its limit. `missed`
             lists the user's scenarios and past counterexamples that it did not run.
-        corpus: The folder in which counterexamples are kept between searches, or None.
+        corpus: The folder that was given as `corpus`, or None.
         scenarios: The scenario files and folders from which the search started, besides those in that folder.
         skipped: One line for each of these files, or part of one, that could not be used, with the reason,
             and for whatever the time limit cut short.
-        counterexample: The first failing test case, or None. It has a `number`, the scenario `case` before
+        counterexample: The first failing test case, or None. It has the scenario `case` before
             shrinking, and a `finding` with the violated `property`, the `evidence` and the time `at_ns`.
         scenario: The shrunk counterexample, as the mapping of a scenario for `leadersim.run` or, if it has
             the key "steps", of a step file for `leadersim.replay`. It is empty without a counterexample.
@@ -70,7 +70,7 @@ class FuzzResult(Displayed):
             shrinking was cut short, and "large-counterexample" if shrinking did not make it small. It is
             empty without a counterexample.
         replay: The `Replay` of a counterexample that is a list of steps, and otherwise None.
-        file: The file `out` if the scenario was saved there, or None.
+        file: The file in which `scenario` was saved: `out`, or else one in the corpus. None if there is none.
         failures: For a service, an entry for each distinct cause of failure. It has the `cause` with its
             `property`, the `scenario` that shows it, its `findings`, the number of test `cases`, and the
             `file` or None. The first is also the `counterexample`, and `findings` has one for each.
@@ -99,6 +99,15 @@ class FuzzResult(Displayed):
     file: Path | None = None
     failures: tuple[Failure, ...] = ()
     coverage: Coverage | None = None
+    _needs_trust: bool = False  # whether `scenarios` use code or data of their own
+
+    if not TYPE_CHECKING:  # a type checker would accept any attribute
+
+        def __getattribute__(self, name: str) -> object:
+            """Note that the test has looked at this result, and so has not merely forgotten `assert`."""
+            if test := current_test.get():
+                test.unread.discard(self)
+            return super().__getattribute__(name)
 
     @property
     def protocol(self) -> str:
@@ -115,11 +124,6 @@ class FuzzResult(Displayed):
         """
         is_safe, is_thorough = self.counterexample is None, None if self._inconclusive_reason else True
         return decide([is_safe, is_thorough])
-
-    @property
-    def ok(self) -> bool:
-        """Whether the status is "pass"."""
-        return self.status == "pass"
 
     @property
     def _inconclusive_reason(self) -> Finding | None:
@@ -149,7 +153,10 @@ class FuzzResult(Displayed):
         for option, names in (("--keep", self.target.keep), ("--ignore", self.target.ignore)):
             arguments += [option, ",".join(names)] if names else []
         arguments += ["--corpus", str(self.corpus)] if self.corpus else []
-        return quoted([*arguments, "--from", str(self.first + (0 if self else self.stats.cases))])
+        arguments += ["--trust"] if self._needs_trust else []
+        return quoted(
+            [*arguments, "--from", str(self.first + (0 if self.counterexample else self.stats.cases))]
+        )
 
     def as_dict(self) -> dict[str, Any]:
         """Return the result as `--json` prints it.
@@ -163,7 +170,6 @@ class FuzzResult(Displayed):
         reported = found and {
             "property": found.finding.property,
             "evidence": found.finding.evidence,
-            "case": found.number,
             "file": self.file and str(self.file),
             "scenario": self.scenario,
         }
@@ -208,10 +214,6 @@ class FuzzResult(Displayed):
             "findings": [finding.as_dict() for finding in self._findings],
         }
 
-    def __bool__(self) -> bool:
-        """Return whether a counterexample was found."""
-        return self.counterexample is not None
-
     def write(self, path: Path | str) -> None:
         """Write the shrunk counterexample to a file, on which `leadersim run` fails.
 
@@ -221,7 +223,7 @@ class FuzzResult(Displayed):
         Raises:
             UserError: There is no counterexample, or the file cannot be written.
         """
-        if not self:
+        if self.counterexample is None:
             raise UserError(f"{path} was not written: there is no counterexample")
         write_text(Path(path), to_yaml(self.scenario))
 
@@ -236,7 +238,7 @@ class FuzzResult(Displayed):
             for key, scenario in self.coverage.examples.items():
                 self.coverage.files[key] = _free_path(beside, scenario)
                 write_text(self.coverage.files[key], to_yaml(scenario))
-        if not self:
+        if self.counterexample is None:
             return self
         named = Path(path or f"fuzz-{re.sub('[^a-z0-9]+', '-', self.protocol.lower())}.yaml")
         file = named if path else _free_path(named, self.scenario)
@@ -263,12 +265,13 @@ class FuzzResult(Displayed):
                 ]
         elif self.failures:
             sections = list(failure_sections(self.failures))
-            blocks = [*sections, *apart, *self._skipped()]
+            unsaved = [] if self.file else [self._shown_scenario()]
+            blocks = [*sections, *unsaved, *apart, *self._skipped()]
             findings = ()  # the sections show them
             text = f"{self.protocol} broke a promise; found {format_count(len(sections), 'counterexample')}."
             conclusion, steps = Conclusion("fail", LABELS["fail"], text), self._next_steps()
             has_raised = any("exception" in each.fields for each in self.failures[0].findings)
-            if not (self.stats.elections or has_raised):
+            if self.stats.cases and not (self.stats.elections or has_raised):
                 steps.insert(0, Step("next", "No copy ever led. Does `main` reach its call of `leading`?"))
         else:
             blocks = [*self._shown_counterexample(), *self._skipped()]
@@ -284,9 +287,10 @@ class FuzzResult(Displayed):
         return self.findings or tuple(filter(None, [self._inconclusive_reason]))
 
     def _scope(self) -> Iterator[Paragraph]:
-        yield Paragraph(str(self.stats), minor=True)
-        if self.coverage is not None:
-            yield covered(self.coverage)
+        if self.stats.cases or self.counterexample is None:  # otherwise a file failed before the search
+            yield Paragraph(str(self.stats), minor=True)
+            if self.coverage is not None:
+                yield covered(self.coverage)
         if self.target.ignore:
             yield Paragraph(f"Ignored: {join_words(self.target.ignore)}.", minor=True)
         if EXCEPTION in self.target.ignore:
@@ -306,13 +310,13 @@ class FuzzResult(Displayed):
                 f"leader despite {faults}. Only the calls that it made were "
                 "tested, and no server stayed down."
             )
+        if self.stats.work < WORK:
+            text += f" This search did only {max(1, 100 * self.stats.work // WORK)}% of the default work."
         return Conclusion("pass", LABELS["pass"], text)
 
     @staticmethod
     def _origin(found: Counterexample) -> str:
-        if found.source is not None:
-            return f"The file {found.source} is a counterexample."
-        return f"Test case {found.number} is a counterexample."
+        return f"The file {found.source} is a counterexample." if found.source else ""
 
     def _shown_counterexample(self) -> Iterator[Block]:
         if not has_steps(self.scenario):
@@ -338,7 +342,7 @@ class FuzzResult(Displayed):
     def _next_steps(self) -> list[Step]:
         arguments = [str(self.file or "FILE")]
         source = repr(str(self.file)) if self.file else "result.scenario"
-        if ":" in self.protocol:  # a scenario runs no code by itself
+        if ":" in self.protocol or self._needs_trust:  # a scenario runs no code by itself
             arguments.append("--trust")
         steps = [
             Step(
@@ -348,10 +352,13 @@ class FuzzResult(Displayed):
                 f"leadersim.{'replay' if has_steps(self.scenario) else 'run'}({source})",
             )
         ]
+        if registry.is_local(self.protocol) and not is_command_line():
+            text = 'For a command that replays it, define the spec in a module, and pass "module:SPEC".'
+            steps = [replace(steps[0], text=text, command="")]
         if has_steps(self.scenario):
             text = "With --verbose, the replay also shows every saved record and sent message."
             return [*steps, Step("next", text)] if is_command_line() else steps
-        command = quoted(["leadersim", "explain", *arguments])
+        command = quoted(["leadersim", "explain", *arguments]) if steps[0].command else ""
         return [*steps, Step("why", command=command, call=f"leadersim.explain({source})")]
 
     def _skipped(self) -> Iterator[Block]:

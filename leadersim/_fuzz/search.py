@@ -14,6 +14,7 @@ those branches, found no more held-out mutants in the same CPU time.
 from __future__ import annotations
 
 import time  # noqa: TID251  CPU time ends the search, but never influences a test case
+from collections import deque
 from collections.abc import Iterator
 from contextlib import closing, suppress
 from dataclasses import dataclass, field, replace
@@ -60,6 +61,8 @@ BATCH = 8
 """The smallest number of families in a batch. Batches grow with the search, to occupy more workers."""
 SHIPPED = 0.15
 """The fraction of families after the first batch that are shipped scenarios, while any are left."""
+RESEEDED = 0.25
+"""The share of a search that may go into further seeds of the user's scenarios."""
 SPLIT_PERIOD = 3
 """A family of split cases follows one in this many families of other scenarios."""
 OVERTIME, OVERTIME_MIN_S = 0.4, 5.0
@@ -104,9 +107,9 @@ class FuzzStats:
     """What a search has covered.
 
     Attributes:
-        cases: The number of test cases run.
+        cases: The number of test cases run, without the first run of each file.
         elections: The number of leaders elected in them.
-        work: Their cost, in the unit of `WORK`. The files of the user cost nothing.
+        work: Their cost, in the unit of `WORK`.
         cpu_s: The CPU time of all workers, in seconds.
         unconfirmed: Whether the time ran out while a missed recovery deadline was being confirmed.
         is_finished: Whether the search has reached its limit.
@@ -314,11 +317,14 @@ class FuzzSearch:
         self.stats = stats
         self.corpus = corpus or Corpus(target.protocol, target.keep)
         self._finished: set[Path] = set()  # also the files that are beyond the assumptions
+        self._to_reseed: deque[CaseOutcome] = deque()
+        self._reseeded_work = 0
+        self._seeds = count(first + CASES_PER_SEED // 2)  # far from those that people choose
         self.left_s = inf  # of the budget of the worker that has used most; negative in overtime
 
     def run(self, limits: SearchLimits, pool: Pool) -> Counterexample | None:
         """Return the first counterexample, or None at the limits."""
-        stats, families, planned = self.stats, self._families(), 0
+        stats, batches = self.stats, self._batches()
         search = uuid4()
         last = (1 << 63) if limits.cases is None else limits.cases
 
@@ -327,8 +333,7 @@ class FuzzSearch:
 
         while True:
             started_s = time.process_time()
-            batch = list(islice(families, max(BATCH, planned // 8)))
-            planned += len(batch)
+            batch = next(batches)
             stats.cpu_s += time.process_time() - started_s
             with closing(pool.map(run_family, map(limited, batch))) as results:
                 for outcomes, used_s, left_s in results:
@@ -345,11 +350,27 @@ class FuzzSearch:
                         stats.is_finished = True
                         return None
 
+    def _batches(self) -> Iterator[list[Family]]:
+        """Yield the files, and then batches without end. Each is planned once the previous one has run."""
+        yield [Family(self.target, self.first, trial) for trial in self.corpus.own()]
+        families, planned = self._families(), 0
+        while True:
+            size = max(BATCH, planned // 8)
+            planned += size
+            yield [*islice(self._reseeded(), size), *islice(families, size)]
+
+    def _reseeded(self) -> Iterator[Family]:
+        """Yield the user's scenarios in turn with new seeds, until they have had their share of the work."""
+        while self._to_reseed and self._reseeded_work < RESEEDED * self.stats.work:
+            ran = self._to_reseed[0]
+            self._to_reseed.rotate(-1)
+            self._reseeded_work += ran.work
+            case = ran.trial.case | {"seed": next(self._seeds)}
+            yield Family(self.target, self.first, Trial(case, ran.trial.steps))
+
     def _families(self) -> Iterator[Family]:
-        """Yield families without end. The files of the user come first."""
+        """Yield families without end."""
         target, rng = self.target, Seed(self.first).stream("families")
-        for trial in self.corpus.own():
-            yield Family(target, self.first, trial)
         shipped = self.corpus.shipped(rng.copy())
         generated, executions = count(self.first, GROUP_SIZE), count(self.first, GROUP_SIZE)
         spec, splits = registry.get(target.protocol), count(self.first, GROUP_SIZE)
@@ -377,13 +398,24 @@ class FuzzSearch:
                 )
             self.corpus.skip(trial.source or f"test case {self.first + stats.cases}", reason)
             return None
-        if trial.source and not outcome.is_incomplete:
-            self._finished.add(trial.source)
-        stats.cases += 1
-        stats.work += 0 if trial.source else outcome.work
-        stats.elections += outcome.elections
-        if outcome.finding is not None:
-            return Counterexample(**vars(trial), number=self.first + stats.cases - 1, finding=outcome.finding)
-        if outcome.skip_reason and trial.source:
-            self.corpus.skip(trial.source, outcome.skip_reason)
-        return None
+        number = self.first + stats.cases
+        if trial.source:
+            self._take_file(trial.source, outcome)
+        else:
+            stats.cases += 1
+            stats.work += outcome.work
+            stats.elections += outcome.elections
+        if outcome.finding is None:
+            return None
+        return Counterexample(**vars(trial), number=number, finding=outcome.finding)
+
+    def _take_file(self, path: Path, outcome: CaseOutcome) -> None:
+        """Note how much of a file was judged. Files count towards no limit but that of time."""
+        is_steps = has_steps(outcome.trial.case)
+        is_fixed = is_steps and path in self.corpus.counterexamples()  # a fix makes some steps impossible
+        if is_fixed or not outcome.is_incomplete:
+            self._finished.add(path)
+        if outcome.skip_reason and outcome.finding is None:
+            self.corpus.skip(path, outcome.skip_reason)
+        if path in self.corpus.scenarios and not (is_steps or outcome.skip_reason):
+            self._to_reseed.append(outcome)

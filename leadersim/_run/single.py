@@ -9,6 +9,7 @@ from typing import Any
 
 from analysis.measures import linearizability
 from analysis.result import Result
+from analysis.verdict import Judged
 from leadersim._arguments import Overrides, Source, checked
 from leadersim._run import replay_command
 from leadersim._run.loading import load, notices_of
@@ -81,22 +82,28 @@ def simulate(scenario: Scenario, seed: int, trace: Level = "digest", **options: 
 
 
 @dataclass(frozen=True, slots=True)
-class Divergence:
-    """The first trace record in which two runs with the same seed differ.
+class Determinism(Judged):
+    """The result of `verify_determinism`. It is true if two runs with the same seed left the same trace.
 
     Attributes:
-        index: The position of the record. Trace events come first, then the detailed records.
-        first: The record of the first run as a dictionary, or None if its trace is shorter.
+        index: The position of the first record that differs, or None. Trace events come first, then the
+            detailed records.
+        first: That record of the first run as a dictionary, or None if its trace is shorter.
         second: The same for the second run.
     """
 
-    index: int
-    first: dict[str, Any] | None
-    second: dict[str, Any] | None
+    index: int | None = None
+    first: dict[str, Any] | None = None
+    second: dict[str, Any] | None = None
+
+    @property
+    def status(self) -> str:
+        """The verdict: "pass" or "fail"."""
+        return "pass" if self.index is None else "fail"
 
 
 @checked
-def verify_determinism(scenario: Source, seed: int | None = None) -> Divergence | None:
+def verify_determinism(scenario: Source, seed: int | None = None) -> Determinism:
     """Run a scenario twice with a full trace and compare the traces.
 
     Use this to check that your own protocol, fault or service depends on nothing but the seed.
@@ -107,19 +114,19 @@ def verify_determinism(scenario: Source, seed: int | None = None) -> Divergence 
         seed: The seed of both runs. The default is the scenario's own.
 
     Returns:
-        The first difference, or None if the traces are identical.
+        A `Determinism`, which is true if the traces are identical, and otherwise has the first difference.
 
     Raises:
         ScenarioError: The scenario is invalid.
 
     Example:
         >>> import leadersim
-        >>> print(leadersim.verify_determinism("leader-crash-stop"))
-        None
+        >>> leadersim.verify_determinism("leader-crash-stop").ok
+        True
     """
     results = [run(scenario, seed=seed, trace="full") for _ in range(2)]
     traces = (map(as_dict, [*result.records, *result.details]) for result in results)
     for index, (first, second) in enumerate(zip_longest(*traces)):
         if first != second:
-            return Divergence(index, first, second)
-    return None
+            return Determinism(index, first, second)
+    return Determinism()

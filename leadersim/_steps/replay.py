@@ -22,6 +22,7 @@ from analysis.render import (
     Section,
     Step,
 )
+from analysis.verdict import Judged
 from leadersim._arguments import Overrides, checked, settings
 from leadersim._steps.diagram import Diagram
 from leadersim._steps.names import KnownNames
@@ -40,7 +41,7 @@ from sim.untrusted.file_kinds import FileKind
 
 
 @dataclass(frozen=True, repr=False, eq=False)
-class Replay(Displayed):
+class Replay(Judged, Displayed):
     """The result of `replay`. `print` shows its message diagram and its verdict, as `leadersim run` does.
 
     Attributes:
@@ -61,15 +62,6 @@ class Replay(Displayed):
     findings: tuple[Finding, ...]
     impossible: dict[int, str]
     _shown: Answer
-
-    @property
-    def ok(self) -> bool:
-        """Whether the status is "pass"."""
-        return self.status == "pass"
-
-    def __bool__(self) -> bool:
-        """Return `ok`."""
-        return self.ok
 
     def as_dict(self) -> dict[str, Any]:
         """Return the attributes, and under `text` what the screen shows, as `--json` prints them."""

@@ -41,7 +41,7 @@ from analysis.render import (
 from analysis.render.finding import MODEL_LIMIT
 from analysis.summary.findings import UNTESTED
 from analysis.summary.summary import Summary
-from analysis.verdict import ACCEPTED, decide
+from analysis.verdict import ACCEPTED, Judged, decide
 from leadersim._run.replay_command import origin
 from leadersim._sweep.grid import Configuration
 from leadersim._sweep.user_code import UserCode, file_digest
@@ -242,7 +242,7 @@ def _ratio(now: float | None, before: float | None, unknown: float) -> float:
 
 
 @dataclass(frozen=True)
-class BaselineCheck:
+class BaselineCheck(Judged):
     """The check of one configuration against its baseline, with the runs so far.
 
     Attributes:

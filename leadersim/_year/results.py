@@ -16,7 +16,7 @@ from analysis.formatting import format_count, format_frequency
 from analysis.measures.columns import AT_LEAST, Row
 from analysis.render import LABELS, Answer, Conclusion, Displayed, Finding, Paragraph, Step, by_severity
 from analysis.sweep_files import Span
-from analysis.verdict import ACCEPTED
+from analysis.verdict import Judged
 from leadersim._arguments import Overrides, Source, checked
 from leadersim._run.loading import load, notices_of
 from leadersim._run.notebook_progress import progress
@@ -116,7 +116,7 @@ def year(
     return estimate
 
 
-class Year(Displayed):
+class Year(Judged, Displayed):
     """The simulated incidents of a year and the estimates from them, as `year` returns them.
 
     `print` shows them as the command does. The figures are yearly totals of the metrics `outages`, `downtime`
@@ -201,15 +201,6 @@ class Year(Displayed):
         if it was interrupted, or if its scenario has `expect:` or `liveness:`, which it cannot check.
         """
         return verdict(self.rows, self.findings)[0]
-
-    @property
-    def ok(self) -> bool:
-        """Whether the year passed."""
-        return self.status in ACCEPTED
-
-    def __bool__(self) -> bool:
-        """Return `ok`, so that an `assert` cannot pass by mistake."""
-        return self.ok
 
     @cached_property
     def prediction_intervals(self) -> dict[str, tuple[float, float]]:

@@ -55,6 +55,7 @@ def shown(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.Captur
     """Return what runs a command in an empty folder and returns its screen."""
     monkeypatch.chdir(tmp_path)
     monkeypatch.syspath_prepend(tmp_path)
+    monkeypatch.delenv("LEADERSIM_COUNTEREXAMPLES")
     monkeypatch.setenv("NO_COLOR", "1")
     monkeypatch.setenv("COLUMNS", "80")
     # Starting workers would cost more than these small sweeps do.
@@ -212,6 +213,7 @@ SMALLER = {
     r"--seeds \d+": "--seeds 3",
     r"^leadersim compare": r"\g<0> --seeds 3",
     r"^leadersim year": r"\g<0> --max-incidents 40",
+    r"^pytest --junitxml": "pytest scenarios --leadersim-seeds 2 --junitxml",  # without the planted bug
     r"--for 10min(.*)": r"--cases 4\1 || [ $? = 3 ]",  # too few test cases to pass
 }
 

@@ -17,7 +17,7 @@ def test_a_short_search_finds_no_counterexample(protocol: str) -> None:
     """A few test cases, in which leaders change, violate no guarantee."""
     found = leadersim.fuzz(protocol, cases=8)
 
-    assert not found
+    assert found.counterexample is None
     # A search without elections proves nothing. The first three cases have nine elections at most.
     assert found.stats.elections > 9
 

@@ -45,7 +45,9 @@ if TYPE_CHECKING:
 )  # fmt: skip
 @click.option("--cases", type=click.IntRange(min=1), metavar="N", help="Run at most N test cases.")
 @click.option("--seed", type=read_seed, metavar="N", default="0", help="Select the sequence of test cases.")
-@click.option("--from", "first", type=read_seed, metavar="CASE", help="Number the test cases from here.")
+@click.option(
+    "--from", "first", type=read_seed, metavar="N", help="Continue the search that printed this number."
+)
 @click.option(
     "--keep",
     metavar="NAME,NAME",
@@ -68,6 +70,7 @@ if TYPE_CHECKING:
     "--jobs", type=click.IntRange(1, 1000), metavar="N", help="Number of processes (default: one per core)."
 )
 @click.option("--scheduler", metavar="ADDRESS|FILE", help="Run the test cases on this Dask cluster.")
+@click.option("--trust", is_flag=True, help="Allow each SCENARIO to import code and read any file.")
 @color_option
 def fuzz(
     protocol: str,
@@ -84,6 +87,7 @@ def fuzz(
     quiet: bool,
     jobs: int | None,
     scheduler: str | None,
+    trust: bool,
 ) -> Exit:
     """Search for a bug in a protocol with random orders of events, faults and settings.
 
@@ -92,7 +96,7 @@ def fuzz(
     leadersim fuzz mine:SPEC --for 10min --corpus corpus/
     leadersim fuzz mine:SPEC my-scenarios/
 
-    The SCENARIO files and folders are run first.
+    The SCENARIO files and folders are run first, and later again with other seeds.
 
     The first counterexample is shrunk and saved as a step file or a scenario, on which `leadersim run` fails.
     A search of fewer than 100 test cases that finds none is inconclusive.
@@ -101,14 +105,16 @@ def fuzz(
     tried. Its search goes on after a counterexample, and saves one for each cause.
     """
     from analysis.render import Step
+    from leadersim._fuzz.corpus import Corpus
     from leadersim._fuzz.fuzzer import FuzzCampaign, fuzz_target
     from leadersim._fuzz.search import SearchLimits, first_case
     from leadersim.errors import SweepLost
     from sim.syntax.trust import find_modules
 
-    find_modules_here(find_modules([protocol]))
+    find_modules_here(None if trust else find_modules([protocol]))
     target = fuzz_target(protocol, keep, ignore)
-    campaign = FuzzCampaign(target, first_case(seed) if first is None else first, corpus, scenarios)
+    files = Corpus(protocol, keep, corpus, trusted=trust)
+    campaign = FuzzCampaign(target, first_case(seed) if first is None else first, files, scenarios)
 
     def progress(elapsed_s: float) -> str:
         elapsed = format_value(round(elapsed_s), "seconds")
@@ -126,7 +132,7 @@ def fuzz(
     except SweepLost as lost:
         stopped, codes = str(lost), [Exit.INCOMPLETE]
     result = campaign.result()
-    if stopped and result and campaign.counterexample:
+    if stopped and campaign.counterexample:
         stopped += " while shrinking: the counterexample fails, but is larger than it needs to be"
     result = _saved(result, out)
     if stopped:
@@ -151,7 +157,11 @@ def _saved(result: FuzzResult, path: Path | None) -> FuzzResult:
     try:
         return result._saved(path)
     except UserError as error:
-        warn(f"{error}; the counterexample is printed instead" if result else str(error))
+        warn(
+            f"{error}; the counterexample is printed instead"
+            if result.counterexample and not result.file
+            else str(error)
+        )
         return result
 
 

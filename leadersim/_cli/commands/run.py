@@ -403,15 +403,15 @@ class SingleRuns:
         from analysis.render import Answer, Step
         from leadersim._sweep.user_code import UserCode
 
-        divergence = leadersim.verify_determinism(scenario, seed)
+        verified = leadersim.verify_determinism(scenario, seed)
         runs = f"two runs of {scenario.name}, seed {seed}"
         with progress.hidden():
-            if divergence is not None:
+            if not verified.ok:
                 theirs = UserCode.of(scenario.written)
                 self.codes.append(Exit.FAIL if theirs.modules or theirs.defined else Exit.OUR_BUG)
-                say(f"NOT DETERMINISTIC: {runs} diverge at record {divergence.index}")
-                say(f"  first:  {divergence.first or 'had ended'}")
-                say(f"  second: {divergence.second or 'had ended'}")
+                say(f"NOT DETERMINISTIC: {runs} diverge at record {verified.index}")
+                say(f"  first:  {verified.first or 'had ended'}")
+                say(f"  second: {verified.second or 'had ended'}")
                 say_answer(
                     Answer(
                         steps=[

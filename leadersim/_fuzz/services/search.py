@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from contextlib import closing, suppress
 from dataclasses import dataclass, field, replace
-from itertools import count, pairwise
+from itertools import count, cycle, pairwise
 from pathlib import Path
 from typing import Any
 
@@ -20,7 +20,7 @@ from analysis.verdict import Verdict, judge
 from leadersim._cases.editing import Case, without_faults
 from leadersim._cases.oracle import only_guarantees
 from leadersim._fuzz.corpus import Corpus
-from leadersim._fuzz.search import CASE_WORK, CASES_MIN, FuzzStats, FuzzTarget, SearchLimits
+from leadersim._fuzz.search import CASE_WORK, CASES_MIN, RESEEDED, FuzzStats, FuzzTarget, SearchLimits
 from leadersim._fuzz.services.cases import ServiceCases, whole_seconds
 from leadersim._hosted.requests import RecordedRequest, record_requests
 from leadersim._run.loading import from_dict
@@ -207,16 +207,22 @@ class ServiceSearch:
     pool: Pool
     failures: list[Failure] = field(default_factory=list)
     coverage: Coverage = field(default_factory=Coverage)
+    _to_reseed: list[Case] = field(default_factory=list)
     _is_random: bool = False  # whether the random scenarios have begun
 
     def run(self) -> None:
         """Run the user's files, the faults at requests and random scenarios, until a limit is reached."""
         finished, expect = set(), only_guarantees(self.target.ignore)
         for trial in self.corpus.own():
-            if list(self._judged([trial.case | {"expect": expect}], trial.source)) and trial.source:
+            case = trial.case | {"expect": expect}
+            if list(self._judged([case], trial.source)) and trial.source:
                 finished.add(trial.source)
-        with suppress(OutOfTime):
-            self._search()
+            if trial.source in self.corpus.scenarios:
+                self._to_reseed.append(case)
+        # Whoever is fixing a bug should not have to wait for a whole search to learn that it is still there.
+        if not any(self.corpus.is_cached(failure.source) for failure in self.failures):
+            with suppress(OutOfTime):
+                self._search()
         self.corpus.skip_rest(finished)
         self.stats.missed = [path for path in self.corpus.required() if path not in finished]
         self.stats.is_finished = True
@@ -249,8 +255,17 @@ class ServiceSearch:
         for _ in self._judged(planned):
             coverage.tried += 1
         self._is_random = True
-        for _ in self._judged(cases.random(number, planned) for number in count(self.first)):
+        for _ in self._judged(self._random_cases(cases, planned)):
             coverage.random += 1
+
+    def _random_cases(self, cases: ServiceCases, planned: list[Case]) -> Iterator[Case]:
+        """Yield random scenarios without end, and among them those of the user with new seeds."""
+        given = cycle(self._to_reseed)
+        for number in count(self.first):
+            if self._to_reseed and number % round(1 / RESEEDED) == 0:
+                yield next(given) | {"seed": number}
+            else:
+                yield cases.random(number, planned)
 
     @property
     def _allowed_s(self) -> float:
@@ -279,13 +294,16 @@ class ServiceSearch:
         """Count a test case and its failures, and return whether it has passed or failed."""
         number, stats, verdict = self.first + self.stats.cases, self.stats, ran.verdict
         stats.cpu_s += ran.cpu_s
-        stats.cases += 1
-        stats.work += 0 if source else CASE_WORK + ran.work
-        stats.elections += len(ran.of(Led))
+        if source is None:
+            stats.cases += 1
+            stats.work += CASE_WORK + ran.work
+            stats.elections += len(ran.of(Led))
         if verdict is None or not (verdict.ok or ran.causes()):
             problem = ran.problem if verdict is None else verdict.findings[0].text
             self.corpus.skip(source or f"test case {number}", problem)
             return False
+        if verdict.ok and self.corpus.is_cached(source):
+            return True
         excused = (
             r for r in verdict.violations if r.property not in (*verdict.unexpected, *self.target.ignore)
         )

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 import leadersim
-from leadersim._fuzz.result import CASES_MIN
+from leadersim._fuzz.search import CASES_MIN
 from tests.e2e.test_pytest_plugin import pytest_in
 from tests.leadersim.check.test_statements import write
 from tests.support.paths import ROOT

@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 import json
-from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
 
 import pytest
 
 from analysis.measures.metrics import METRICS
-from leadersim import Result, find, load
+from leadersim import Determinism, Result, find, load
 from leadersim._cli import status
 from leadersim._cli.commands.run import TRACE_LEVELS
 from leadersim._cli.output.console import json_of
@@ -180,19 +178,10 @@ def test_parameters_left_out_are_named(tmp_path: Path, capsys: Capture) -> None:
     ]
 
 
-@dataclass(frozen=True)
-class FakeDivergence:
-    """Where two traces part."""
-
-    index: int = 17
-    first: dict[str, Any] | None = None
-    second: dict[str, Any] | None = None
-
-
 def test_divergence_is_a_bug_and_names_the_record(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
     """The run itself passed; still it is 70, since the same seed must give the same trace."""
     install(monkeypatch, passing)
-    found = FakeDivergence(first={"kind": "led", "at_ns": 5})
+    found = Determinism(17, first={"kind": "led", "at_ns": 5})
     monkeypatch.setattr("leadersim._run.single.verify_determinism", lambda scenario, seed: found)
 
     assert status(words("run toy --quiet --verify-determinism")) == 70
@@ -207,7 +196,7 @@ def test_divergence_is_a_bug_and_names_the_record(monkeypatch: pytest.MonkeyPatc
 def test_equal_traces_are_said_to_be_equal(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
     """The message goes to stderr, so that stdout stays valid JSON."""
     install(monkeypatch, passing)
-    monkeypatch.setattr("leadersim._run.single.verify_determinism", lambda scenario, seed: None)
+    monkeypatch.setattr("leadersim._run.single.verify_determinism", lambda scenario, seed: Determinism())
 
     assert status(words("run toy --json --verify-determinism")) == 0
     assert capsys.readouterr().err == "deterministic: two runs of toy, seed 7 left the same trace\n"

@@ -12,6 +12,7 @@ import leadersim
 from leadersim._cases.oracle import CaseFinding
 from leadersim._cli.program import status
 from leadersim._fuzz import fuzzer, search
+from leadersim._fuzz.scenarios.generate import GROUP_SIZE
 from sim.engine.run_limits import OutOfTime, time_limit
 from sim.errors import BusyLoop, NotSimulated
 from tests.leadersim.fuzz import looping
@@ -94,7 +95,7 @@ def test_a_counterexample_is_announced_and_saved_without_time_to_shrink_it(
 
 
 def test_the_default_search_ends_when_its_work_is_done(monkeypatch: pytest.MonkeyPatch) -> None:
-    two_families = leadersim.fuzz("lock-server", cases=2 * search.GROUP_SIZE).stats
+    two_families = leadersim.fuzz("lock-server", cases=2 * GROUP_SIZE).stats
     monkeypatch.setattr(search, "WORK", two_families.work)
     monkeypatch.setattr(search, "CASES_MIN", 1)
 

@@ -97,7 +97,7 @@ def test_nothing_counts_once_a_case_has_left_the_fault_model(mine: str, tmp_path
     file.write_text("{duration: 60s, protocol: lock-server, clocks: {drift: 30%}}")
     result = leadersim.fuzz(f"{mine}:BROKEN", start_with=file, cases=1)
 
-    assert not result
+    assert result.counterexample is None
     assert result.skipped[0].startswith(f"{file}: clock_rate")
 
 
@@ -145,7 +145,7 @@ def test_a_store_without_fencing_is_no_counterexample() -> None:
     """The scenario shows that such a store accepts a stale write, although Raft is correct."""
     result = leadersim.fuzz("raft", start_with="external-store-unfenced", cases=1)
 
-    assert not result
+    assert result.counterexample is None
     assert "only its workload" in result.skipped[0]
 
 
@@ -194,7 +194,7 @@ def test_no_scenario_is_a_counterexample_of_a_correct_protocol(
 def test_files_that_the_limit_leaves_out_are_named(tmp_path: Path) -> None:
     for name in "abc":
         (tmp_path / f"counterexample-{name}.yaml").write_text("{duration: 1s, protocol: bully}")
-    (line,) = leadersim.fuzz("bully", corpus=tmp_path, cases=1).skipped
+    (line,) = leadersim.fuzz("bully", corpus=tmp_path, seconds=1e-9).skipped
 
     assert line.startswith(f"{tmp_path / 'counterexample-b.yaml'} and 1 more: the search reached its limit")
 
@@ -242,7 +242,7 @@ def test_liveness_that_the_protocol_does_not_promise_is_named_and_not_judged(
     (tmp_path / "own.yaml").write_text(to_yaml(case | {"liveness": liveness}))
     result = leadersim.fuzz("raft", start_with=tmp_path, cases=1)
 
-    assert not result
+    assert result.counterexample is None
     assert f"own.yaml: {notice}" in " ".join(str(result).split())
 
 
@@ -266,8 +266,7 @@ def test_a_counterexample_is_replayed_as_it_is_and_tests_a_fix(mine: str, tmp_pa
 
     assert again.scenario["duration"] == "9s"
     assert again.scenario["liveness"]["within"] == "5s"
-    assert not fixed
+    assert fixed.counterexample is None
     assert fixed.skipped == ()
     assert "this" not in sys.modules
-    assert "1 test case with 2 elections" in str(fixed)
     assert str(search.FuzzStats(1, 1)) == "1 test case with 1 election"

@@ -68,7 +68,7 @@ def test_fuzz_finds_a_mutant_and_leaves_a_scenario_that_fails(
     monkeypatch.setattr("leadersim._fuzz.search.groups_per_scenario_group", lambda spec: 0)
     found = leadersim.fuzz("lock-mutant", cases=200, out=tmp_path / "mutant.yaml")
 
-    assert found
+    assert found.status == "fail"
     assert "exclusive_leadership" in repr(found)
     assert len(found.scenario["faults"]) <= 2
     again = leadersim.run(tmp_path / "mutant.yaml")
@@ -166,7 +166,7 @@ def test_a_cluster_that_misses_one_server_is_found_at_once(monkeypatch: pytest.M
     assert found.counterexample is not None
     assert found.counterexample.finding.property == "convergence"
     assert found.scenario["protocol"]["nodes"] == 3  # with fewer, nobody could be missed
-    assert not leadersim.fuzz("raft", cases=3)
+    assert leadersim.fuzz("raft", cases=3).counterexample is None
 
 
 @pytest.mark.parametrize("protocol", ["raft", "kubernetes", "etcd", "zookeeper", "bully"])
@@ -296,7 +296,7 @@ def test_a_property_to_ignore_must_exist() -> None:
     """A misspelt property is refused before the search begins."""
     with pytest.raises(UserError, match="no property 'majorityvote'; did you mean 'majority_vote'"):
         leadersim.fuzz("raft", cases=1, ignore=["majorityvote"])
-    assert not leadersim.fuzz("raft", cases=1, ignore=["majority_vote", "exception"])
+    assert leadersim.fuzz("raft", cases=1, ignore=["majority_vote", "exception"]).counterexample is None
 
 
 def test_a_node_that_is_there_once_or_not_at_all_is_tried() -> None:

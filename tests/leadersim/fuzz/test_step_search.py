@@ -41,7 +41,7 @@ def test_a_counterexample_is_short_and_is_tried_first_next_time(tmp_path: Path) 
 
     assert len(found.scenario["steps"]) <= 12
     assert again.scenario == found.scenario
-    assert not leadersim.fuzz("raft", cases=1, corpus=tmp_path)
+    assert leadersim.fuzz("raft", cases=1, corpus=tmp_path).counterexample is None
 
 
 @pytest.mark.slow

@@ -110,7 +110,7 @@ def test_a_leak_is_named_with_the_line_that_made_the_first_difference() -> None:
     """The line of the library, and that of the service."""
     divergence = leadersim.verify_determinism(scenario("LEAKING", []))
 
-    assert divergence is not None
+    assert not divergence.ok
     assert divergence.first is not None
     assert "redis/connection.py" in divergence.first["fields"]["line"]
     assert "for tests/leadersim/hosted/lock.py" in divergence.first["fields"]["line"]

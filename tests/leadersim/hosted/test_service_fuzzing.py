@@ -82,7 +82,7 @@ def test_the_search_goes_on_and_saves_a_failing_scenario_for_each_cause(tmp_path
 @pytest.mark.slow
 def test_two_leaders_after_a_reset_fail_unless_they_are_ignored() -> None:
     assert {each.cause.property for each in search("HOPEFUL", cases=4).failures} == {"exclusive_leadership"}
-    assert not search("HOPEFUL", cases=4, ignore=["exclusive_leadership"])
+    assert search("HOPEFUL", cases=4, ignore=["exclusive_leadership"]).counterexample is None
 
 
 @pytest.mark.slow

@@ -87,7 +87,7 @@ def test_result_carries_what_the_scenario_asks_for() -> None:
 
 
 def test_determinism_is_verified_by_two_runs() -> None:
-    assert verify_determinism(CRASH) is None
+    assert verify_determinism(CRASH)
 
 
 def test_first_divergence_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -100,7 +100,7 @@ def test_first_divergence_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
     )
     found = verify_determinism(CRASH)
 
-    assert found is not None
+    assert not found
     assert found.index == 0
     assert found.first is not None
     assert found.second is not None

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import importlib
 import logging
+import os
 import sys
 
 import leadersim
@@ -21,6 +22,7 @@ def ends_like(cause: Cause, find: Find) -> bool:
 
 def in_simulation(find: Find, seeds: int) -> bool:
     """Return whether the scenario shows the bug, and each search finds it without that scenario."""
+    os.environ["LEADERSIM_COUNTEREXAMPLES"] = ""  # no search may profit from an earlier one
     replayed = leadersim.fuzz(find.protocol, start_with=find.path, cases=1)
     expected = [failure.cause for failure in replayed.failures if ends_like(failure.cause, find)]
     how = f"at {find.ends_at}" if find.ends_at else "with two holders"

@@ -1,0 +1,141 @@
+"""The part of the pytest plugin that shows the result behind a failed `assert`, as its command would.
+
+Like the rest of the plugin, it imports the engine only for a test that has used it.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+import sys
+from collections.abc import Generator, Iterator
+from dataclasses import replace
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import pytest
+
+from leadersim._run.current_test import RunningTest, current_test
+from leadersim._run.replay_command import quoted
+
+if TYPE_CHECKING:
+    from analysis.render import Answer
+
+FORGOTTEN = "This test ignores a search that did not pass. Write `assert leadersim.fuzz(...)`."
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_protocol(item: pytest.Item) -> Iterator[None]:
+    """Let `fuzz` know the test that calls it."""
+    previous = current_test.set(RunningTest(item.config.rootpath, item.config.getini("pythonpath")))
+    yield
+    current_test.reset(previous)
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_pyfunc_call() -> Iterator[None]:
+    """Forget the searches of fixtures, which may be meant for other tests."""
+    if test := current_test.get():
+        test.searches.clear()
+        test.unread.clear()
+    yield
+
+
+@pytest.hookimpl(trylast=True)  # so it is called only after the test itself has passed
+def pytest_runtest_call() -> None:
+    """Fail a test that has never looked at a search that did not pass."""
+    if (test := current_test.get()) and test.unread:
+        pytest.fail(FORGOTTEN, pytrace=False)
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport(call: pytest.CallInfo[None]) -> Generator[None, Any, None]:
+    """Add the result that did not pass to the traceback, which xdist and JUnit files also keep."""
+    report = (yield).get_result()
+    test = current_test.get()
+    if not (test and call.excinfo and report.failed and hasattr(report.longrepr, "addsection")):
+        return
+    suspects = list(_find_operands(call.excinfo))
+    if call.when == "call":  # pytest keeps no operands of an assertion in a helper module
+        suspects += reversed(test.searches)
+    if failed := [value for value in suspects if _is_result(value) and not value]:
+        # In `assert result.verdict.ok`, the result has more to show than its verdict.
+        shown = next((result for result in failed if hasattr(result, "_answer")), failed[0])
+        report.longrepr.addsection("leadersim", _describe(shown))
+
+
+def _find_operands(excinfo: pytest.ExceptionInfo[BaseException]) -> Iterator[object]:
+    """Yield the variables that a failed assertion names, and the values that it has computed."""
+    if not excinfo.errisinstance(AssertionError) or not excinfo.traceback:
+        return
+    entry = excinfo.traceback[-1]
+    variables = {**entry.frame.f_globals, **entry.frame.f_locals}
+    named = re.findall(r"\w+", str(entry.statement)) if entry.frame.code.fullsource else []
+    computed = [name for name in variables if str(name).startswith("@py_assert")]
+    values = [variables.get(name) for name in (*named, *computed)]
+    yield from values
+    for value in values:
+        if type(value) is list or type(value) is tuple:  # as in `assert all(results)`
+            yield from value
+
+
+def _is_result(value: object) -> bool:
+    """Return whether a value is `Judged`, without importing that class."""
+    names = (f"{base.__module__}.{base.__name__}" for base in type(value).__mro__)
+    return any(name.endswith("verdict.Judged") for name in names)
+
+
+def _describe(result: object) -> str:
+    from analysis.render import Answer
+    from analysis.verdict import Verdict
+    from sim.escaping import defuse_ci_commands
+
+    if isinstance(result, Verdict):
+        return render_report(Answer(findings=result.findings))
+    if hasattr(result, "_answer"):
+        return render_report(result._answer())
+    return defuse_ci_commands(str(result))
+
+
+def render_report(answer: Answer) -> str:
+    """Return an answer as the text of a test report, with commands that work in a shell."""
+    from analysis.render.terminal import Look, render
+
+    steps = [
+        replace(step, command=_add_python_path(step.command))
+        for step in answer.steps
+        if step.command or step.text
+    ]
+    # pytest escapes a whole report, line ends too, if its output cannot encode one character of it.
+    # `sys.stdout` is pytest's capture here, which takes everything.
+    unicode = (getattr(sys.__stdout__, "encoding", None) or "").lower().startswith("utf")
+    look = Look(width=shutil.get_terminal_size().columns, unicode=unicode, watched=True)
+    return render(replace(answer, steps=steps), look).rstrip("\n")
+
+
+def _add_python_path(command: str) -> str:
+    """Let a command that imports the user's code find it where pytest does, as in `src` or `tests`."""
+    from sim.syntax.trust import find_modules, split_words
+
+    test, words = current_test.get(), split_words([command])
+    if test is None or not ("--trust" in words or find_modules(words)):
+        return command
+    folders = _list_source_folders(test)
+    if set(folders) <= {"."}:  # the command looks there by itself
+        return command
+    inherited = filter(None, [os.environ.get("PYTHONPATH")])
+    path = os.pathsep.join([*folders, *inherited])
+    if sys.platform == "win32":
+        return f'set "PYTHONPATH={path}" && {command}'
+    return f"PYTHONPATH={quoted([path])} {command}"
+
+
+def _list_source_folders(test: RunningTest) -> list[str]:
+    """Return the project's folders in `sys.path`. They are relative if this process is in the rootdir."""
+    root, environment = test.rootdir, Path(sys.prefix)
+    inside = [folder for folder in map(Path, sys.path) if folder.is_relative_to(root)]
+    if environment != root and environment.is_relative_to(root):  # such as .venv
+        inside = [folder for folder in inside if not folder.is_relative_to(environment)]
+    folders = dict.fromkeys([*inside, *test.pythonpath, root])
+    return [os.path.relpath(folder) if Path.cwd() == root else str(folder) for folder in folders]

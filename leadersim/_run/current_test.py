@@ -1,0 +1,27 @@
+"""What the pytest plugin and `fuzz` know of the running test. Neither of them may import the other."""
+
+from __future__ import annotations
+
+from contextvars import ContextVar
+from dataclasses import dataclass, field
+from pathlib import Path
+
+
+@dataclass(frozen=True)
+class RunningTest:
+    """One call of a test.
+
+    Attributes:
+        rootdir: pytest's rootdir, which stays the same if the test changes the working directory.
+        pythonpath: The folders in the setting of that name.
+        searches: The results of `fuzz` that did not pass.
+        unread: Those of them that the test has not looked at.
+    """
+
+    rootdir: Path
+    pythonpath: list[Path]
+    searches: list[object] = field(default_factory=list)
+    unread: set[object] = field(default_factory=set)
+
+
+current_test: ContextVar[RunningTest | None] = ContextVar("current_test", default=None)

@@ -1,0 +1,27 @@
+"""Every result is true exactly if it passed."""
+
+from __future__ import annotations
+
+import pytest
+
+import leadersim
+from analysis.render import Displayed
+from analysis.verdict import Judged
+from leadersim._sweep.baseline import BaselineCheck
+
+PUBLIC = [value for name in leadersim.__all__ if isinstance(value := getattr(leadersim, name), type)]
+RESULTS = [
+    kind
+    for kind in (*PUBLIC, BaselineCheck)
+    if issubclass(kind, Displayed) or "status" in (*dir(kind), *kind.__annotations__)
+]
+
+
+@pytest.mark.parametrize("kind", RESULTS)
+def test_a_result_is_true_exactly_if_it_passed(kind: type) -> None:
+    assert "status" in (*dir(kind), *kind.__annotations__)
+    for status in ("pass", "unsafe_as_expected", "fail", "inconclusive", "crashed", "error"):
+        result: Judged = object.__new__(type("WithStatus", (kind,), {"status": status}))
+        is_true, is_ok = bool(result), result.ok
+
+        assert is_true == is_ok == (status in ("pass", "unsafe_as_expected"))
