@@ -92,8 +92,7 @@ def _listed_files(config: pytest.Config) -> set[Path]:
     listed: set[Path] = set()
     for pattern in config.getini("leadersim_scenarios"):
         matches = [config.rootpath / name for name in glob(pattern, root_dir=config.rootpath, recursive=True)]
-        files = (file for match in matches for file in (match.rglob("*") if match.is_dir() else [match]))
-        scenarios = {file.resolve() for file in files if file.suffix in _SUFFIXES and not file.is_dir()}
+        scenarios = {file.resolve() for match in matches for file in _find_yaml_files(match)}
         if not scenarios:
             message = f"leadersim_scenarios: {pattern!r} matches no YAML file in {config.rootpath}"
             raise pytest.UsageError(message)
@@ -101,6 +100,30 @@ def _listed_files(config: pytest.Config) -> set[Path]:
             raise pytest.UsageError(f"leadersim_scenarios: {str(missing[0])!r} is not a file")
         listed |= scenarios
     return listed
+
+
+def _find_yaml_files(path: Path, entered: tuple[Path, ...] = ()) -> Iterator[Path]:
+    """Yield a YAML file, or those below a folder. Unlike `rglob`, this follows links, as pytest does."""
+    if not path.is_dir():
+        if path.suffix.lower() in _SUFFIXES:
+            yield path
+    elif path.resolve() not in entered:
+        for child in path.iterdir():
+            yield from _find_yaml_files(child, (*entered, path.resolve()))
+
+
+def _is_selected(file: Path, config: pytest.Config) -> bool:
+    """Return whether the paths on pytest's command line include a file. No path at all includes every one."""
+
+    def paths_of(option: str) -> list[Path]:
+        names = config.getoption(option) or ()
+        return [(config.invocation_params.dir / name.partition("::")[0]).resolve() for name in names]
+
+    for ignored in (*paths_of("ignore"), *paths_of("ignore_glob")):
+        if any(fnmatch(str(path), str(ignored)) for path in (file, *file.parents)):
+            return False
+    named = paths_of("file_or_dir")
+    return not named or any(map(file.is_relative_to, named))
 
 
 def _requested_seeds(config: pytest.Config) -> range | None:
@@ -127,24 +150,40 @@ class _Collector:
 
     def __init__(self, listed: set[Path]) -> None:
         self._listed = listed
+        self._reached: set[Path] = set()
         self._found_any = False
         self._near_misses: list[Path] = []  # not collected, although they have keys of a scenario
 
-    @pytest.hookimpl(tryfirst=True)
-    def pytest_ignore_collect(self, collection_path: Path, config: pytest.Config) -> bool | None:
-        """Enter a folder with listed scenarios even if pytest passes over its name, as it does `build`."""
-        name = collection_path.name
-        if name.startswith(".") or not any(fnmatch(name, each) for each in config.getini("norecursedirs")):
-            return None
-        return False if any(file.is_relative_to(collection_path.resolve()) for file in self._listed) else None
-
     def pytest_collect_file(self, file_path: Path, parent: pytest.Collector) -> ScenarioFile | None:
         """Collect the files that `leadersim_scenarios` names, or without it those that are recognised."""
-        if file_path.suffix not in _SUFFIXES:
+        if file_path.suffix.lower() not in _SUFFIXES:
             return None
         is_scenario = file_path.resolve() in self._listed if self._listed else self._recognises(file_path)
         self._found_any |= is_scenario
         return ScenarioFile.from_parent(parent, path=file_path) if is_scenario else None
+
+    def pytest_collectstart(self, collector: pytest.Collector) -> None:
+        """Note the scenarios that pytest reaches by itself."""
+        if isinstance(collector, ScenarioFile):
+            self._reached.add(collector.path.resolve())
+
+    @pytest.hookimpl(tryfirst=True)  # so that -k and --deselect apply to these too
+    def pytest_collection_modifyitems(self, session: pytest.Session, items: list[pytest.Item]) -> None:
+        """Add the listed scenarios that pytest did not reach, as in hidden folders or outside `testpaths`."""
+        for file in sorted(self._listed - self._reached):
+            if _is_selected(file, session.config):
+                items += session.genitems(ScenarioFile.from_parent(session, path=file))
+
+    def pytest_terminal_summary(
+        self, terminalreporter: pytest.TerminalReporter, config: pytest.Config
+    ) -> None:
+        """Say how many listed scenarios the command line has left out."""
+        if left_out := [file for file in self._listed - self._reached if not _is_selected(file, config)]:
+            terminalreporter.write_line(
+                f"leadersim: the given paths leave out {len(left_out)} of {len(self._listed)} files "
+                "in leadersim_scenarios",
+                yellow=True,
+            )
 
     def _recognises(self, path: Path) -> bool:
         """Return whether the keys of a file are those of a scenario or a step file, and not of another tool.

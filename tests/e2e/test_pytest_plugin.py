@@ -240,6 +240,30 @@ def test_ini_says_exactly_which_files_are_scenarios(folder: Path, pattern: str) 
     assert "ERROR safety/odd.yaml" in done.stdout
 
 
+@pytest.mark.parametrize(
+    ("where", "arguments", "outcome"),
+    [
+        (".", "", "1 failed, 2 passed"),
+        (".", ".", "1 failed, 2 passed"),
+        ("tests", "", "1 failed, 2 passed"),
+        (".", "-k good", "1 passed, 2 deselected"),
+        (".", "tests/test_it.py", "leave out 2 of 2 files in leadersim_scenarios\n1 passed"),
+        (".", "all/good.yaml::seed4", "leave out 1 of 2 files in leadersim_scenarios\n1 passed"),
+        (".", "--ignore .ci", "leave out 1 of 2 files in leadersim_scenarios\n2 passed"),
+    ],
+)
+def test_a_listed_scenario_runs_or_is_reported(
+    folder: Path, where: str, arguments: str, outcome: str
+) -> None:
+    (folder / "pytest.ini").write_text("[pytest]\ntestpaths = tests\nleadersim_scenarios = all .ci\n")
+    files = {"tests/test_it.py": "def test_it(): pass", "all/good.yaml": GOOD, ".ci/slow.yaml": SLOW}
+    for name, text in files.items():
+        (folder / name).parent.mkdir()
+        (folder / name).write_text(text)
+
+    assert outcome in pytest_in(folder / where, "-q", *arguments.split()).stdout
+
+
 def test_a_pattern_that_matches_nothing_is_a_usage_error(folder: Path) -> None:
     """A typo must not leave the suite green without any of its scenarios."""
     done = pytest_in(folder, "-o", "leadersim_scenarios=scenaros/*.yaml")
