@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from analysis.measures.columns import TABLES, Columns, Row
+from analysis.render import LABELS
 from sim.errors import TraceError, one_line
 from sim.interface import Argument
 from sim.untrusted.files import entries, open_file, read_file
@@ -114,7 +115,10 @@ def read(folder: Path, table: str, part: Span) -> list[Row]:
     path, types, kinds = folder / table / part.file_name, arrow_types(), columns(table)
     try:
         # A thread of Arrow that still holds a Python file aborts the process if Python exits, so use none.
-        with open_file(path) as file, pq.ParquetFile(file, pre_buffer=False) as stored:
+        with (
+            open_file(path) as file,
+            pq.ParquetFile(file, pre_buffer=False, page_checksum_verification=True) as stored,
+        ):
             rows, runs = stored.metadata.num_rows, part.length
             if rows > ROWS_MAX or (table == "runs" and rows != runs):
                 raise TraceError(f"{path}: damaged: found {rows} rows of {runs} runs")
@@ -125,6 +129,8 @@ def read(folder: Path, table: str, part: Span) -> list[Row]:
             loaded: list[Row] = stored.read(list(kinds), use_threads=False).to_pylist()
     except (OSError, pa.ArrowException, KeyError) as error:
         raise TraceError(f"{path}: damaged: {one_line(error)}") from error
+    if any(row["seed"] is None or (table == "runs" and row["verdict"] not in LABELS) for row in loaded):
+        raise TraceError(f"{path}: damaged: a run lacks its seed or its verdict")
     for name in (name for name, kind in kinds.items() if kind in ("texts", "ints")):
         for row in loaded:
             row[name] = tuple(row[name] or ())

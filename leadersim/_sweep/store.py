@@ -128,7 +128,8 @@ class SweepStore:
         for table in STORED:
             contents = arrow(table, configuration, rows.get(table, ()))
             write_atomically(
-                self.folder / table / span.file_name, partial(pq.write_table, contents, compression="zstd")
+                self.folder / table / span.file_name,
+                partial(pq.write_table, contents, compression="zstd", write_page_checksum=True),
             )
 
     def read(self, span: Span) -> Rows:

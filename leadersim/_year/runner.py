@@ -16,17 +16,20 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import asdict, replace
 from heapq import merge
 from pathlib import Path
-from typing import Any
+from typing import Annotated, Any
 
-from analysis.measures.columns import Row
+from pydantic import BaseModel, Field, TypeAdapter
+
+from analysis.measures.columns import AT_LEAST, Row
 from analysis.render import Finding
 from analysis.sweep_files import Span
+from analysis.verdict import Status
 from leadersim._sweep.dispatch import Dispatch
 from leadersim._sweep.pools import Pool, pool_for
 from leadersim._sweep.store import LOCK, check_resumable, gaps
 from leadersim._sweep.user_code import UserCode
 from leadersim._sweep.worker import CODE, ChunkResult, Work, make_payload
-from leadersim._year.strata import Incidents, measure
+from leadersim._year.strata import LONGER, Incidents, measure
 from sim.errors import UserError, one_line
 from sim.interface import Argument
 from sim.scenario import Scenario
@@ -78,7 +81,7 @@ class IncidentRunner:
             RuntimeError: A bug in leadersim or in the protocol ended an incident.
             SweepLost: The scheduler or all of its workers disappeared.
         """
-        found = [pair for span in spans for pair in self._saved(span)]
+        found = [pair for span in spans for pair in self._saved(incidents, span)]
         missing = list(gaps([span for span, _ in found], spans))
         yield from merge(found, self._simulate(incidents, missing), key=lambda pair: pair[0])
 
@@ -107,13 +110,47 @@ class IncidentRunner:
                     raise RuntimeError(f"incident {row['seed']} crashed:\n{row['error']}")
             yield span, done.rows["runs"]
 
-    def _saved(self, span: Span) -> Iterator[tuple[Span, list[Row]]]:
+    def _saved(self, incidents: Incidents, span: Span) -> Iterator[tuple[Span, list[Row]]]:
         """Yield the saved incidents of a span in order, each as a span with one row."""
         paths = entries(self._out / "incidents", f"{span.configuration:04}-*.json") if self._out else ()
-        rows = {int(position): row for path in paths for position, row in _read(path).items()}
+        rows = dict(pair for path in paths for pair in _read_incidents(path, incidents, span.configuration))
         for position in sorted(rows.keys() & range(span.start, span.stop)):
-            findings = [Finding(**each) for each in rows[position]["findings"]]
-            yield replace(span, start=position, stop=position + 1), [rows[position] | {"findings": findings}]
+            yield replace(span, start=position, stop=position + 1), [rows[position]]
+
+
+def _read_incidents(path: Path, incidents: Incidents, stratum: int) -> Iterator[tuple[int, Row]]:
+    """Yield the position and the row of each incident in a chunk. Raise UserError if one is damaged."""
+    for position, row in _read(path).items():
+        try:
+            if _Outcome.model_validate(row, strict=True).seed != incidents.number(stratum, int(position)):
+                raise ValueError("it has the seed of another incident")
+            for name in incidents.figures:
+                _FIGURE.validate_python(row.get(name + AT_LEAST, row[name]))
+                _FIGURE.validate_python(0 if row[name] is None else row[name])
+            findings = _FINDINGS.validate_python(row["findings"])
+            for finding in findings:
+                str(finding)  # this raises an exception for an unknown code, or a missing field
+            if row["verdict"] != "pass" and all(finding.code != row["reason"] for finding in findings):
+                raise ValueError("no finding explains its verdict")
+        except (LookupError, TypeError, ValueError, ArithmeticError) as error:
+            raise UserError(f"cannot read {path}: an incident in it is damaged; remove the file") from error
+        yield int(position), row | {"findings": findings}
+
+
+class _Outcome(BaseModel):
+    """What the row of an incident has besides its figures and findings."""
+
+    cause: str
+    who: str
+    seed: int
+    recovery_factor: int = Field(ge=1, le=LONGER)
+    missed: bool
+    verdict: Status
+    reason: str
+
+
+_FIGURE: TypeAdapter[float] = TypeAdapter(Annotated[float, Field(ge=0, le=1e18, strict=True)])
+_FINDINGS = TypeAdapter(list[Finding])
 
 
 def _json(values: Any) -> str:

@@ -46,6 +46,8 @@ def values(name: str, kind: pa.DataType, seeds: Any, part: int, rng: Any) -> Any
         return {"scenario": ["s"] * rows, "protocol": ["raft" if part % 2 else "zab"] * rows, "seed": seeds}[
             name
         ]
+    if name == "verdict":
+        return ["pass"] * rows
     if pa.types.is_list(kind):
         return [["n1", "n2"] if name == "nodes" else [1, 2]] * rows
     if pa.types.is_string(kind):

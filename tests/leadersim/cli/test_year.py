@@ -136,3 +136,10 @@ def test_an_interrupted_year_is_resumed_without_repeating_an_incident(
     assert "cannot be resumed" in run(*saving, "--resume", "--set", "protocol.nodes=2")[2]
     assert run(*saving, "--resume")[:2] == (1, whole)
     assert len(simulated) == json.loads(whole)["incidents"] + 1
+
+    chunk = min((tmp_path / "year/incidents").iterdir())
+    row = json.loads(chunk.read_text())["0"]
+    changes = ({"downtime": "1"}, {"outages": None}, {"seed": 0}, {"findings": [{"code": "unknown"}]})
+    for damaged in ({"0": {}}, {"0": 1}, {"first": row}, *({"0": row | change} for change in changes)):
+        chunk.write_text(json.dumps(damaged))
+        assert run(*saving, "--resume")[0] == 2

@@ -266,8 +266,9 @@ def test_damaged_parts_are_named(tmp_path: Path) -> None:
     whole, table = file.read_bytes(), pq.read_table(file)
     names = [name if name != "digest" else "other" for name in table.column_names]
     as_text = table.set_column(table.column_names.index("seed"), "seed", [["0", "1"]])
+    undecided = table.set_column(table.column_names.index("verdict"), "verdict", [["pass", None]])
 
-    for damaged in (table.rename_columns(names), as_text, None):
+    for damaged in (table.rename_columns(names), as_text, undecided, None):
         if damaged is None:
             file.write_bytes(whole[: len(whole) // 2])
         else:
