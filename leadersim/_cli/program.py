@@ -10,6 +10,7 @@ import errno
 import gc
 import io
 import os
+import re
 import signal
 import sys
 from collections.abc import Sequence
@@ -46,6 +47,7 @@ COMMANDS = {
 }
 _NAMES = [name for section in COMMANDS.values() for name in section]
 _DISK_ERRORS = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG, errno.EIO)  # when stdout is redirected to a file
+_OPTION_OR_MODULE = re.compile(r"-|\s*[\w.-]+\s*:\s*[^\W\d]")
 HELP = """\
 Usage: leadersim COMMAND SCENARIO [OPTIONS]
 
@@ -229,9 +231,20 @@ def report_exception(replay: str = "") -> Exit:
     return code
 
 
+def _refuse_ambiguous(arguments: Sequence[str]) -> None:
+    """Refuse an option or a `module:Attribute` that a shell may have made from a pattern such as *.yaml."""
+    for argument in arguments:
+        if _OPTION_OR_MODULE.match(argument) and os.path.lexists(argument):
+            raise UserError(
+                f"{argument!r} is the name of a file, but looks like an option or a module; "
+                "rename the file, or begin its path with ./"
+            )
+
+
 def _invoke(arguments: list[str]) -> int:
     """Invoke `cli`, bypassing click's `main`, which exits with 1 on an interruption and on a crash."""
     try:
+        _refuse_ambiguous(arguments)
         with printing_notices(), cli.make_context(cli.name, arguments) as context:
             return Exit(cli.invoke(context))
     except click.exceptions.Exit as exit_request:

@@ -487,11 +487,22 @@ def _drop_configs(files: list[FilePath]) -> list[FilePath]:
     """
     configs = set()
     for file in files:
-        with suppress(OSError):
-            names = re.findall(rb"""\bconfig: *["']?([\w./-]+\.ya?ml)""", read_file(file, documents.SIZE_MAX))
-            configs |= {file.parent / name.decode() for name in names} - {file}
-    tests = (FileKind.SCENARIO, FileKind.STEPS)
-    return [file for file in files if file not in configs or kind_of(file) in tests]
+        match _peek(file, b"config"):
+            case {"protocol": {"config": str(name)}}:
+                configs.add(os.path.normpath(file.parent / name))
+    return [file for file in files if os.path.normpath(file) not in configs or _is_test(file)]
+
+
+def _is_test(file: FilePath) -> bool:
+    return "protocol" in _peek(file) or kind_of(file) in (FileKind.SCENARIO, FileKind.STEPS)
+
+
+def _peek(file: FilePath, word: bytes = b"") -> Mapping[str, object]:
+    """Return the values of a file, or none if it is invalid. It is parsed only if it contains the word."""
+    with suppress(OSError, ScenarioError):
+        if word in (data := read_file(file, documents.SIZE_MAX)):
+            return documents.parse(documents.decode(data, file.name), file.name).values
+    return {}
 
 
 def _list_yaml_files(root: FilePath) -> list[FilePath]:

@@ -54,6 +54,7 @@ _SIZE_MAX = 1 << 20
 TRACE_FILE = "trace.jsonl"
 _PARTS = ("result.json", "sweep.json", "close-up.json")
 _OWN_FORMAT = re.compile(r'\s*\{\s*"format":\s*"leadersim-(\w+)"')
+_COMMENT = re.compile(r"^[ \t]*#.*", re.MULTILINE)
 _SCENARIO_KEY = re.compile(r"""^["']?(schema|duration|protocol|faults|workload|expect)["']?:""", re.MULTILINE)
 _STEPS = re.compile(r"""(^|[{,]) *["']?steps["']?:""", re.MULTILINE)
 _PROTOCOL = re.compile(r"""^["']?protocol["']?:|\A\s*\{.*\bprotocol["']?:""", re.MULTILINE | re.DOTALL)
@@ -151,6 +152,7 @@ def _classify_input(path: Path, text: str) -> FileKind | None:
     """Return the kind of a file that a user has written."""
     if path.suffix == ".py":
         return FileKind.PYTHON
+    text = _COMMENT.sub("", text)
     keys = set(_SCENARIO_KEY.findall(text))
     if not keys and _MANIFEST.search(text):  # its objects may have any key, such as `steps` and `protocol`
         return FileKind.MANIFEST
