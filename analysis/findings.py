@@ -289,11 +289,18 @@ def _find_untested(metrics: Metrics) -> Iterator[Finding]:
     names = {fault.fault: fault.name for fault in facts.listed_faults}
     for index, reason in facts.end.idle_faults:
         yield Finding("fault-without-effect", {"fault": names[index], "reason": reason})
+    yield from _find_unchecked(metrics)
+
+
+def _find_unchecked(metrics: Metrics) -> Iterator[Finding]:
+    facts = metrics.facts
     if facts.run.level == "off":
         yield Finding("invariants-not-checked")
     for reads in facts.of(ReadsChecked):
         if reads.obstacle:
             yield Finding("reads-not-checked", {"reason": reads.obstacle})
+    for name, lack in facts.end.unobserved:
+        yield Finding("guarantee-not-checked", {"property": name, "needed": lack})
     if facts.end.skipped:
         yield Finding("liveness-not-checked", {"properties": ", ".join(facts.end.skipped)})
     if count := metrics["detail.at_end.pending_writes"]:

@@ -13,6 +13,7 @@ from math import ceil
 from typing import Any, TypeVar
 
 from protocols.api import Group, NodeId, Process, ProtocolSpec, Role
+from protocols.common.callbacks import check_result, check_timer
 from protocols.common.randomness import Random
 from protocols.common.tcp import Stack
 
@@ -217,7 +218,7 @@ class RecordingTimer:
         """Run the callback, as if the delay had passed. The timer must be set."""
         assert self.after_ns is not None, f"timer {self.name!r} is not set"
         self.after_ns = None
-        self._callback()
+        check_result(self._callback())
 
 
 class RecordingHost:
@@ -278,6 +279,7 @@ class RecordingHost:
         timer = self.timers.get(name)
         if timer is None:
             timer = self.timers[name] = RecordingTimer(name, callback, self.effects)
+        check_timer(name, callback, timer._callback)
         return timer
 
     def now(self) -> int:

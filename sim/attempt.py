@@ -9,6 +9,7 @@ from functools import partial
 from heapq import heappush
 from typing import TYPE_CHECKING, Any
 
+from protocols.common.callbacks import NeverRuns
 from sim.cluster.cluster import Cluster
 from sim.engine import run_limits
 from sim.engine.collector import quiet_collector
@@ -106,6 +107,8 @@ def _attempt(
             cluster.begin()
             _run_at_most(cluster, steps)
             cluster.finish()
+    except NeverRuns as mistake:
+        raise UserError(str(mistake)) from None
     except UserError:
         raise
     except (Exception, EndlessLoop, SystemExit) as raised:

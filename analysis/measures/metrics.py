@@ -198,6 +198,9 @@ def not_recovered(facts: Facts) -> Value:
     """1 if the run ended without an effective leader, or with clients that reach one but are not served."""
     last = facts.timeline.moments[-1]
     is_down = not last.reached or last.served < last.reached
+    if is_down and facts.end.reason == "stop_when" and facts.outages:
+        # A run may stop at an election, just before the winner serves. Any earlier stop shows no recovery.
+        return int(all(leadership.from_ns <= facts.outages[-1].from_ns for leadership in facts.leaderships))
     return int(is_down and not facts.was_stopped)
 
 

@@ -309,6 +309,13 @@ fault-missed:
     later, or add `warm_up: auto` if it came before the first leader. Or it never struck, because the event for which
     it waits did not come, or came only in the warm-up, or the run had ended. For a fault that
     is too rare to strike in any run, use `leadersim year`.
+guarantee-not-checked:
+  severity: inconclusive
+  title: unchecked guarantees
+  one: The protocol guarantees {property}, which cannot be checked without {needed}.
+  about: >-
+    An invariant sees only what a protocol reports with `host.note`, or keeps in attributes with certain names.
+    Provide that, or remove the property from `guarantees`.
 invariants-not-checked:
   severity: inconclusive
   title: unchecked invariants
@@ -361,7 +368,7 @@ files-not-run:
   one: The search did not run {count:file|files} in full, beginning with {first}.
   about: >-
     A search must run the counterexamples in its corpus, and the scenarios and step files that it is given, to their end.
-    It may leave out your files for other protocols, those that change a kept setting, and those beyond the protocol's
+    Do not give it files for other protocols, files that change a kept setting, or files beyond the protocol's
     assumptions. The list of what was skipped gives the reasons.
 no-runs:
   severity: inconclusive
@@ -1213,6 +1220,14 @@ guessed-timers:
   about: >-
     Most controllers set their timers in code. The real failover can take several times as long as with the usual
     values. In Go, search for LeaseDuration; a manager of controller-runtime without it has 15s, 10s and 2s.
+quorum-not-checked:
+  severity: inconclusive
+  title: an unchecked quorum
+  one: >-
+    The files do not say how many sentinels run, so the quorum cannot be checked. Give their number with {MEMBERS}.
+  about: >-
+    A quorum of 3 is right for five sentinels, needs every one of three, and prevents any failover with two. The
+    figures assume a number that suits the quorum. The file of a running sentinel lists its peers.
 guessed-size:
   severity: detail
   title: guessed sizes

@@ -39,7 +39,12 @@ def _not_simulated(deployment: Deployment) -> Iterator[FileFinding]:
 
 
 def _guessed_sizes(deployment: Deployment) -> Iterator[FileFinding]:
-    if sizes := [key for key in deployment.guessed if key in ("members", "replicas", "servers")]:
+    sizes = [key for key in deployment.guessed if key in ("members", "replicas", "servers")]
+    if "members" in sizes and "quorum" in deployment.settings:
+        # The guess was chosen to suit the quorum, so it says nothing about whether that can be reached.
+        sizes.remove("members")
+        yield deployment.finding("quorum-not-checked", "quorum", missing=("members",))
+    if sizes:
         yield deployment.finding("guessed-size", keys=sizes, missing=tuple(sizes))
 
 

@@ -47,10 +47,6 @@ CACHE_VARIABLE = "LEADERSIM_COUNTEREXAMPLES"
 _NOT_FOR_TEST_CASES = ("expect", "preconditions", "must_tolerate", "stop_when", "stop_after_faults")
 
 
-class _Unsuitable(UserError):
-    """A file is about another protocol, or changes a kept setting, so the search does not depend on it."""
-
-
 @dataclass(slots=True)
 class Corpus:
     """The scenario files with which a search starts, and the folder in which its corpus is kept.
@@ -76,7 +72,6 @@ class Corpus:
     is_cache: bool = False
     used: set[str] = field(default_factory=set)
     _skipped_files: set[Path | str] = field(default_factory=set)
-    _unsuitable: set[Path] = field(default_factory=set)
 
     def add(self, paths: Iterable[Path]) -> None:
         """Add the user's files and folders. Raise UserError if a file that is itself named cannot be used."""
@@ -103,9 +98,8 @@ class Corpus:
 
     def required(self) -> list[Path]:
         """Return the files without which the search is incomplete: those of the user, and counterexamples."""
-        suitable = (path for path in self.scenarios if path not in self._unsuitable)
         kept = [] if self.is_cache else self.counterexamples()
-        return list(dict.fromkeys([*kept, *suitable]))
+        return list(dict.fromkeys([*kept, *self.scenarios]))
 
     def is_cached(self, path: Path | str | None) -> bool:
         """Return whether a file is in the cache, so that the user has not asked for it."""
@@ -135,8 +129,6 @@ class Corpus:
                 case = self._read(path)
             except UserError as error:
                 self.skip(path, error)
-                if isinstance(error, _Unsuitable):
-                    self._unsuitable.add(path)
                 continue
             yield Trial(case, DEADLINE_FACTOR * max(STEPS), source=path)
 
@@ -178,8 +170,7 @@ class Corpus:
         # The module of another protocol is not imported, so only the names of the settings have to match.
         is_custom = path in self.scenarios and isinstance(name, str) and ":" in name
         if name != self.protocol and not is_custom and name not in self._relatives():
-            refusal = _Unsuitable if name in registry.names() else UserError  # the latter may be misspelt
-            raise refusal(f"it is not a scenario of {self.protocol}; to use it, change `protocol` in it")
+            raise UserError(f"it is not a scenario of {self.protocol}; to use it, change `protocol` in it")
         values = {key: value for key, value in document.values.items() if key not in _NOT_FOR_TEST_CASES}
         values["protocol"] = settings | {"name": self.protocol}
         if kind is FileKind.STEPS:
@@ -217,7 +208,7 @@ class Corpus:
             raise UserError(f"its settings break a rule: {broken[0]}")
         parameters, defaults = protocol.parameters, protocol.spec.parameters()
         if changed := [name for name in self.keep if getattr(parameters, name) != getattr(defaults, name)]:
-            raise _Unsuitable(f"it changes {changed[0]}, which is to be kept")
+            raise UserError(f"it changes {changed[0]}, which is to be kept")
 
     def save(self, counterexample: Case) -> Path | None:
         """Write a counterexample to the folder, if there is one, and return its file."""

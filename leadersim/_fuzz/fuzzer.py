@@ -51,7 +51,6 @@ from sim.engine.run_limits import OutOfTime, time_left_s, time_limit, work_s
 from sim.engine.watchdog import remember_loops
 from sim.errors import UserError
 from sim.invariants import PROPERTIES
-from sim.invariants.registry import OF_LOGS
 from sim.steps.execution import Execution
 from sim.steps.file import has_steps
 from sim.syntax.base import nearest
@@ -203,11 +202,6 @@ class FuzzCampaign:
         corpus = self.corpus
         corpus.add(self.scenarios)
         spec = registry.get(target.protocol)
-        for name in spec.guarantees:
-            if name in OF_LOGS and not any(hasattr(role.storage(), "log") for role in spec.roles):
-                corpus.skip(
-                    name, "This guarantee is about a replicated log, but the storage of no role has a `log`."
-                )
         if corpus.folder and not (corpus.is_cache or entries(corpus.folder)):  # it may be read-only
             check_writable(corpus.folder / "case.yaml")
         if spec.is_service:

@@ -121,6 +121,7 @@ class FuzzResult(Judged, Displayed):
         A search passes only if it reached its limit, ran at least 100 test cases and saw an election, and ran
         every scenario that it was given and every counterexample in its corpus. For a service that sends
         requests, having tried every fault at each of them takes the place of the 100 test cases.
+        A declared guarantee that cannot be checked makes the search inconclusive.
         """
         is_safe, is_thorough = self.counterexample is None, None if self._inconclusive_reason else True
         return decide([is_safe, is_thorough])
@@ -142,6 +143,9 @@ class FuzzResult(Judged, Displayed):
             return Finding("too-few-cases", {"cases": stats.cases, "needed": CASES_MIN})
         if not stats.elections:
             return Finding("no-election-in-search")
+        if stats.unobserved:
+            name, lack = min(stats.unobserved)
+            return Finding("guarantee-not-checked", {"property": name, "needed": lack})
         if stats.missed:
             return Finding("files-not-run", {"count": len(stats.missed), "first": str(stats.missed[0])})
         return None

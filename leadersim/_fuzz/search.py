@@ -46,7 +46,7 @@ from sim.engine.run_limits import OutOfTime, cpu_s, events, time_limit
 from sim.errors import UserError
 from sim.rng.streams import Seed
 from sim.steps.file import has_steps
-from sim.trace.records import Led, ServiceLed, get_start
+from sim.trace.records import Led, RunEnded, ServiceLed, get_start
 
 WORK = 4_000_000
 """The default budget of a search, in events of the engine. A short protocol takes about 40 CPU seconds."""
@@ -114,6 +114,8 @@ class FuzzStats:
         unconfirmed: Whether the time ran out while a missed recovery deadline was being confirmed.
         is_finished: Whether the search has reached its limit.
         missed: The user's scenarios and past counterexamples that were not run in full by then.
+        unobserved: The guarantees that no test case could check, each with what the protocol lacks for that.
+            It is None until a scenario has had a leader.
     """
 
     cases: int = 0
@@ -123,6 +125,7 @@ class FuzzStats:
     unconfirmed: bool = False
     is_finished: bool = False
     missed: list[Path] = field(default_factory=list)
+    unobserved: frozenset[tuple[str, str]] | None = None
 
     def __str__(self) -> str:
         return f"{format_count(self.cases, 'test case')} with {format_count(self.elections, 'election')}"
@@ -186,8 +189,10 @@ class CaseOutcome:
         elections: The number of leaders elected in it.
         skip_reason: Why it, or a part of it, was not judged. This is reported for the user's files.
         is_incomplete: Whether the part that was not judged could have shown a bug.
+        is_excused: Whether that is because it exceeded the protocol's assumptions.
         is_cut_short: Whether the time ran out. A `finding` is then unconfirmed.
         work: The cost of generating and running it, in the unit of `WORK`.
+        unobserved: As in `RunEnded`, or None unless it is a scenario that had a leader.
     """
 
     trial: Trial
@@ -195,8 +200,10 @@ class CaseOutcome:
     elections: int = 0
     skip_reason: str = ""
     is_incomplete: bool = False
+    is_excused: bool = False
     is_cut_short: bool = False
     work: int = 0
+    unobserved: frozenset[tuple[str, str]] | None = None
 
 
 class _Worker:
@@ -282,12 +289,16 @@ def _run(target: FuzzTarget, trial: Trial) -> CaseOutcome:
         return CaseOutcome(trial, first_finding(attempt) if attempt else None, is_cut_short=True)
     elections = sum(isinstance(record, (Led, ServiceLed)) for record in attempt.run.records)
     if attempt.broken_assumption:
-        return CaseOutcome(trial, finding, elections, attempt.broken_assumption)
+        return CaseOutcome(
+            trial, finding, elections, attempt.broken_assumption, is_incomplete=True, is_excused=True
+        )
     if trial.source and (unchecked := _unchecked(trial, attempt)):
         return CaseOutcome(trial, finding, elections, unchecked, is_incomplete=True)
     if false_alarm:
         return CaseOutcome(trial, finding, elections, f"only its liveness check, which {false_alarm}")
-    return CaseOutcome(trial, finding, elections)
+    end = attempt.run.records[-1]
+    unobserved = frozenset(end.unobserved) if elections and isinstance(end, RunEnded) else None
+    return CaseOutcome(trial, finding, elections, unobserved=unobserved)
 
 
 def _unchecked(trial: Trial, attempt: Attempt) -> str:
@@ -405,6 +416,9 @@ class FuzzSearch:
             stats.cases += 1
             stats.work += outcome.work
             stats.elections += outcome.elections
+        if outcome.unobserved is not None:
+            earlier = outcome.unobserved if stats.unobserved is None else stats.unobserved
+            stats.unobserved = earlier & outcome.unobserved
         if outcome.finding is None:
             return None
         return Counterexample(**vars(trial), number=number, finding=outcome.finding)
@@ -412,7 +426,8 @@ class FuzzSearch:
     def _take_file(self, path: Path, outcome: CaseOutcome) -> None:
         """Note how much of a file was judged. Files count towards no limit but that of time."""
         is_steps = has_steps(outcome.trial.case)
-        is_fixed = is_steps and path in self.corpus.counterexamples()  # a fix makes some steps impossible
+        # A fix makes some steps impossible, or narrows the assumptions.
+        is_fixed = (is_steps or outcome.is_excused) and path in self.corpus.counterexamples()
         if is_fixed or not outcome.is_incomplete:
             self._finished.add(path)
         if outcome.skip_reason and outcome.finding is None:

@@ -6,9 +6,11 @@ from collections.abc import Callable
 
 from analysis.measures import linearizability
 from leadersim._cases.oracle import CaseFinding
+from protocols.common.callbacks import NeverRuns
 from sim.attempt import EXCEPTION, describe_error
 from sim.engine.kernel import Livelock
 from sim.engine.watchdog import EndlessLoop, watch_for_loops
+from sim.errors import UserError
 from sim.steps.execution import Execution, Preempted, TooManyTimers
 
 
@@ -21,6 +23,10 @@ def judged(execution: Execution, drive: Callable[[], None]) -> CaseFinding | Non
             drive()
     except (Preempted, TooManyTimers):  # a candidate of the shrinker, which would make an inconclusive file
         return None
+    except NeverRuns as mistake:
+        raise UserError(str(mistake)) from None
+    except UserError:
+        raise
     except (Exception, EndlessLoop, SystemExit) as error:
         raised = CaseFinding(
             EXCEPTION, describe_error(error), execution.now_ns, isinstance(error, Livelock | EndlessLoop)

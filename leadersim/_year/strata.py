@@ -58,7 +58,7 @@ _ABOUT_ONE_RUN = (*UNTESTED, "safety-not-guaranteed", "reads-not-guaranteed")
 """Warnings about what one run shows. The estimates over all incidents take their place."""
 _NOTES = ("fault-effect", "worst-case-drift")
 """The notes that say what was simulated, and so apply to the estimates too."""
-_SPOILING = ("fault-not-simulated", "workload-overloaded")
+_SPOILING = ("fault-not-simulated", "workload-overloaded", "guarantee-not-checked")
 """The inconclusive findings that no other incident can settle, because they make the figures wrong."""
 VIOLATIONS = (
     "invariant-violated",

@@ -235,5 +235,6 @@ SPEC = ProtocolSpec(
     summary="Raft's election without the log: a majority elects one leader in each term",
     parameters=Parameters,
     roles=(Role("contender", "n", count=lambda parameters: parameters.nodes, create=Server, storage=Disk),),
+    guarantees=("majority_vote",),  # it is checked on `Disk.current_term` and `Disk.voted_for`
     check=check,
 )

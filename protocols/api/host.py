@@ -46,7 +46,8 @@ class Process(Protocol):
     def handlers(self) -> Mapping[type, Handler]:
         """The handler of each message class, called as `handler(source, message)`.
 
-        Messages of other classes are ignored.
+        It is read once, before `start`. Messages of other classes are ignored. A handler cannot wait, so
+        it may have neither `yield` nor `async def`; see `ScriptRunner`.
         """
 
     def start(self) -> None:
@@ -89,7 +90,8 @@ class Host(Protocol):
         Args:
             name: The name, which appears in traces. The view of the cluster in `play` and in reports shows
                 the time left on a timer that is named "election" or "lease end".
-            callback: Called when the timer fires. It is ignored if the timer exists already.
+            callback: Called when the timer fires. An existing timer keeps its first callback, and
+                refuses another function.
         """
 
     def now(self) -> int:

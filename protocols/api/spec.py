@@ -165,7 +165,8 @@ class ProtocolSpec:
             timeout, it raises ValueError with a predicate such as "needs a timeout of at least 10 s".
         times_ns: The time scales of the protocol in nanoseconds, used if no parameter is a duration.
         presets: The product defaults that a scenario can select with `preset:`.
-        guarantees: The names of the invariants that are checked in addition to the generic ones.
+        guarantees: The names of the invariants that are checked in addition to the generic ones. A run
+            is inconclusive if the protocol does not show the votes, terms or log that one of them needs.
         workload: For a protocol that issues its own writes, the workload that checks them. It replaces the
             scenario's workload, and its parameters are None.
         hosting: Executes the runs of a hosted program; `service` sets it. None for a state machine.

@@ -17,6 +17,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from protocols.api import Host, NodeId
+from protocols.common.callbacks import NeverRuns, check_generator
 
 
 @dataclass(frozen=True, slots=True)
@@ -140,6 +141,7 @@ class ScriptRunner:
 
     def start(self) -> None:
         """Run the script up to its first `yield`."""
+        check_generator(self._script, "the script (or `Contender.run`)", "Sleep, Call or Gather")
         self._resume(None)
 
     def switch(self, script: Script) -> None:
@@ -198,9 +200,13 @@ class ScriptRunner:
             return
         if isinstance(step, Sleep):
             self._timer.set(step.ns)
-        else:
+        elif isinstance(step, (Call, Gather)):
             self._waiting = step
             self._timer.set(step.timeout_ns)
             self._replies = {}
             for node in (step.to,) if isinstance(step, Call) else step.to:
                 self._send(node, step.message)
+        else:
+            raise NeverRuns(
+                f"a script yielded {step!r}; expected Sleep, Call or Gather, or `yield from` another script"
+            )

@@ -21,6 +21,7 @@ from dataclasses import dataclass
 from typing import Any, Literal, Protocol
 
 from protocols.api import MS, SECOND, Handler, Host, NodeId, Timer, message
+from protocols.common.callbacks import check_callback, check_result
 
 FIRST_RTO = SECOND  # RFC 6298 (2.1): before any round trip was measured
 MINIMUM_RTO = 200 * MS  # TCP_RTO_MIN, which Linux adds to the round trip
@@ -488,6 +489,8 @@ class Connections:
         offers: Callable[[str], bool] = lambda service: True,
         opened: Callable[[Connection], None] = lambda connection: None,
     ) -> None:
+        for callback in (delivered, closed, offers, opened):
+            check_callback(callback)
         self.stack: Stack = host.tcp
         self.offers = offers
         self._opened = opened
@@ -555,9 +558,9 @@ class Connections:
         if event == "data":
             connection.unread -= 1
             connection.heard_at = self.stack.now()
-            self._delivered(connection, payload)
+            check_result(self._delivered(connection, payload))
         elif event == "opened":
-            self._opened(connection)
+            check_result(self._opened(connection))
         elif event == "end of stream":
             self.on_end_of_stream(connection)
         elif event == "failure":
@@ -569,7 +572,7 @@ class Connections:
 
     def _finish(self, connection: Connection) -> None:
         self.close(connection)
-        self._closed(connection)
+        check_result(self._closed(connection))
 
 
 # The connections of a machine -------------------------------------------------------------------

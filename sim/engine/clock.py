@@ -10,6 +10,7 @@ from collections.abc import Callable
 from heapq import heappush
 from math import ceil
 
+from protocols.common.callbacks import check_result
 from sim.engine.kernel import LONG_AGO_NS, Kernel
 
 BILLION = 1_000_000_000
@@ -181,7 +182,8 @@ class NodeTimer:
         if deadline == entry:
             self.deadline = _UNSET
             if self.divert is None:
-                self.callback()
+                if (result := self.callback()) is not None:
+                    check_result(result)
             else:
                 self.divert(self)
         elif _UNSET < deadline < _NEVER:

@@ -24,6 +24,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from protocols.api import NOTES, Handler, Process, RestartPolicy, Storage
+from protocols.common.callbacks import check_result, check_timer
 from protocols.common.tcp import Stack
 from sim.engine.clock import Clock, NodeTimer, TracedTimer
 from sim.engine.cpu import Cpu
@@ -32,7 +33,8 @@ from sim.engine.handlers import (
     UniformHandlers,
     Wakeup,
     check_handlers,
-    ignore,
+    check_ignored,
+    check_unchanged,
     on_class,
     on_wakeup,
     unknown_note,
@@ -71,8 +73,8 @@ class Node:
     """A machine. Its clock, disk and TCP stack persist, while its process crashes and restarts."""
 
     __slots__ = (
-        "_cpu", "_create", "_ending", "_overdue", "_random", "_restart_due", "_supervisor", "_table",
-        "_tcp_timer", "boots", "clock", "contends", "disk", "down_table", "frozen", "handlers",
+        "_cpu", "_create", "_ending", "_overdue", "_random", "_registered", "_restart_due", "_supervisor",
+        "_table", "_tcp_timer", "boots", "clock", "contends", "disk", "down_table", "frozen", "handlers",
         "has_own_token", "host", "host_up", "inbox", "incarnation", "kernel", "leading_term", "name",
         "network", "paused", "process", "stopping", "tcp", "terms", "token", "trace",
     )  # fmt: skip
@@ -123,6 +125,7 @@ class Node:
         self.inbox: deque[tuple[str, object]] = deque()  # arrivals during a pause
         self._overdue: list[NodeTimer] = []  # timers due during a pause
         self.down_table = UniformHandlers(self._refuse, self.tcp.handlers)
+        self._registered: dict[type, Handler] = {}  # the handlers with which the process started
         self._table: dict[type, Handler] = {}  # the handlers of process and application
         # The table that is currently in effect. Messages of other classes are ignored.
         self.handlers: dict[type, Handler] = self.down_table
@@ -158,10 +161,17 @@ class Node:
         self.host = host = NodeHost(self, routes, self._random)
         self.process = process = self._create(host, self.disk.image.copy())
         check_handlers(process)
-        self._table = {**process.handlers, **self.tcp.handlers, Wakeup: on_wakeup, type: on_class}
+        self._registered = dict(process.handlers)
+        self._table = {**self._registered, **self.tcp.handlers, Wakeup: on_wakeup, type: on_class}
         self.handlers = self._running_table()
         self.trace.announce(Started(self.now, self.name, self.incarnation), self.incarnation)
-        process.start()
+        check_result(process.start())  # type: ignore[func-returns-value]
+        self.check_handlers_unchanged()
+
+    def check_handlers_unchanged(self) -> None:
+        """Raise `NeverRuns` if the process has registered a handler too late to receive anything."""
+        if self.process is not None:
+            check_unchanged(self.process, self._registered)
 
     def crash(self, cause: str = "crash", host_up: bool = True, survivors: int = 0) -> int:
         """Kill the process, and return how many records a lying disk lost. The supervisor leaves it down.
@@ -178,6 +188,7 @@ class Node:
             return 0
         if self.frozen and host_up:
             self.thaw()
+        self.check_handlers_unchanged()
         self.stop_leading("crashed")
         # What the process wrote without an fsync outlives it, but not its machine; see `UsesPageCache`.
         page_cache = self.process.unsynced() if host_up and hasattr(self.process, "unsynced") else ()
@@ -362,8 +373,9 @@ class Node:
         try:
             handler = self.handlers[type(message)]
         except KeyError:
-            return
-        handler(source, message)
+            check_ignored(self.process, type(message))
+        else:
+            check_result(handler(source, message))
 
     def attach(self, handlers: Mapping[type, Handler]) -> None:
         """Add the handlers of an application that runs beside the protocol."""
@@ -384,7 +396,10 @@ class Node:
         self._cpu.add(lambda: self._handle(source, message), type(message))
 
     def _handle(self, source: str, message: object) -> None:
-        self._table.get(message.__class__, ignore)(source, message)
+        if handler := self._table.get(type(message)):
+            check_result(handler(source, message))
+        else:
+            check_ignored(self.process, type(message))
 
     def _refuse(self, source: str, message: object) -> None:
         if type(message) is not Wakeup:
@@ -436,7 +451,7 @@ class Node:
     def _fire(self, timer: NodeTimer) -> None:
         if self.trace.level == "full":
             self.trace.detail(TimerFired(self.now, self.name, timer.name))
-        timer.callback()
+        check_result(timer.callback())
 
     def set_service_time(self, service: Sampler | None, factor: float = 1) -> None:
         """Handle messages and timers serially, each taking a draw of `service` times `factor`."""
@@ -570,6 +585,7 @@ class NodeHost:
         timer = self._timers.get(name)
         if timer is None:
             timer = self._timers[name] = self._node.timer(name, callback)
+        check_timer(name, callback, timer.callback)
         return timer
 
     def exit(self, reason: str) -> None:

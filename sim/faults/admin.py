@@ -12,6 +12,7 @@ from typing import Any, Self
 from pydantic import Field, model_validator
 
 from protocols import api
+from protocols.common.callbacks import check_result
 from sim.errors import UserError
 from sim.faults.base import ActiveFault, Fault
 from sim.faults.wording import describe_selector
@@ -43,7 +44,7 @@ class Campaign(Fault):
         for node in on.nodes:
             if node.process is not None and not node.paused:
                 _check(on, node.process)
-                getattr(node.process, self.command)()
+                check_result(getattr(node.process, self.command)())
 
 
 class Transfer(Fault):

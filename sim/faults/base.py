@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, get_args
 
 from pydantic import ConfigDict, Field, field_validator, model_validator
 
+from protocols.common.callbacks import check_result
 from sim.faults.rates import FaultRate
 from sim.faults.triggers import Request, Trigger
 from sim.faults.wording import describe_selector
@@ -52,6 +53,8 @@ NETWORK = "shape of the network"
 """The `acts_on` value of faults that divide the whole network. Two at once would be ambiguous."""
 Resource = tuple[str, str | tuple[str, str]]
 """What a fault changes, such as "process", and the node or link on which it does."""
+
+_NO_WAITING = "only `begin` of a fault may wait"
 
 
 def _in_schema(schema: dict[str, Any], kind: type[Fault]) -> None:
@@ -563,7 +566,7 @@ class ActiveFault:
     def end(self) -> None:
         """Run all undo callbacks."""
         while self._undo:
-            self._undo.pop()()
+            check_result(self._undo.pop()(), _NO_WAITING)
 
     def hold(self, resource: Hashable, undo: Callable[[], object]) -> None:
         """Hold a condition that overlapping faults share, and undo it when the last of them ends.
@@ -579,7 +582,7 @@ class ActiveFault:
             if self in holders:
                 del holders[self]
                 if not holders:
-                    undo()
+                    check_result(undo(), _NO_WAITING)
 
         self.at_end(release)
 

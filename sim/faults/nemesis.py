@@ -8,6 +8,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
+from protocols.common.callbacks import check_generator
 from sim.engine.kernel import Steps
 from sim.engine.world import World
 from sim.faults import Fault
@@ -112,6 +113,7 @@ class Nemesis:
             self._active[on] = None
         steps = fault.begin(on)
         if steps is not None:
+            check_generator(steps, f"{type(fault).__name__}.begin", "SimPy events, or returns None")
             process = self._env.task(self._follow(on, steps))
             on.at_end(process.cancel)
             world.finalizers.append(process.cancel)  # do not leave cleanup to garbage collection

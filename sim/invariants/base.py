@@ -96,6 +96,10 @@ class Invariant:
         """
         return self.history.has_led
 
+    def describe_lack(self) -> str:
+        """Return what a protocol that has had a leader must provide for this check but does not, or ""."""
+        return ""
+
     def report(self, key: Hashable, nodes: tuple[str, ...], evidence: str) -> None:
         """Report a violation, unless `key` was already reported or `REPORTS_MAX` is reached."""
         if key in self._reported or len(self._reported) >= REPORTS_MAX:

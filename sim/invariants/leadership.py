@@ -63,6 +63,12 @@ class MajorityVote(Invariant):
         """Return whether the votes of any leader could be counted."""
         return self._has_counted
 
+    def describe_lack(self) -> str:
+        """Ask for the votes, unless a single server needs none."""
+        if self._has_counted or len(self.view.servers) == 1:
+            return ""
+        return "`current_term` and `voted_for` on its disk, or the note `vote_granted`"
+
     def on_membership(
         self, node: str, voters: tuple[str, ...], outgoing: tuple[str, ...], learners: tuple[str, ...]
     ) -> None:
@@ -121,6 +127,12 @@ class TermOrigin(Invariant):
     def has_checked(self) -> bool:
         """Return whether any server has reported its term."""
         return bool(self._terms)
+
+    def describe_lack(self) -> str:
+        """Ask for the terms."""
+        if self._terms:
+            return ""
+        return "the notes `term_seen` and `campaigned`"
 
     def on_campaigned(self, node: str, term: int) -> None:
         """Record that other servers may now enter this term."""

@@ -21,6 +21,15 @@ class LogInvariant(Invariant):
         """Return whether any node has committed an entry of a log."""
         return self.history.commits.last > 0
 
+    def describe_lack(self) -> str:
+        """Ask for a log. An empty one is not the fault of the protocol."""
+        if self.history.commits.last or any(
+            self.view.durable_log(node) is not None or self.view.log(node) is not None
+            for node in self.view.servers
+        ):
+            return ""
+        return "a `log`, and the notes `appended` and `committed`"
+
 
 class LeaderAppendOnly(LogInvariant):
     """A leader never truncates or overwrites its own log (Raft §5.3, Figure 3).

@@ -30,6 +30,7 @@ from protocols.api import (
     TransferLeadership,
 )
 from protocols.common import tcp
+from protocols.common.callbacks import check_result, check_timer
 from protocols.testing import group_of
 from sim.cluster.fault_model import PPB_PER_PPM, find_common_assumptions, strictest_assumptions
 from sim.engine.clock import BILLION, WALL_EPOCH_NS
@@ -216,7 +217,9 @@ class StepHost:
 
     def timer(self, name: str, callback: Callable[[], None]) -> _Timer:
         """Return the timer with this name. An existing timer keeps its callback."""
-        return self.timers.setdefault(name, _Timer(self, name, callback))
+        timer = self.timers.setdefault(name, _Timer(self, name, callback))
+        check_timer(name, callback, timer.callback)
+        return timer
 
     def note(self, kind: str, *values: object) -> None:
         """Report an event of the protocol."""
@@ -457,7 +460,7 @@ class Execution:
             self.now_ns = max(self.now_ns, machine.due.pop(name))
             self._count_event()
             self.world.note(machine.id, "fired", name)
-            machine.timers[name].callback()
+            check_result(machine.timers[name].callback())
             self.world.finish_step()
             if timer == last:
                 return True
@@ -541,7 +544,7 @@ class Execution:
             case "resign" if node not in world.leading:
                 raise Impossible(f"{node} is not a leader")
             case _:
-                getattr(world.processes[node], step.action)()
+                check_result(getattr(world.processes[node], step.action)())
 
     def _get_request(self, operation: Literal["put", "get"], serial: int) -> Request:
         """Return the request with this serial. A put writes its serial, so that all values are distinct."""

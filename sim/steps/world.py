@@ -9,8 +9,9 @@ from functools import partial
 from typing import Any, TypeVar
 
 from protocols.api import Group, Handler, Host, NodeId, Process, ProtocolSpec, ReplicatedLog
+from protocols.common.callbacks import check_result
 from sim import invariants
-from sim.engine.handlers import check_handlers, on_class
+from sim.engine.handlers import check_handlers, check_ignored, check_unchanged, on_class
 from sim.engine.kernel import Livelock
 from sim.engine.terms import Terms
 
@@ -121,7 +122,8 @@ class StepWorld:
         self.processes[node], self.handlers[node] = process, process.handlers
         self.note(node, "started", self._starts[node])
         self._starts[node] += 1
-        process.start()
+        check_result(process.start())  # type: ignore[func-returns-value]
+        check_unchanged(process, self.handlers[node])
 
     def crash(self, node: NodeId, host_up: bool = True) -> None:
         """End a process, if it runs. Its pending saves are lost, with the messages that wait for them."""
@@ -150,9 +152,12 @@ class StepWorld:
         """Call the handler of a message, if the node has one."""
         handler = self.handlers[node].get(type(message))
         if handler is not None:
-            handler(source, message)
+            check_result(handler(source, message))
+            check_unchanged(self.processes[node], self.handlers[node])
         elif type(message) is type:  # the protocol has sent a class instead of an instance
             on_class(source, message)
+        else:
+            check_ignored(self.processes.get(node), type(message))
 
     def finish_step(self) -> None:
         """Make the calls that were waiting for a handler to return. Raise `EndlessStep` in a loop."""

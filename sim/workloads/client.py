@@ -13,6 +13,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING, TypeVar
 
 from protocols.api import MS, Handler, Host, NodeId, Refused, Reply, Request, parameter
+from protocols.common.callbacks import check_generator
 from sim.engine.kernel import LONG_AGO_NS, Event, Steps
 from sim.errors import UserError
 from sim.rng.distributions import Constant, Exponential
@@ -410,6 +411,7 @@ class Client(RetryingClient):
         super().__init__(host, world, ClientParameters())
         self.random = host.random
         self._process = does(self, parameters)
+        check_generator(self._process, does.__name__, "`client.execute(...)` or `client.sleep(...)`")
         self._answers: dict[int, Event] = {}  # for each command that is open
         self._alarm = host.timer("sleep", self._wake)
         self._awake: Event

@@ -22,6 +22,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from protocols.api import message, record
+from protocols.common.callbacks import check_result
 
 if TYPE_CHECKING:
     from sim.engine.node import Node
@@ -175,4 +176,4 @@ def resign(node: Node) -> None:
     """Make a node give up its leadership, if its protocol supports resigning."""
     resign_method = getattr(node.process, "resign", None)
     if resign_method is not None:
-        resign_method()
+        check_result(resign_method())

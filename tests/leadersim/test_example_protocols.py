@@ -239,10 +239,9 @@ def test_a_step_file_finds_these_mistakes_too(tmp_path: Path) -> None:
     """Steps run the processes in another engine."""
     path = tmp_path / "steps.yaml"
     path.write_text(f"protocol: {__name__}:WITHOUT_SOURCE\nsteps: [{{node: n1, timer: request}}]", "utf-8")
-    replayed = leadersim.replay(path)
 
-    assert replayed.status == "fail"
-    assert "on_granted" in str(replayed)
+    with pytest.raises(UserError, match="on_granted"):
+        leadersim.replay(path)
 
 
 class TupleAsTerm(lease.Contender):

@@ -105,11 +105,11 @@ def test_an_extension_does_not_change_downtime_or_availability(extension: int) -
     assert metrics.at_least("failover_time") == (46 + extension) / 1e9
 
 
-def test_a_run_that_was_stopped_has_not_failed_to_recover() -> None:
-    """Its failover is censored all the same."""
+def test_a_run_that_was_stopped_before_the_election_has_not_recovered() -> None:
+    """Its failover is censored."""
     metrics = Metrics(run([*recorded(*SERVICE, *crash_fault(40, "a", 1))[:-1], RunEnded(45, "stop_when")]))
 
-    assert (metrics["not_recovered"], metrics.at_least("failover_time")) == (0, 5e-9)
+    assert (metrics["not_recovered"], metrics.at_least("failover_time")) == (1, 5e-9)
 
 
 @pytest.mark.parametrize(("at", "count"), [(END, 1), (END + 1, 0)])

@@ -64,7 +64,9 @@ def test_the_second_value_of_a_flag_of_redis_is_not_a_file() -> None:
 
 
 def test_redis_servers_that_differ_are_a_warning_and_no_doubt() -> None:
-    result = check({"s.conf": MONITOR, "a.conf": "min-replicas-to-write 1", "b.conf": "replicaof a 1"})
+    result = check(
+        {"s.conf": MONITOR, "a.conf": "min-replicas-to-write 1", "b.conf": "replicaof a 1"}, "members=3"
+    )
     assert "members-differ" in list_codes(result)
     assert result.status == "pass"
 

@@ -92,7 +92,7 @@ def outcome(run: Run, line: str) -> tuple[int, list[str]]:
         (SENTINEL.format(2), "--members 2", 1, ["two-voters"]),
         (SENTINEL.format(3), "--members 3", 1, ["quorum-of-all"]),
         (SENTINEL.format(4), "--members 3", 1, ["quorum-unreachable"]),
-        (SENTINEL.format(4), "", 0, []),
+        (SENTINEL.format(4), "", 3, ["quorum-not-checked"]),
         (PATRONI.format(30, 1 << 20), "--members 2", 0, []),
         (PATRONI.format(25, 1 << 20), "", 0, ["timers-adjusted"]),
         (PATRONI.format(30, 1024), "", 0, ["lag-limit-too-small"]),
@@ -119,7 +119,7 @@ def test_each_rule(run: Run, text: str, options: str, code: int, findings: list[
         ("commented-flag.sh --members 3", 1, ["would-not-start"]),
         ("json-taken-for-steps.json", 1, ["election-off"]),
         ("members-rewritten-at-start.yaml", 3, ["value-uncertain"]),
-        ("sentinel-chart-phantom.yaml", 3, ["value-uncertain"]),
+        ("sentinel-chart-phantom.yaml", 3, ["value-uncertain", "quorum-not-checked"]),
         ("sentinel-dead-peers.conf", 0, ["even-voters"]),
         ("vault-two-replicas.yaml", 1, ["two-voters"]),
     ],
@@ -149,9 +149,9 @@ def test_a_guard_that_blocks_the_new_master(run: Run) -> None:
     Path("sentinel.conf").write_text(SENTINEL.format(2))
     Path("redis.conf").write_text("min-replicas-to-write 1")
 
-    assert outcome(run, "sentinel.conf redis.conf --replicas 1") == (0, ["min-replicas-too-high"])
-    assert outcome(run, "sentinel.conf redis.conf --replicas 2") == (0, [])
-    assert outcome(run, f"sentinel.conf redis.conf --replicas 1 {GATE}")[0] == 1
+    assert outcome(run, "sentinel.conf redis.conf --members 3 --replicas 1") == (0, ["min-replicas-too-high"])
+    assert outcome(run, "sentinel.conf redis.conf --members 3 --replicas 2") == (0, [])
+    assert outcome(run, f"sentinel.conf redis.conf --members 3 --replicas 1 {GATE}")[0] == 1
 
 
 @pytest.mark.parametrize(
@@ -165,7 +165,7 @@ def test_a_timeout_within_the_interval_of_reconnection(
         f"sentinel monitor m 10.0.0.1 6379 2\nsentinel down-after-milliseconds m {down_after}"
     )
 
-    assert outcome(run, f"sentinel.conf --replicas {replicas}") == (0, findings)
+    assert outcome(run, f"sentinel.conf --members 3 --replicas {replicas}") == (0, findings)
 
 
 @pytest.mark.parametrize(("fast", "expected"), [(1000, []), (996, [250])])

@@ -145,7 +145,7 @@ VOTERS: dict[str, tuple[Files, dict[str, Any], int, list[str]]] = {
     "four known sentinels": (sentinel(4), {}, 4, ["even-voters"]),
     "other replicas": (
         {"sentinel.conf": "sentinel monitor m a 1 2\nsentinel known-replica m b 1"},
-        {"replicas": 2},
+        {"replicas": 2, "members": 3},
         3,
         ["option-overridden"],
     ),

@@ -93,7 +93,10 @@ def test_a_misspelled_flag_of_etcd_is_an_error() -> None:
 
 
 def test_a_file_that_begins_with_an_include_contributes() -> None:
-    assert check({"s.conf": f"include b.conf\n{MONITOR}", "b.conf": DOWN.format(9000)}).status == "pass"
+    assert (
+        check({"s.conf": f"include b.conf\n{MONITOR}", "b.conf": DOWN.format(9000)}, "members=3").status
+        == "pass"
+    )
 
 
 @pytest.mark.parametrize(
@@ -106,7 +109,7 @@ def test_a_file_that_begins_with_an_include_contributes() -> None:
 )
 def test_a_shared_unit_that_adds_no_setting_serves_every_host(command: str, name: str, text: str) -> None:
     files = {"a.service": f"ExecStart={command} /etc/{name}"} | copy_to_hosts(name, text)
-    assert check(files).status == "pass"
+    assert check(files, "members=3").status == "pass"
 
 
 @pytest.mark.parametrize(
@@ -126,7 +129,8 @@ def test_other_shared_files_ask_for_a_copy_per_host(name: str, text: str, part: 
     (finding,) = check({name: text} | parts).findings
     assert finding.code == "unreadable-file"
     assert "a copy" in finding.text
-    assert check(copy_to_hosts(name, text) | parts).status == "pass"
+    size = ["members=3"] if MONITOR in text else []
+    assert check(copy_to_hosts(name, text) | parts, *size).status == "pass"
 
 
 def test_a_wildcard_includes_the_files_of_its_folder_if_all_are_named() -> None:
@@ -247,7 +251,7 @@ def test_every_spelling_of_null_is_no_value(null: str) -> None:
 def test_a_folder_is_the_same_by_its_absolute_path(tmp_path: Path) -> None:
     files = copy_to_hosts("s.conf", f"{MONITOR}include /b.conf")
     files |= {str(tmp_path / host / "b.conf"): DOWN.format(9000) for host in "abc"}
-    assert check(files).status == "pass"
+    assert check(files, "members=3").status == "pass"
 
 
 def test_a_file_of_a_config_map_with_only_the_autopilot_is_read() -> None:

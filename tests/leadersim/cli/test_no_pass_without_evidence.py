@@ -80,6 +80,8 @@ def test_no_stale_write_among_no_writes_proves_nothing() -> None:
             "liveness-not-checked",
         ),
         ({"faults": [CRASH], "stop_when": {"event": "leader_elected"}}, "fault-missed"),
+        ({"faults": [CRASH], "stop_after_faults": "10ms"}, "not-recovered"),
+        ({"faults": [CRASH], "stop_when": {"event": "campaigned", "term": ">= 2"}}, "not-recovered"),
         ({"faults": [{"when": {"event": "crashed"}, "isolate": "leader"}]}, "fault-missed"),
     ],
 )
@@ -151,6 +153,25 @@ def test_a_failing_scenario_cannot_be_hidden_in_its_folder() -> None:
 
     Path("all/c.yaml").symlink_to("gone.yaml")
     assert exit_code("run all") == 2
+
+
+@pytest.mark.parametrize("start", ["# a comment\n", "--- "])
+@pytest.mark.parametrize(
+    "hiding", ["# config: b.yaml", "title: 'config: b.yaml'", "protocol: {config: b.yaml}"]
+)
+def test_no_file_can_pass_a_scenario_off_as_its_configuration(start: str, hiding: str) -> None:
+    write({"a.yaml": hiding, "b.yaml": start + json.dumps(RAFT)})
+
+    assert Path("b.yaml") in leadersim.find(".")
+
+
+@pytest.mark.parametrize("name", ["--set=title=marker:X .yaml", "--trust", "--help", "--", "marker:SPEC"])
+def test_the_name_of_a_file_is_no_option_or_module(name: str) -> None:
+    write({name: "", "a.yaml": json.dumps(RAFT)})
+    done = command("run", name, "a.yaml", folder=Path.cwd())
+
+    assert done.returncode == 2
+    assert "is the name of a file" in done.stderr
 
 
 def test_a_baseline_misses_a_scenario_that_has_left_its_folder() -> None:
@@ -233,11 +254,10 @@ def test_a_search_needs_a_hundred_cases_and_all_the_files_that_it_was_given(
     statuses = [leadersim.fuzz("lock-server", cases=cases).status for cases in (4, 5)]
     assert statuses == ["inconclusive", "pass"]
 
-    write({"mine/another-protocol.yaml": json.dumps(RAFT)})
-    assert leadersim.fuzz("lock-server", cases=5, start_with="mine").ok
-
     unusable = {
         "corpus/counterexample-1.yaml": json.dumps(RAFT),
+        "mine/another-protocol.yaml": json.dumps(RAFT),
+        "mine/beyond.yaml": "{duration: 60s, protocol: lock-server, clocks: {drift: 30%}}",
         "mine/damaged.yaml": "protocol: lock-server\nduration: soon",
         "mine/impossible.yaml": "protocol: lock-server\nsteps: [{node: n1, do: restart}]",
         "mine/misspelt.yaml": "protocol: lock-servr\nduration: 1s",

@@ -106,5 +106,12 @@ def test_an_outdated_step_file_is_refused_by_name_and_listed_in_a_folder(tmp_pat
     assert "old.yaml" in leadersim.fuzz("raft", start_with=tmp_path, cases=1).skipped[0]
 
 
-def test_a_guarantee_without_anything_to_check_is_named() -> None:
-    assert leadersim.fuzz(f"{__name__}:WITHOUT_LOG", cases=1).skipped[0].startswith("log_matching: ")
+def test_a_guarantee_without_anything_to_check_is_inconclusive(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("leadersim._fuzz.result.CASES_MIN", 1)
+    (tmp_path / "quiet.yaml").write_text("{duration: 10s, protocol: bully}")
+    result = leadersim.fuzz(f"{__name__}:WITHOUT_LOG", start_with=tmp_path, cases=3, jobs=1)
+
+    assert result.status == "inconclusive"
+    assert "log_matching" in str(result)

@@ -45,7 +45,7 @@ def test_with_an_effective_leader_a_run_ends_when_it_should() -> None:
     ],
 )
 def test_a_run_can_stop_after_its_last_fault(faults: list[dict[str, Any]], at_s: float) -> None:
-    assert ended(*faults, stop_after_faults="500ms")[:2] == ("stop_when", at_s)
+    assert ended(*faults, stop_after_faults="500ms")[:2] == ("stop_after_faults", at_s)
 
 
 def test_a_run_goes_on_until_a_leader_works() -> None:

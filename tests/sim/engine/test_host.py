@@ -171,7 +171,7 @@ def test_a_timer_is_named_and_its_first_callback_stays() -> None:
     probe = world.probes["n1"]
     first = probe.alarm("election")
 
-    assert first is probe.host.timer("election", lambda: None)
+    assert first is probe.alarm("election")
     first.set(MS)
     world.run()
     assert world.fired["n1"] == [(MS, "election")]

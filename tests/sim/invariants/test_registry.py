@@ -67,7 +67,11 @@ def test_attach_subscribes_every_property_that_applies() -> None:
 @pytest.mark.parametrize("cls", [*GENERIC, *OPT_IN])
 def test_every_property_says_what_it_is_and_handles_only_kinds_that_exist(cls: type[Invariant]) -> None:
     """The docstring cites a source. A handler for an unknown kind of event would never be called."""
-    public = {name for name in vars(cls) if not name.startswith("_")} - {"name", "has_checked"}
+    public = {name for name in vars(cls) if not name.startswith("_")} - {
+        "name",
+        "has_checked",
+        "describe_lack",
+    }
 
     assert cls.name == "".join(f"_{c.lower()}" if c.isupper() else c for c in cls.__name__)[1:]
     sources = "Raft §", "SOSP", "Kleppmann", "DSN", "USENIX", "docs/guides/service.md"
