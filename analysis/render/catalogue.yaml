@@ -109,6 +109,13 @@ step-impossible:
     A step file names a message that was not sent, a timer that is not set, or something else that cannot happen at
     that point. Either a fix prevents the step, and the file should list its number under `prevented`, or the protocol
     has changed in another way, and the steps must follow. `prevented` does not cover an unknown name.
+recovery-undecided:
+  severity: inconclusive
+  title: undecided recoveries
+  one: "The recovery in step {number} is undecided: {reason}."
+  about: >-
+    The step `recover` did not see one leader last, but that need not be a bug. Check liveness with other settings, or
+    with `liveness:` in a scenario.
 simulation-failed:
   severity: error
   title: exceptions
@@ -124,7 +131,7 @@ liveness-violated:
   many: "The liveness property {property} did not hold in {runs:,} of {total:,} runs. For example: {evidence}."
   about: >-
     The scenario's `liveness:` demands progress after all faults have ended, and the cluster did not make it
-    in time. The deadline may also be shorter than the protocol's timers allow.
+    in time. The deadline may also be shorter than the protocol's timers allow. In a step file, `recover` demands it.
 uncaught-exception:
   severity: error
   title: uncaught exceptions

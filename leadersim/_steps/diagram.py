@@ -24,6 +24,8 @@ VALUE_MAX = 120
 """The length to which a field, such as the state in a snapshot, is cut unless the diagram is verbose."""
 EFFECTS_MAX = 40
 """The most effects that are shown for one event. An endless loop may have millions."""
+RECOVERY_ROWS, RECOVERY_CHANGES = 10, 4
+"""The events and changes of leader that are shown of a recovery. They suffice to see what repeats."""
 _NOTED_FIELDS = ("entries", "voted_for", "from_index")
 """A protocol with a log reports appends, votes and truncations, so their records would only repeat that."""
 _EFFECTS = {
@@ -58,6 +60,8 @@ _ACTIONS = {
     "disconnect": "the connections of {node} to {value} are reset",
     "members": "{node} is told to change the members: {value}",
     "wait": "{value} pass",
+    "before_timer": "time passes until just before the timer '{value}' of {node}",
+    "recover": "all faults end for the nodes that are running",
 }
 """The sentence for each action of a step. Messages, timers and requests are described when they happen."""
 
@@ -71,6 +75,7 @@ class _Row:
     text: str
     source: NodeId = ""
     is_timer: bool = False
+    changes_leader: bool = False
     effects: list[str] = field(default_factory=list)
     sent: list[Sent] = field(default_factory=list)
 
@@ -90,6 +95,7 @@ class Diagram:
         self._lane = max(map(len, self._nodes)) + 1
         self._rows = [_Row(0, "", "all nodes start")]
         self._number = 0
+        self._recoveries: set[int] = set()  # the numbers of those steps
         self._sent_in: dict[Sent, int] = {}
         listen = execution.world.listen
         for kind in _EFFECTS:
@@ -114,6 +120,8 @@ class Diagram:
             value = format_duration(value, compact=True)
         elif step.action == "members":
             value = _members(asdict(value))
+        elif step.action == "recover":
+            self._recoveries.add(number)
         if step.action in _ACTIONS:
             self._add(step.node, _ACTIONS[step.action].format(node=step.node, value=value))
 
@@ -140,6 +148,8 @@ class Diagram:
 
     def _on_note(self, kind: str, node: NodeId, *values: Any) -> None:
         self._effect(_EFFECTS[kind].format(node=node, **dict(zip(KINDS[kind], values, strict=True))))
+        if kind in ("led", "followed"):
+            self._rows[-1].changes_leader = True
 
     def _on_disk(self, kind: str, node: NodeId, record: Any) -> None:
         self._effect(_DISK_EFFECTS[kind].format(node=node, record=self._shown(record)))
@@ -245,10 +255,12 @@ class Diagram:
 
     def _visible_rows(self) -> Iterator[_Row]:
         """Yield the rows, without the idle timers that were only due on the way."""
-        for _, group in groupby(self._rows, lambda row: row.number):
+        for number, group in groupby(self._rows, lambda row: row.number):
             *earlier, last = group
-            yield from (row for row in earlier if self._verbose or not row.is_idle)
-            yield last
+            rows = [row for row in earlier if self._verbose or not row.is_idle] + [last]
+            if number in self._recoveries and not self._verbose:
+                rows = list(_abridge(rows))
+            yield from rows
 
     def _marked(self, lanes: str, row: _Row) -> str:
         if not row.node:
@@ -261,6 +273,18 @@ class Diagram:
         shaft = "-" * (right - left - 2)
         arrow = f"+{shaft}>|" if start < to else f"|<{shaft}+"
         return lanes[:left] + arrow + lanes[right + 1 :]
+
+
+def _abridge(rows: list[_Row]) -> Iterator[_Row]:
+    """Yield the first events of a recovery, its first changes of leader, and its last event."""
+    changes = [index for index, row in enumerate(rows) if row.changes_leader]
+    shown = {*range(RECOVERY_ROWS), *changes[:RECOVERY_CHANGES], len(rows) - 1}
+    for is_shown, indices in groupby(range(len(rows)), shown.__contains__):
+        group = [rows[index] for index in indices]
+        if is_shown or len(group) == 1:
+            yield from group
+        else:
+            yield _Row(group[0].number, "", f"... {len(group):,} more events")
 
 
 def _members(groups: dict[str, tuple[NodeId, ...]]) -> str:

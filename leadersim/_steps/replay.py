@@ -32,6 +32,7 @@ from protocols.common import tcp
 from sim.errors import format_place, is_our_module
 from sim.scenario.loading import read_document, validate
 from sim.steps import execution as engine
+from sim.steps import recovery
 from sim.steps.file import StepFile
 from sim.syntax import yaml_document
 from sim.syntax.base import Context
@@ -47,7 +48,7 @@ class Replay(Judged, Displayed):
     Attributes:
         name: The path of the file.
         status: "fail" after a violation or an exception. Otherwise "inconclusive" if a step could not be
-            taken that the file does not list as `prevented`, and "pass" if not.
+            taken that the file does not list as `prevented` or a recovery is undecided, and "pass" if not.
         findings: The findings, with the one that decides the status first.
         impossible: Why each step that was not taken is impossible, by its number from 1.
 
@@ -136,6 +137,7 @@ class Replayer:
         self._names = KnownNames(self.execution)
         self._impossible: dict[int, str] = {}
         self._invalid: list[int] = []  # the steps that make it inconclusive even if `prevented` lists them
+        self._undecided: Finding | None = None
         self._calls: list[str] = []
         self.execution.world.listen("violated", self._note_calls)
         self.finding = judged(self.execution, self._drive)
@@ -146,7 +148,12 @@ class Replayer:
                 return
             self._diagram.begin(number, written.step)
             try:
-                self.execution.take(written.step)
+                if written.step == recovery.RECOVER:
+                    recovery.recover(self.execution, recovery.Effort())
+                else:
+                    self.execution.take(written.step)
+            except recovery.Undecided as error:
+                self._undecided = Finding("recovery-undecided", {"number": number, "reason": str(error)})
             except engine.Unsupported as error:
                 self._cancel(number, str(error), is_invalid=True)
             except engine.Impossible as error:
@@ -188,6 +195,8 @@ class Replayer:
             text = "The file has no steps, so only the start of the nodes was tested."
         elif self._invalid:
             deciding = self._step_impossible(self._invalid[0])
+        elif self._undecided:
+            deciding = self._undecided
         elif len(self._impossible) == len(file.steps):  # nothing was tested
             deciding = self._step_impossible(1)
         elif unexpected:

@@ -6,6 +6,7 @@ from collections.abc import Callable
 
 from protocols.api import RELEASED
 from protocols.quorum_rules import ClusterView
+from sim.cluster.voters import Voters
 from sim.engine.kernel import Steps
 from sim.engine.world import World
 from sim.faults.network import around
@@ -28,11 +29,10 @@ class LivenessPhase:
         self._due, self._committer = 0, ""  # the last index committed by the middle of `within`, and its node
         self._term = 0  # the term of that commit
         self._unavailable: Nodes = ()  # nodes that stay crashed or isolated
-        # For membership changes, by server: the members it knows, its sets of voters since healing, and when
-        # it entered joint consensus.
+        # For membership changes, by server: the members it knows, and when it entered joint consensus.
         self._members: dict[str, set[str]] = {}
-        self._voters: dict[str, list[Nodes]] = {}
         self._joint_since: dict[str, int] = {}
+        self._voters = Voters()
         self._writers: set[tuple[str, int]] = set()  # the leaders that a store has served, with their terms
         world.checks["progress" if liveness.each_must_lead else "convergence"] = False
         if liveness.steady_ns is not None:
@@ -40,6 +40,7 @@ class LivenessPhase:
         world.trace.listen("store_write", self._on_store_served)
         world.trace.listen("answered_leader", self._on_store_served)
         world.trace.listen("membership", self._on_membership)
+        world.trace.listen("membership", self._voters.on_membership)
         world.trace.listen("committed", self._on_committed)  # an idle cluster commits nothing after healing
 
     def run(self, end_faults: Callable[[], None]) -> Steps:
@@ -54,6 +55,7 @@ class LivenessPhase:
         dead = self._resolve(liveness.crash)
         isolated = spread_to_machines(self._resolve(liveness.isolate, dead), world.machines, lambda _: True)
         self._unavailable = dead + isolated
+        self._voters.forget_replaced()
         links = around(isolated, tuple(world.nodes), "both")
         world.network.cut(self, [(a, b) for a, b in links if b not in world.machines.get(a, ())], "drop")
         for name, node in world.nodes.items():
@@ -135,9 +137,7 @@ class LivenessPhase:
         """
         world = self._world
         servers = get_start(world.trace.events).election_servers
-        voters = [set(members) for node in servers for members in self._voters.get(node, ())] or [
-            set(servers)
-        ]
+        voters = self._voters.list_sets(servers)
         available = set(world.nodes) - set(self._unavailable)
         return world.quorum_rules.must_recover(ClusterView(world.contenders, servers, voters, available))
 
@@ -154,8 +154,6 @@ class LivenessPhase:
         self, node: str, voters: tuple[str, ...], outgoing: tuple[str, ...], learners: tuple[str, ...]
     ) -> None:
         self._members[node] = {*voters, *outgoing, *learners}
-        before = self._voters.get(node, []) if self._unavailable else []
-        self._voters[node] = [*before, voters, outgoing or voters]
         self._joint_since.pop(node, None)
         if outgoing:
             self._joint_since[node] = self._world.now

@@ -15,6 +15,7 @@ from collections import defaultdict, deque
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from functools import partial
+from itertools import chain
 from math import ceil, inf
 from typing import Any, Literal, NamedTuple
 
@@ -33,6 +34,7 @@ from protocols.common import tcp
 from protocols.common.callbacks import check_result, check_timer
 from protocols.testing import group_of
 from sim.cluster.fault_model import PPB_PER_PPM, find_common_assumptions, strictest_assumptions
+from sim.cluster.voters import Voters
 from sim.engine.clock import BILLION, WALL_EPOCH_NS
 from sim.engine.handlers import unknown_note
 from sim.engine.run_limits import check_time
@@ -46,6 +48,8 @@ KEY = "x"
 """The only key that the client reads and writes."""
 STEP_NS = 1_000
 """The time that passes after each step, so that no two of them read the same time."""
+BEFORE_TIMER_NS = 100 * STEP_NS
+"""The time that `before_timer` leaves. It suffices for a few round trips, and is less than any drift margin."""
 
 Command = Literal[
     "crash",
@@ -57,8 +61,12 @@ Command = Literal[
     "resume_disk",
     "campaign",
     "resign",
+    "recover",
 ]
-Action = Literal["receive", "timer", "wait", "request", "transfer", "members", "disconnect"] | Command
+Action = (
+    Literal["receive", "timer", "before_timer", "wait", "request", "transfer", "members", "disconnect"]
+    | Command
+)
 
 
 class Step(NamedTuple):
@@ -66,7 +74,7 @@ class Step(NamedTuple):
 
     Attributes:
         action: What happens.
-        node: Where it happens; "" for "wait".
+        node: Where it happens; "" for "wait" and "recover".
         value: The name of the message class, of the timer or of the other node; "put" or "get"; the
             nanoseconds to wait; or a `ChangeMembers`. A `Command` has none.
         source: The sender of the message.
@@ -84,7 +92,7 @@ class Step(NamedTuple):
     def nodes(self) -> tuple[NodeId, ...]:
         """The nodes that the step names."""
         match self.action:
-            case "wait":
+            case "wait" | "recover":
                 return ()
             case "receive":
                 return self.node, self.source
@@ -161,6 +169,8 @@ class _Timer:
         machine = self._machine
         machine.due.pop(self._name, None)  # timers that are due together fire in the order of their setting
         local_ns = max(0, ceil(after_ns))
+        if local_ns > machine.execution.longest_timer_ns:
+            machine.execution.longest_timer_ns = local_ns
         true_ns = -(-local_ns * BILLION // machine.rate)  # rounded up, so that it never fires early
         machine.due[self._name] = machine.execution.now_ns + true_ns
 
@@ -221,6 +231,13 @@ class StepHost:
         check_timer(name, callback, timer.callback)
         return timer
 
+    def get_deadline(self, name: str) -> int:
+        """Return the true time at which a timer is due, or raise `Impossible`."""
+        if name not in self.due:
+            others = f", only {', '.join(map(repr, self.due))}" if self.due else ""
+            raise Impossible(f"the timer '{name}' of {self.id} is not set{others}")
+        return self.due[name]
+
     def note(self, kind: str, *values: object) -> None:
         """Report an event of the protocol."""
         if kind not in NOTES:
@@ -247,11 +264,12 @@ class StepHost:
 
 
 class Execution:
-    """One sequence of steps. Call `start`, and then `take` for each step.
+    """One sequence of steps. Call `start`, and then `take` for each step but `recover`; see `recovery`.
 
     Attributes:
         steps: The steps that were taken, each message and request with its number.
         events: The number of steps and timers so far, as a measure of cost.
+        longest_timer_ns: The longest time for which a process has set a timer.
         sent: All messages, oldest first, by source, target and the name of their class.
         operations: The client's operations by serial.
         violation: The property and the evidence of the first violation that is not ignored, or None.
@@ -262,7 +280,7 @@ class Execution:
         self.setup = setup
         self.assumed = strictest_assumptions(spec, parameters)
         self.is_punctual = self.assumed.pause_ns is not None
-        self.now_ns = self.events = 0
+        self.now_ns = self.events = self.longest_timer_ns = 0
         self.steps: list[Step] = []
         self.sent: defaultdict[tuple[NodeId, NodeId, str], list[Sent]] = defaultdict(list)
         self.operations: dict[int, Operation] = {}
@@ -274,6 +292,8 @@ class Execution:
         self._channels: defaultdict[tuple[NodeId, NodeId, int, bool], deque[Sent]] = defaultdict(deque)
         self._requests: dict[int, tuple[Request, int]] = {}  # each with the newest term that had answered
         self._newest_answer = -1
+        self.voters = Voters()
+        self.world.listen("membership", self.voters.on_membership)
         self.world.listen("crashed", self._on_crashed)
 
     def start(self) -> None:
@@ -318,6 +338,8 @@ class Execution:
                 raise Impossible(f"{step.node} is not running")
             case "timer":
                 self._fire(self.machines[step.node], step.value)
+            case "before_timer":
+                self._wait_until_before(self.machines[step.node], step.value)
             case "crash" | "power_off" | "stop":
                 self._end(self.machines[step.node], step.action)
             case "stall_disk" | "complete_save" | "resume_disk":
@@ -361,6 +383,10 @@ class Execution:
                 self._post(source, target, packet, channel)
             case tcp.Open() | tcp.Opened():
                 self.world.soon.append(partial(self.machines[target].on_packet, source, packet))
+
+    def list_tcp_in_flight(self) -> list[Sent]:
+        """Return the messages of TCP that have not arrived, oldest first."""
+        return sorted(chain(*self._channels.values()), key=lambda sent: sent.sent_ns)
 
     def is_open(self, node: NodeId, peer: NodeId, packet: tcp.Segment | tcp.Reset) -> bool:
         """Return whether a node still has the connection to which a packet from its peer belongs."""
@@ -428,13 +454,16 @@ class Execution:
         return first
 
     def _fire(self, machine: StepHost, name: str) -> None:
-        if name not in machine.due:
-            others = f", only {', '.join(map(repr, machine.due))}" if machine.due else ""
-            raise Impossible(f"the timer '{name}' of {machine.id} is not set{others}")
         nodes = self.machines if self.is_punctual else [machine.id]
-        has_fired = self._fire_until(machine.due[name], nodes, last=(machine.id, name))
+        has_fired = self._fire_until(machine.get_deadline(name), nodes, last=(machine.id, name))
         if not has_fired and self.violation is None:
             raise Preempted(f"an earlier timer has cancelled or postponed '{name}' of {machine.id}")
+
+    def _wait_until_before(self, machine: StepHost, name: str) -> None:
+        duration_ns = machine.get_deadline(name) - BEFORE_TIMER_NS - self.now_ns
+        if duration_ns <= 0:
+            raise Impossible(f"the timer '{name}' of {machine.id} is due already")
+        self._wait(duration_ns)
 
     def _wait(self, duration_ns: int) -> None:
         until_ns = self.now_ns + duration_ns

@@ -16,7 +16,16 @@ from sim.steps.execution import Action, Command, Execution, Setup, Step
 from sim.syntax.base import Context, Model, PositiveDuration, RateError, Read, nearest, validation_error
 from sim.syntax.quantities import write_duration
 
-_ACTIONS: tuple[Action, ...] = ("receive", "timer", "wait", "request", "transfer", "members", "disconnect")
+_ACTIONS: tuple[Action, ...] = (
+    "receive",
+    "timer",
+    "before_timer",
+    "wait",
+    "request",
+    "transfer",
+    "members",
+    "disconnect",
+)
 
 
 def takes_steps(spec: ProtocolSpec) -> bool:
@@ -61,6 +70,7 @@ class WrittenStep(Model):
     source: Node | None = Field(None, alias="from")
     nth: Number | None = None
     timer: str | None = None
+    before_timer: str | None = None
     wait: PositiveDuration | None = None
     request: Literal["put", "get"] | None = None
     serial: Number | None = None
@@ -74,8 +84,8 @@ class WrittenStep(Model):
         keys = (*_ACTIONS, "do")
         if sum(getattr(self, key) is not None for key in keys) != 1:
             raise ValueError(f"expected exactly one of the keys {', '.join(keys)}")
-        if (self.node is None) == (self.wait is None):
-            raise ValueError("every step needs `node`, except `wait`, which has none")
+        if (self.node is None) != (self.wait is not None or self.do == "recover"):
+            raise ValueError("every step needs `node`, except `wait` and `do: recover`, which have none")
         if (self.source is None) != (self.receive is None):
             raise ValueError("`receive` and `from` are needed together")
         if (self.nth and self.receive is None) or (self.serial and self.request is None):
@@ -144,13 +154,15 @@ def write_step_file(execution: Execution, protocol: Mapping[str, object]) -> dic
 def _write_steps(execution: Execution) -> Iterator[dict[str, object]]:
     """Yield the steps, without the numbers that are the defaults."""
     newest_serial = 0
+    taken: set[Step] = set()
     for index, step in enumerate(execution.steps):
         values = {"node": step.node, step.action: step.value}
         match step.action:
             case "receive":
                 values["from"] = step.source
                 newer = execution.sent[step.source, step.node, step.value][step.number :]
-                is_duplicate = step in execution.steps[:index]
+                is_duplicate = step in taken
+                taken.add(step)
                 # Without `nth`, a step delivers the newest message that has been sent by then.
                 if is_duplicate or any(sent.sent_in <= index for sent in newer):
                     values["nth"] = step.number
@@ -162,6 +174,8 @@ def _write_steps(execution: Execution) -> Iterator[dict[str, object]]:
                 values["members"] = {key: list(nodes) for key, nodes in asdict(step.value).items() if nodes}
             case "wait":
                 values = {"wait": write_duration(step.value)}
+            case "recover":
+                values = {"do": "recover"}
             case _ if step.value is None:
                 values = {"node": step.node, "do": step.action}
         yield values

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict, deque
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, TypeVar
@@ -96,6 +97,15 @@ class StepWorld:
     def listen(self, kind: str, listener: Callable[..., None]) -> None:
         """Call `listener(node, *values)` for each event of a kind."""
         self._listeners[kind].append(listener)
+
+    @contextmanager
+    def listening(self, kind: str, listener: Callable[..., None]) -> Iterator[None]:
+        """Listen to the events of a kind only within a block."""
+        self.listen(kind, listener)
+        try:
+            yield
+        finally:
+            self._listeners[kind].remove(listener)
 
     def note(self, node: NodeId, kind: str, *values: object) -> None:
         """Pass an event to its listeners."""

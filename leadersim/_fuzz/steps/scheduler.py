@@ -12,8 +12,7 @@ from __future__ import annotations
 
 from bisect import bisect
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterable, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import accumulate, product
 from typing import Any
@@ -21,6 +20,7 @@ from typing import Any
 from protocols.api import ChangeMembers, NodeId
 from sim.rng.streams import Stream
 from sim.steps.execution import Action, Execution, Impossible, Sent, Step
+from sim.steps.recovery import RECOVER, Effort, Undecided, must_recover, recover
 
 Move = Callable[[NodeId], None]
 
@@ -37,14 +37,22 @@ RECOVERY_TIMEOUTS = 12
 """After this many timers without a leader, the scheduler assumes that the partition leaves no quorum."""
 TIMERS_MAX = 30
 """The most timers that one move fires."""
+EFFORT = Effort(events=20_000, events_with_leader=60)
+"""A search spends little on a leader that seems to last. Most bugs of liveness leave none."""
 
 
-def take_possible(steps: Iterable[Step], execution: Execution) -> None:
-    """Take those of the steps that are possible, until the first violation."""
-    for step in steps:
-        if execution.violation is None:
-            with suppress(Impossible):
-                execution.take(step)
+def try_step(execution: Execution, step: Step) -> bool:
+    """Take a step, unless it is impossible or a guarantee was violated. Return whether it was completed."""
+    if execution.violation is not None:
+        return False
+    try:
+        if step.action == "recover":
+            recover(execution, EFFORT)
+        else:
+            execution.take(step)
+    except (Impossible, Undecided):
+        return False
+    return True
 
 
 class StepScheduler:
@@ -111,6 +119,19 @@ class StepScheduler:
             else:
                 move, target = moves[bisect(weights, rng.random() * weights[-1])]
                 move(target())
+        self._check_liveness()
+
+    def _check_liveness(self) -> None:
+        """Require a leader of the fewest nodes that must have one, since others can hide a stuck node."""
+        rng, world = self._rng, self._world
+        self._restart_all("")
+        self._execution.voters.forget_replaced()
+        if rng.chance(0.8):
+            first = set(world.leading) if rng.chance(0.7) else set()
+            for node in sorted(self._nodes, key=lambda node: (node not in first, rng.word())):
+                if must_recover(self._execution, set(world.processes) - {node}):
+                    self._do("crash", node)
+        self._take(RECOVER)
 
     def _has_leader(self) -> bool:
         return any(node not in self._cut_off for node in self._world.leading)
@@ -190,7 +211,7 @@ class StepScheduler:
         return [(move, target) for move, target, _ in needed + optional], list(accumulate(weights))
 
     def _take(self, step: Step) -> None:
-        take_possible([step], self._execution)
+        try_step(self._execution, step)
 
     def _do(self, action: Action, node: NodeId) -> None:
         self._take(Step(action, node))

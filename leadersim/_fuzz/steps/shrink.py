@@ -19,12 +19,12 @@ from typing import NamedTuple
 from leadersim._cases.complexity import complexity
 from leadersim._cases.oracle import CaseFinding
 from leadersim._fuzz.steps.cases import StepCases, explore
-from leadersim._fuzz.steps.scheduler import take_possible
+from leadersim._fuzz.steps.scheduler import try_step
 from leadersim._steps.verdict import judged
 from protocols.api import ChangeMembers, NodeId
 from sim.engine.collector import quiet_collector
 from sim.rng.streams import Seed
-from sim.steps.execution import STEP_NS, Execution, Impossible, Setup, Step
+from sim.steps.execution import STEP_NS, Execution, Setup, Step
 
 EVENTS = 600_000
 """The budget, in the unit of `Execution.events`. It takes some 20 CPU seconds."""
@@ -192,13 +192,13 @@ class _StepShrinker:
                 self.execution.steps, lambda step: step.action in ("timer", "wait")
             ):
                 steps, began_ns = list(group), timed.now_ns
-                take_possible(steps, timed)
+                _take_possible(steps, timed)
                 if passes_time and len(steps) > 1:
                     steps = [Step("wait", "", timed.now_ns - began_ns - STEP_NS)]
                 merged.extend(steps)
 
         judged(timed, measure)
-        self._adopts(self.execution.setup, partial(take_possible, merged))
+        self._adopts(self.execution.setup, partial(_take_possible, merged))
 
     def _simplify_setup(self) -> None:
         sampler = self._sampler
@@ -252,6 +252,11 @@ class _StepShrinker:
         return True
 
 
+def _take_possible(steps: Iterable[Step], execution: Execution) -> None:
+    for step in steps:
+        try_step(execution, step)
+
+
 def _items_of(execution: Execution) -> Iterator[_Item]:
     for position, step in enumerate(execution.steps, 1):
         if step.action == "receive":
@@ -273,9 +278,7 @@ def _replay(execution: Execution, items: Iterable[_Item]) -> None:
             step = alike[-1].step if sent.has_arrived and sent.channel is not None else sent.step
         elif not all(node in execution.machines for node in step.nodes):
             continue
-        try:
-            execution.take(step)
-        except Impossible:
+        if not try_step(execution, step):
             continue
         taken_as[position] = len(execution.steps)
         if execution.violation is not None:

@@ -1,0 +1,210 @@
+"""The step `recover`: all faults end for the nodes that are running, and they must settle on one leader.
+
+A recovery consists of ordinary steps, taken in the order of time. If it fails, the execution lists them as
+the one step `recover`. Otherwise they stay as they are, so a violation of safety among them shrinks as usual.
+
+Sources: Killian et al., "Life, Death, and the Critical Transition", NSDI 2007; TigerBeetle's liveness mode.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Set
+from contextlib import suppress
+from math import inf
+from typing import NamedTuple
+
+from protocols.api import NodeId, fields_of_kind
+from protocols.quorum_rules import ClusterView
+from sim.cluster.end_of_run import longest_timer
+from sim.steps.execution import Execution, Impossible, Sent, Step
+from sim.syntax.quantities import write_duration
+from sim.trace.wording import join_words
+
+RECOVER = Step("recover", "")
+PROPERTIES = ("convergence", "lasting_split", "stability")
+"""The properties that a recovery checks."""
+DEADLINE, STEADY = 50, 2
+"""The time allowed, and the time for which one node must lead alone, in multiples of the longest timer."""
+CONTROL_STEADY = 5 * STEADY
+"""A leader must last longer in the control, so that settings with which leaders flap do not pass by luck."""
+EVENTS_MAX = 200_000
+"""The number of events after which a recovery is left undecided."""
+
+
+class Undecided(Exception):
+    """A recovery has neither succeeded nor shown a bug. The message is a clause that says why."""
+
+
+class Effort(NamedTuple):
+    """After how many events a recovery is given up: in all, and while one leader seems to last.
+
+    Less effort never makes a recovery fail, so what a search finds with little is also found in a replay.
+    """
+
+    events: int = EVENTS_MAX
+    events_with_leader: int = EVENTS_MAX
+
+
+def recover(execution: Execution, effort: Effort) -> None:
+    """Report a violation if the running nodes do not settle, although they would without the earlier steps.
+
+    Raises:
+        Impossible: The protocol promises no leader with the nodes that are running.
+        Undecided: The effort is used up, or the failure need not be a bug.
+    """
+    world, first = execution.world, len(execution.steps)
+    nodes = [node for node in execution.machines if node in world.processes]
+    execution.voters.forget_replaced()
+    if not must_recover(execution, set(nodes)):
+        raise Impossible("the protocol promises no leader with these settings and the nodes that are running")
+    machines = execution.machines.values()
+    if any(machine.tcp.programs for machine in machines) and not all(each.has_power for each in machines):
+        raise Impossible("a machine has no power, and steps do not simulate the timeouts of TCP")
+    timer_ns = _find_longest_timer(execution)
+    failure = _Recovery(execution, nodes, timer_ns).run(STEADY, effort)
+    if failure is None:
+        return
+    if not must_recover(execution, set(nodes)):
+        raise Undecided("a change of members has left the running nodes without a quorum")
+    if not _settles_from_start(execution, nodes, timer_ns):
+        raise Undecided("with these settings, no leader lasts even without the earlier steps")
+    world.report(failure.property, tuple(nodes), failure.evidence)
+    if execution.violation is not None:
+        execution.steps[first:] = [RECOVER]
+
+
+def must_recover(execution: Execution, nodes: Set[NodeId]) -> bool:
+    """Return whether the protocol promises a leader if only these nodes are running."""
+    setup, group = execution.setup, execution.world.group
+    view = ClusterView(group.contenders, group.servers, execution.voters.list_sets(group.servers), nodes)
+    is_guaranteed = "convergence" not in execution.world.lapsed
+    return is_guaranteed and setup.spec.quorum_rules(setup.parameters).must_recover(view)
+
+
+def _find_longest_timer(execution: Execution) -> int:
+    """Return the longest timer that the settings declare or a process has set, in nanoseconds."""
+    setup = execution.setup
+    return max(longest_timer(setup.parameters) or max(setup.spec.times_ns), execution.longest_timer_ns)
+
+
+def _settles_from_start(execution: Execution, nodes: list[NodeId], timer_ns: int) -> bool:
+    """Run the control: the same settings and clocks, but none of the steps."""
+    control = Execution(execution.setup)
+    control.start()
+    if not must_recover(control, set(nodes)):  # the steps have changed the members
+        nodes = list(control.machines)
+    for node in control.machines:
+        if node not in nodes:
+            control.world.crash(node)
+    try:
+        return _Recovery(control, nodes, timer_ns).run(CONTROL_STEADY, Effort()) is None
+    finally:
+        execution.events += control.events
+
+
+class _Failure(NamedTuple):
+    property: str
+    evidence: str
+
+
+class _Recovery:
+    """Runs some nodes without faults. Each message arrives at once, and a process that exits is restarted."""
+
+    def __init__(self, execution: Execution, nodes: list[NodeId], timer_ns: int) -> None:
+        self._execution = execution
+        self._nodes = nodes
+        self._timer_ns = timer_ns
+        self._in_flight: deque[Sent] = deque(execution.list_tcp_in_flight())  # old datagrams are lost
+        self._leaders: list[NodeId] = []
+        self._changed_ns, self._changed_at = execution.now_ns, execution.events
+        self._elections = 0
+        self._serial = max(execution.operations, default=0) + 1  # of the write that a leader must confirm
+        self._next_request_ns = 0
+        parameters = execution.setup.parameters
+        self._resigns = any(getattr(parameters, f.name) for f in fields_of_kind(parameters, "hold_time"))
+
+    def run(self, steady: int, effort: Effort) -> _Failure | None:
+        """Return None once a leader has lasted for `steady` timers, or at a violation of safety."""
+        execution = self._execution
+        deadline_ns = execution.now_ns + DEADLINE * self._timer_ns
+        last_event = execution.events + effort.events
+        with execution.world.listening("sent", lambda node, sent: self._in_flight.append(sent)):
+            self._end_faults()
+            while execution.violation is None:
+                self._note_leaders()
+                at_ns, step = self._find_next()
+                if len(self._leaders) == 1 and not self._needs_write():
+                    if self._resigns or at_ns > self._changed_ns + steady * self._timer_ns:
+                        return None
+                    if execution.events > self._changed_at + effort.events_with_leader:
+                        raise Undecided("its leader was not watched for long enough")
+                    is_late = self._changed_ns > deadline_ns
+                else:
+                    is_late = at_ns > deadline_ns
+                if is_late or step is None:
+                    return self._describe_failure()
+                if execution.events > last_event:
+                    raise Undecided(f"it needs more than {effort.events:,} events")
+                self._take(step)
+        return None
+
+    def _take(self, step: Step) -> None:
+        if self._execution.violation is None:
+            with suppress(Impossible):  # such as a message to a node that is down
+                self._execution.take(step)
+
+    def _end_faults(self) -> None:
+        """Resume the disks, and reset half-open connections, as TCP keep-alive would in the end."""
+        machines = self._execution.machines
+        for node in self._nodes:
+            self._take(Step("resume_disk", node))
+            for own in list(machines[node].tcp.connections.values()):
+                is_known = (node, own.id, not own.opener) in machines[own.peer].tcp.connections
+                if own.opened and own.is_open and not is_known:
+                    self._take(Step("disconnect", node, own.peer))
+
+    def _note_leaders(self) -> None:
+        execution, world = self._execution, self._execution.world
+        leaders = [node for node in world.leading if node in world.group.contenders]
+        if leaders != self._leaders:
+            self._elections += len(set(leaders) - set(self._leaders))
+            self._leaders, self._changed_ns, self._changed_at = leaders, execution.now_ns, execution.events
+
+    def _needs_write(self) -> bool:
+        """Return whether the leader takes requests, but has yet to show that it serves."""
+        write = self._execution.operations.get(self._serial)
+        is_confirmed = write is not None and write.outcome == "ok"
+        return not is_confirmed and self._execution.supports(self._leaders[0], "request")
+
+    def _find_next(self) -> tuple[float, Step | None]:
+        """Return the next step and its true time, or no step if nothing will ever happen."""
+        execution, now_ns = self._execution, self._execution.now_ns
+        for node in self._nodes:
+            if node not in execution.world.processes:
+                return now_ns, Step("restart", node)
+        timer = execution.next_timer(self._nodes)
+        due_ns = execution.machines[timer[0]].due[timer[1]] if timer else inf
+        if self._in_flight and self._in_flight[0].sent_ns < due_ns:
+            return now_ns, self._in_flight.popleft().step
+        if len(self._leaders) == 1 and self._needs_write() and now_ns >= self._next_request_ns:
+            self._next_request_ns = now_ns + self._timer_ns // 2
+            return now_ns, Step("request", self._leaders[0], "put", number=self._serial)
+        return due_ns, Step("timer", *timer) if timer else None
+
+    def _describe_failure(self) -> _Failure:
+        span_ns = DEADLINE * self._timer_ns
+        when = f"{write_duration(int(float(f'{span_ns:.2g}')))} without faults"
+        leaders = join_words(self._leaders)
+        is_changing = self._execution.now_ns - self._changed_ns < span_ns / 2
+        if is_changing and self._elections > 2:
+            return _Failure(
+                "stability", f"there were {self._elections} elections in {when}, and no leader lasted"
+            )
+        if len(self._leaders) > 1:
+            return _Failure("lasting_split", f"{leaders} still lead after {when}")
+        if self._leaders:
+            return _Failure("convergence", f"{leaders} leads, but has confirmed no write after {when}")
+        return _Failure(
+            "convergence", f"there is no leader after {when}, with {join_words(self._nodes)} running"
+        )
