@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from dataclasses import Field, fields, replace
 from functools import cache
+from math import sqrt
 from typing import Any
 
 from leadersim._fuzz.scenarios.random_faults import US, log_uniform, us
@@ -16,6 +17,8 @@ COUNTS = (1, 2, 3, 5, 10)
 """Values for count settings. Tiny logs, snapshots and batches make a short run reach their limits."""
 NODES = (2, 3, 3, 3, 4, 5)
 NEVER_SAMPLED = ("unsafe",)
+SPREAD = 2.5
+"""The factor by which tightened durations may differ from their middle."""
 LARGE_COUNT = 50
 """A limit with at least this default is out of the reach of a few hundred steps."""
 
@@ -114,6 +117,23 @@ class ParameterSampler:
             if _is_processing_time(field) or rng.chance(0.6):
                 current = self.changed(current, field.name, value) or current
         return self._as_written(current)
+
+    def tighten(self, current: Any) -> Any:
+        """Return the settings with their durations as close together as the rules and guarantees allow.
+
+        Few polls and heartbeats then pass between two elections.
+        """
+        timeouts = timeouts_of(self.spec, current)
+        middle_ns = sqrt(min(timeouts) * max(timeouts))
+        before = None
+        while current != before:
+            before = current
+            for field in self._fields:
+                value = _move_towards(middle_ns, field, getattr(current, field.name))
+                new = value and self.changed(current, field.name, value)
+                if new and self._lost_guarantees(new) <= self._lost_guarantees(current):
+                    current = new
+        return current
 
     def changed(self, current: Any, name: str, value: Any) -> Any:
         """Return the settings with one changed, or None if they are then invalid or that one is kept."""
@@ -220,6 +240,19 @@ class ParameterSampler:
             for field in effective_fields(parameters)
             if getattr(parameters, field.name) != getattr(self.default, field.name)
         }
+
+
+def _move_towards(middle_ns: float, field: Field[Any], value: Any) -> int | tuple[int, int] | None:
+    """Return a duration or a range halved or doubled towards the middle, or None if it is near enough."""
+    unit = field.metadata["unit"]
+    if unit == "duration_range" and 0 < value[1] < middle_ns / SPREAD:
+        return 2 * value[0], 2 * value[1]
+    if unit == "duration" and 0 < value < middle_ns / SPREAD:
+        return 2 * value
+    if unit == "duration" and value > middle_ns * SPREAD:
+        whole = next(whole for whole in (SECOND, MS, US, 1) if value % whole == 0)  # as some settings demand
+        return value // whole // 2 * whole
+    return None
 
 
 def _written(unit: str, value: Any) -> Any:

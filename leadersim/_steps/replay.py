@@ -149,7 +149,7 @@ class Replayer:
             self._diagram.begin(number, written.step)
             try:
                 if written.step == recovery.RECOVER:
-                    recovery.recover(self.execution, recovery.Effort())
+                    recovery.recover(self.execution)
                 else:
                     self.execution.take(written.step)
             except recovery.Undecided as error:

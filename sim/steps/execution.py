@@ -49,7 +49,7 @@ KEY = "x"
 STEP_NS = 1_000
 """The time that passes after each step, so that no two of them read the same time."""
 BEFORE_TIMER_NS = 100 * STEP_NS
-"""The time that `before_timer` leaves. It suffices for a few round trips, and is less than any drift margin."""
+"""The time that `before_timer` leaves. It suffices for a few round trips."""
 
 Command = Literal[
     "crash",

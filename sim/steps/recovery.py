@@ -26,32 +26,31 @@ PROPERTIES = ("convergence", "lasting_split", "stability")
 """The properties that a recovery checks."""
 DEADLINE, STEADY = 50, 2
 """The time allowed, and the time for which one node must lead alone, in multiples of the longest timer."""
+BUSY_DEADLINE, BUSY_EVENTS = 5, 5000
+"""A shorter deadline, for nodes that have had so many events that it is not attempts that they lack."""
 CONTROL_STEADY = 5 * STEADY
 """A leader must last longer in the control, so that settings with which leaders flap do not pass by luck."""
-EVENTS_MAX = 200_000
+EVENTS_MAX = 100_000
 """The number of events after which a recovery is left undecided."""
+BURST_MAX = 2000
+"""So is one with this many steps between two timers. Without latency, it would never reach its deadline."""
 
 
 class Undecided(Exception):
     """A recovery has neither succeeded nor shown a bug. The message is a clause that says why."""
 
 
-class Effort(NamedTuple):
-    """After how many events a recovery is given up: in all, and while one leader seems to last.
-
-    Less effort never makes a recovery fail, so what a search finds with little is also found in a replay.
-    """
-
-    events: int = EVENTS_MAX
-    events_with_leader: int = EVENTS_MAX
-
-
-def recover(execution: Execution, effort: Effort) -> None:
+def recover(execution: Execution, watch_events: float = inf) -> None:
     """Report a violation if the running nodes do not settle, although they would without the earlier steps.
+
+    Args:
+        execution: The execution.
+        watch_events: The number of events after which a leader that seems to last is left undecided. This
+            saves a search work, and never turns a success into a failure.
 
     Raises:
         Impossible: The protocol promises no leader with the nodes that are running.
-        Undecided: The effort is used up, or the failure need not be a bug.
+        Undecided: It takes too many events, or the failure need not be a bug.
     """
     world, first = execution.world, len(execution.steps)
     nodes = [node for node in execution.machines if node in world.processes]
@@ -62,12 +61,13 @@ def recover(execution: Execution, effort: Effort) -> None:
     if any(machine.tcp.programs for machine in machines) and not all(each.has_power for each in machines):
         raise Impossible("a machine has no power, and steps do not simulate the timeouts of TCP")
     timer_ns = _find_longest_timer(execution)
-    failure = _Recovery(execution, nodes, timer_ns).run(STEADY, effort)
+    failure = _Recovery(execution, nodes, timer_ns).run(STEADY, watch_events)
     if failure is None:
         return
     if not must_recover(execution, set(nodes)):
         raise Undecided("a change of members has left the running nodes without a quorum")
-    if not _settles_from_start(execution, nodes, timer_ns):
+    steady = CONTROL_STEADY if failure.property == "stability" else STEADY
+    if not _settles_from_start(execution, nodes, timer_ns, steady):
         raise Undecided("with these settings, no leader lasts even without the earlier steps")
     world.report(failure.property, tuple(nodes), failure.evidence)
     if execution.violation is not None:
@@ -88,7 +88,7 @@ def _find_longest_timer(execution: Execution) -> int:
     return max(longest_timer(setup.parameters) or max(setup.spec.times_ns), execution.longest_timer_ns)
 
 
-def _settles_from_start(execution: Execution, nodes: list[NodeId], timer_ns: int) -> bool:
+def _settles_from_start(execution: Execution, nodes: list[NodeId], timer_ns: int, steady: int) -> bool:
     """Run the control: the same settings and clocks, but none of the steps."""
     control = Execution(execution.setup)
     control.start()
@@ -98,7 +98,7 @@ def _settles_from_start(execution: Execution, nodes: list[NodeId], timer_ns: int
         if node not in nodes:
             control.world.crash(node)
     try:
-        return _Recovery(control, nodes, timer_ns).run(CONTROL_STEADY, Effort()) is None
+        return _Recovery(control, nodes, timer_ns).run(steady) is None
     finally:
         execution.events += control.events
 
@@ -118,17 +118,17 @@ class _Recovery:
         self._in_flight: deque[Sent] = deque(execution.list_tcp_in_flight())  # old datagrams are lost
         self._leaders: list[NodeId] = []
         self._changed_ns, self._changed_at = execution.now_ns, execution.events
+        self._began_ns, self._began_at = execution.now_ns, execution.events
         self._elections = 0
         self._serial = max(execution.operations, default=0) + 1  # of the write that a leader must confirm
         self._next_request_ns = 0
         parameters = execution.setup.parameters
         self._resigns = any(getattr(parameters, f.name) for f in fields_of_kind(parameters, "hold_time"))
 
-    def run(self, steady: int, effort: Effort) -> _Failure | None:
+    def run(self, steady: int, watch_events: float = inf) -> _Failure | None:
         """Return None once a leader has lasted for `steady` timers, or at a violation of safety."""
         execution = self._execution
-        deadline_ns = execution.now_ns + DEADLINE * self._timer_ns
-        last_event = execution.events + effort.events
+        burst = 0
         with execution.world.listening("sent", lambda node, sent: self._in_flight.append(sent)):
             self._end_faults()
             while execution.violation is None:
@@ -137,17 +137,24 @@ class _Recovery:
                 if len(self._leaders) == 1 and not self._needs_write():
                     if self._resigns or at_ns > self._changed_ns + steady * self._timer_ns:
                         return None
-                    if execution.events > self._changed_at + effort.events_with_leader:
+                    if execution.events > self._changed_at + watch_events:
                         raise Undecided("its leader was not watched for long enough")
-                    is_late = self._changed_ns > deadline_ns
+                    is_late = self._is_late(self._changed_ns)
                 else:
-                    is_late = at_ns > deadline_ns
+                    is_late = self._is_late(at_ns)
                 if is_late or step is None:
-                    return self._describe_failure()
-                if execution.events > last_event:
-                    raise Undecided(f"it needs more than {effort.events:,} events")
+                    return self._describe_failure(at_ns)
+                if execution.events > self._began_at + EVENTS_MAX:
+                    raise Undecided(f"it needs more than {EVENTS_MAX:,} events")
+                burst = 0 if step.action == "timer" else burst + 1
+                if burst > BURST_MAX:
+                    raise Undecided("the nodes exchange messages without a pause")
                 self._take(step)
         return None
+
+    def _is_late(self, at_ns: float) -> bool:
+        is_busy = self._execution.events - self._began_at > BUSY_EVENTS
+        return at_ns - self._began_ns > (BUSY_DEADLINE if is_busy else DEADLINE) * self._timer_ns
 
     def _take(self, step: Step) -> None:
         if self._execution.violation is None:
@@ -192,8 +199,8 @@ class _Recovery:
             return now_ns, Step("request", self._leaders[0], "put", number=self._serial)
         return due_ns, Step("timer", *timer) if timer else None
 
-    def _describe_failure(self) -> _Failure:
-        span_ns = DEADLINE * self._timer_ns
+    def _describe_failure(self, at_ns: float) -> _Failure:
+        span_ns = min(at_ns - self._began_ns, DEADLINE * self._timer_ns)
         when = f"{write_duration(int(float(f'{span_ns:.2g}')))} without faults"
         leaders = join_words(self._leaders)
         is_changing = self._execution.now_ns - self._changed_ns < span_ns / 2

@@ -20,7 +20,7 @@ from typing import Any
 from protocols.api import ChangeMembers, NodeId
 from sim.rng.streams import Stream
 from sim.steps.execution import Action, Execution, Impossible, Sent, Step
-from sim.steps.recovery import RECOVER, Effort, Undecided, must_recover, recover
+from sim.steps.recovery import RECOVER, Undecided, must_recover, recover
 
 Move = Callable[[NodeId], None]
 
@@ -35,9 +35,11 @@ RECOVERY_TURNS = 100
 """The most turns for which a cluster that is stuck is left in peace."""
 RECOVERY_TIMEOUTS = 12
 """After this many timers without a leader, the scheduler assumes that the partition leaves no quorum."""
+LEASE_TURNS = 400
+"""The most turns that are spent on waiting for the end of a lease."""
 TIMERS_MAX = 30
 """The most timers that one move fires."""
-EFFORT = Effort(events=20_000, events_with_leader=60)
+WATCH_EVENTS = 40
 """A search spends little on a leader that seems to last. Most bugs of liveness leave none."""
 
 
@@ -47,7 +49,7 @@ def try_step(execution: Execution, step: Step) -> bool:
         return False
     try:
         if step.action == "recover":
-            recover(execution, EFFORT)
+            recover(execution, WATCH_EVENTS)
         else:
             execution.take(step)
     except (Impossible, Undecided):
@@ -64,6 +66,8 @@ class StepScheduler:
         self._rng = rng
         self._timeouts_ns = timeouts_ns
         self._nodes: list[NodeId] = list(execution.machines)
+        # Contenders elect nobody while their service is in trouble, so some test cases leave it alone.
+        self._targets = list(world.group.contenders) if rng.chance(0.4) else self._nodes
         self._ready: list[Sent | NodeId] = []  # messages to deliver, and nodes with a save to complete
         self._held: list[Sent] = []  # lost, unless a move releases them
         self._cut: set[tuple[NodeId, NodeId]] = set()
@@ -76,6 +80,7 @@ class StepScheduler:
         self._intercepted: set[Sent] = set()
         self._last_heard: dict[NodeId, NodeId] = {}
         self._reactions: list[Move] = []
+        self._lease_timer = ""  # the timer that last ended a leadership
         # What distinguishes this test case from others.
         self._patience = rng.choice((30, 60, 150))  # the turns without progress after which faults end
         self._reorder = rng.choice((0, 0.1, 0.5, 1))
@@ -93,6 +98,7 @@ class StepScheduler:
         world.listen("save_pending", lambda node, record: self._ready.append(node))
         world.listen("committed", self._on_progress)
         world.listen("led", self._on_elected)
+        world.listen("followed", self._on_followed)
         world.listen("service_led", self._on_elected)
 
     def drive(self, turns: int) -> None:
@@ -113,30 +119,18 @@ class StepScheduler:
                 else:
                     self._complete_save(work)
             elif self._turn > self._progress_at + self._patience:
-                self._recover()
+                self._help()
             elif not self._has_leader() and rng.chance(0.7):
                 self._follower_timer("")
             else:
                 move, target = moves[bisect(weights, rng.random() * weights[-1])]
                 move(target())
-        self._check_liveness()
-
-    def _check_liveness(self) -> None:
-        """Require a leader of the fewest nodes that must have one, since others can hide a stuck node."""
-        rng, world = self._rng, self._world
-        self._restart_all("")
-        self._execution.voters.forget_replaced()
-        if rng.chance(0.8):
-            first = set(world.leading) if rng.chance(0.7) else set()
-            for node in sorted(self._nodes, key=lambda node: (node not in first, rng.word())):
-                if must_recover(self._execution, set(world.processes) - {node}):
-                    self._do("crash", node)
-        self._take(RECOVER)
+        self._require_recovery(self._anyone())
 
     def _has_leader(self) -> bool:
         return any(node not in self._cut_off for node in self._world.leading)
 
-    def _recover(self) -> None:
+    def _help(self) -> None:
         """Help a cluster that is stuck. A majority may have to do without the others."""
         if self._rng.chance(0.5):
             self._heal("")
@@ -157,11 +151,16 @@ class StepScheduler:
                 if timeouts == RECOVERY_TIMEOUTS:
                     self._heal("")
                 self._follower_timer("")
-            elif not isinstance(work := self._ready.pop(0), Sent):
-                self._complete_save(work)
-            elif not self._is_delayed(work):
-                self._take(work.step)
+            else:
+                self._do_oldest_work()
         self._progress_at = self._turn
+
+    def _do_oldest_work(self) -> None:
+        work = self._ready.pop(0)
+        if not isinstance(work, Sent):
+            self._complete_save(work)
+        elif not self._is_delayed(work):
+            self._take(work.step)
 
     def _draw_moves(self) -> tuple[list[tuple[Move, Callable[[], NodeId]]], list[float]]:
         """Return the moves, each with the function that chooses its node, and their cumulative weights."""
@@ -184,11 +183,15 @@ class StepScheduler:
             (self._crash, victim, 2 * faults),
             (self._bounce, victim, 2 * faults),
             (self._block_disk, victim, faults),
+            (self._require_recovery, anyone, 0.3 * elections),
         ]
         self._reactions = [  # those that are listed twice are twice as likely
             self._isolate, self._isolate, self._partition, self._release, self._timer, self._crash,
-            self._bounce, self._bounce, self._block_disk, self._depose, self._depose,
+            self._bounce, self._bounce, self._block_disk, self._depose, self._depose, self._require_recovery,
         ]  # fmt: skip
+        if self._execution.is_punctual:
+            optional.append((self._outlast_lease, leader, 2 * elections))
+            self._reactions.append(self._outlast_lease)
         if any(machine.tcp.programs for machine in self._execution.machines.values()):
             optional.append((self._disconnect, victim, 3 * faults))
             self._reactions.append(self._disconnect)
@@ -225,9 +228,16 @@ class StepScheduler:
         self.elections += 1
         self._on_progress(node)
 
+    def _on_followed(self, node: NodeId, reason: str) -> None:
+        steps = self._execution.steps
+        if steps and steps[-1].action == "timer":
+            self._lease_timer = steps[-1].value
+
     def _react(self, event: str, node: NodeId, *values: Any) -> None:
         """Plan the move that follows an event in this test case, if there is one."""
         rng = self._rng
+        if node not in self._targets:
+            return
         if event not in self._triggers:
             drawn = rng.choice(self._reactions), rng.choice((0.1, 0.3, 0.7)), rng.choice((1, 4, 12))
             self._triggers[event] = drawn if rng.chance(self._reactive) else None
@@ -254,7 +264,10 @@ class StepScheduler:
             self._held.append(sent)
             return
         if sent.channel is None and self._duplicate and rng.chance(self._duplicate):
-            self._held.append(sent)
+            if rng.chance(0.5):
+                self._held.append(sent)
+            else:
+                self._ready.insert(0, sent)
         self._run_handler(step)
         self._react(step.value, step.node)
 
@@ -287,12 +300,12 @@ class StepScheduler:
     # The nodes that moves hit -------------------------------------------------------------------
 
     def _anyone(self) -> NodeId:
-        return self._rng.choice(self._nodes)
+        return self._rng.choice(self._targets)
 
     def _leader(self) -> NodeId:
         """Return a node that considers itself leader, even if it is deposed, or else any node."""
-        leaders: list[NodeId] = list(self._world.leading)
-        return self._rng.choice(leaders or self._nodes)
+        leaders = [node for node in self._world.leading if node in self._targets]
+        return self._rng.choice(leaders or self._targets)
 
     def _victim(self) -> NodeId:
         return self._leader() if self._rng.chance(0.5) else self._anyone()
@@ -334,6 +347,45 @@ class StepScheduler:
             return
         if until_ns > execution.now_ns:
             self._take(Step("wait", "", until_ns - execution.now_ns))
+
+    def _outlast_lease(self, holder: NodeId) -> None:
+        """Cut a leader off, and let the others ask for its lease in the last instant before it ends.
+
+        Requests are held back for a while before that, since none need be due just then.
+        """
+        rng, execution = self._rng, self._execution
+        if holder not in self._world.leading:
+            return
+        self._restart_all("")
+        if rng.chance(0.7):
+            self._isolate(holder)
+        else:
+            self._partition(holder)
+        if rng.chance(0.25):  # a server must remember the lease
+            self._bounce(rng.choice(self._world.servers))
+        due = execution.machines[holder].due
+        if not due:
+            return
+        timer = self._lease_timer if self._lease_timer in due else max(due, key=due.__getitem__)
+        silence_ns = (due[timer] - execution.now_ns) * rng.choice((0.05, 0.3, 0.9))
+        if self._run_until(due[timer] - silence_ns) and holder in self._world.leading:
+            self._take(Step("before_timer", holder, timer))
+            self._ready.reverse()
+            self._run_until(execution.now_ns)
+
+    def _run_until(self, until_ns: float) -> bool:
+        """Let all that the partition allows happen in order. Return False if that takes too many turns."""
+        execution = self._execution
+        for _ in range(LEASE_TURNS):
+            self._turn += 1
+            if self._ready:
+                self._do_oldest_work()
+                continue
+            timer = execution.next_timer(self._nodes)
+            if timer is None or execution.machines[timer[0]].due[timer[1]] > until_ns:
+                return True
+            self._take(Step("timer", *timer))
+        return False
 
     # Moves: the network -------------------------------------------------------------------------
 
@@ -408,6 +460,25 @@ class StepScheduler:
         if node := self._stuck_disk:
             self._ready.extend([node] * len(self._world.stalled.get(node, ())))
         self._stuck_disk = None
+
+    # Moves: liveness ----------------------------------------------------------------------------
+
+    def _require_recovery(self, survivor: NodeId) -> None:
+        """Require a leader, usually of the fewest nodes that must have one: others can hide a stuck node."""
+        rng, world, execution = self._rng, self._world, self._execution
+        self._restart_all("")
+        execution.voters.forget_replaced()
+        if rng.chance(0.85):
+            first = set(world.leading) if rng.chance(0.7) else set()
+            for node in sorted(self._targets, key=lambda node: (node == survivor, node not in first, rng.word())):
+                if must_recover(execution, set(world.processes) - {node}):
+                    self._do("crash", node)
+        self._heal("")
+        events = execution.events
+        self._take(RECOVER)
+        self._turn += execution.events - events
+        self._ready[:] = [work for work in self._ready if not (isinstance(work, Sent) and work.has_arrived)]
+        self._planned.clear()
 
     # Moves: the client and the administrator ----------------------------------------------------
 
