@@ -105,7 +105,7 @@ class ParameterSampler:
             unit = field.metadata["unit"]
             value: Any
             if field.name in self.sizes and getattr(current, field.name) > 1:
-                value = 3
+                value = rng.choice((1, 3)) if field.name == "servers" else 3
             elif unit == "count" and getattr(self.default, field.name) >= LARGE_COUNT:
                 value = rng.choice((1, 1, 2, 3, 5))
             elif unit == "duration" and not field.default:

@@ -255,8 +255,8 @@ def check(parameters: EtcdParameters) -> Iterator[str]:
     yield from check_rate_bound(parameters.rate_bound)
     if parameters.ttl % SECOND:
         yield f"ttl must be a whole number of seconds in etcd, not {seconds(parameters.ttl)}"
-    if parameters.pause_bound and parameters.validity <= 0:
-        yield "pause_bound must be shorter than ttl, or every session ends before it begins"
+    if parameters.pause_bound and parameters.validity <= parameters.grant_ttl(parameters.ttl) // 3:
+        yield "pause_bound leaves less than a third of ttl, so every session ends before its first renewal"
     if not parameters.obey_done:
         yield "obey_done: a leader that ignores the end of its session causes split brain"
     yield from check_timers(parameters.heartbeat_interval, parameters.election_timeout)

@@ -82,7 +82,7 @@ class StepCases:
     def _draw_parameters(self, group: int) -> Any:
         rng = Seed(group).stream("step settings")
         parameters = self.sampler.for_steps(self.sampler.draw(rng), rng)
-        return self.sampler.tighten(parameters) if rng.chance(0.8) else parameters
+        return self.sampler.tighten(parameters) if rng.chance(0.9) else parameters
 
 
 @quiet_collector()

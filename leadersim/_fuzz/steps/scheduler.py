@@ -17,7 +17,7 @@ from functools import partial
 from itertools import accumulate, product
 from typing import Any
 
-from protocols.api import ChangeMembers, NodeId
+from protocols.api import ChangeMembers, NodeId, Stop
 from sim.rng.streams import Stream
 from sim.steps.execution import Action, Execution, Impossible, Sent, Step
 from sim.steps.recovery import RECOVER, Undecided, must_recover, recover
@@ -66,8 +66,9 @@ class StepScheduler:
         self._rng = rng
         self._timeouts_ns = timeouts_ns
         self._nodes: list[NodeId] = list(execution.machines)
+        self._contenders = world.group.contenders
         # Contenders elect nobody while their service is in trouble, so some test cases leave it alone.
-        self._targets = list(world.group.contenders) if rng.chance(0.4) else self._nodes
+        self._targets = self._contenders if rng.chance(0.5) else self._nodes
         self._ready: list[Sent | NodeId] = []  # messages to deliver, and nodes with a save to complete
         self._held: list[Sent] = []  # lost, unless a move releases them
         self._cut: set[tuple[NodeId, NodeId]] = set()
@@ -85,7 +86,7 @@ class StepScheduler:
         self._patience = rng.choice((30, 60, 150))  # the turns without progress after which faults end
         self._reorder = rng.choice((0, 0.1, 0.5, 1))
         self._interrupt = rng.choice((0.01, 0.03, 0.1, 0.2))
-        self._duplicate = rng.choice((0, 0, 0.02, 0.2))
+        self._duplicate = rng.choice((0, 0, 0.02, 0.2, 0.4))
         self._slow_disk = rng.choice((0, 0, 0.1, 1))
         self._torn = rng.choice((0, 0.05, 0.3))  # the chance of a crash between two saves
         self._reactive = rng.choice((0, 0.1, 0.2, 0.4))
@@ -128,7 +129,7 @@ class StepScheduler:
         self._require_recovery(self._anyone())
 
     def _has_leader(self) -> bool:
-        return any(node not in self._cut_off for node in self._world.leading)
+        return any(node in self._contenders and node not in self._cut_off for node in self._world.leading)
 
     def _help(self) -> None:
         """Help a cluster that is stuck. A majority may have to do without the others."""
@@ -190,8 +191,12 @@ class StepScheduler:
             self._bounce, self._bounce, self._block_disk, self._depose, self._depose, self._require_recovery,
         ]  # fmt: skip
         if self._execution.is_punctual:
-            optional.append((self._outlast_lease, leader, 2 * elections))
+            optional.append((self._outlast_lease, self._holder, 2 * elections))
             self._reactions.append(self._outlast_lease)
+        spec = self._execution.setup.spec
+        if spec.exclusive_leadership or spec.releases_lock:
+            needed.append((self._hand_over, self._holder, rng.choice((0, 10, 40, 150))))
+            self._reactions += [self._overtake] * 4
         if any(machine.tcp.programs for machine in self._execution.machines.values()):
             optional.append((self._disconnect, victim, 3 * faults))
             self._reactions.append(self._disconnect)
@@ -222,7 +227,8 @@ class StepScheduler:
     # Events -------------------------------------------------------------------------------------
 
     def _on_progress(self, node: NodeId, *values: Any) -> None:
-        self._progress_at = self._turn
+        if node in self._contenders:
+            self._progress_at = self._turn
 
     def _on_elected(self, node: NodeId, term: int) -> None:
         self.elections += 1
@@ -307,6 +313,11 @@ class StepScheduler:
         leaders = [node for node in self._world.leading if node in self._targets]
         return self._rng.choice(leaders or self._targets)
 
+    def _holder(self) -> NodeId:
+        """Return a contender that considers itself leader, or else any contender."""
+        holders = [node for node in self._world.leading if node in self._contenders]
+        return self._rng.choice(holders or self._contenders)
+
     def _victim(self) -> NodeId:
         return self._leader() if self._rng.chance(0.5) else self._anyone()
 
@@ -319,7 +330,7 @@ class StepScheduler:
             self._run_handler(Step("timer", *timer))
 
     def _follower_timer(self, _: NodeId) -> None:
-        excluded = (*self._world.leading, *self._cut_off)
+        excluded = [*self._cut_off, *(node for node in self._world.leading if node in self._contenders)]
         self._fire_next([node for node in self._nodes if node not in excluded])
 
     def _timer(self, node: NodeId) -> None:
@@ -491,6 +502,32 @@ class StepScheduler:
             operation = self._rng.choice(recent)
             self._run_handler(Step("request", node, operation.command[0], number=operation.serial))
             self._request("get", node)
+
+    def _hand_over(self, node: NodeId) -> None:
+        """Have a contender give up its lock, or its place in the queue. This is the cheapest election."""
+        if node in self._world.leading and self._execution.supports(node, "resign") and self._rng.chance(0.95):
+            self._do("resign", node)
+        elif node in self._world.leading or self._rng.chance(0.1):
+            self._restart_all("")
+            if Stop in self._world.handlers[node]:
+                self._do("stop", node)
+
+    def _overtake(self, node: NodeId) -> None:
+        """Delay the messages of a node while the lock is released, so that it acts on what is no longer true."""
+        rng, ready = self._rng, self._ready
+        delayed = [work for work in ready if isinstance(work, Sent) and node in work.step.nodes]
+        ready[:] = [work for work in ready if work not in delayed]
+        self._hand_over(self._holder())
+        self._work(rng.choice((1, 2, 4, 10, 30)))
+        ready[:0] = delayed
+        if rng.chance(0.3):
+            self._planned[self._turn + rng.randrange(2, 12)] = self._require_recovery, node
+
+    def _work(self, turns: int) -> None:
+        for _ in range(turns):
+            if self._ready:
+                self._turn += 1
+                self._do_oldest_work()
 
     def _transfer(self, node: NodeId) -> None:
         roles = self._world.roles
