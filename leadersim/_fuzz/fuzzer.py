@@ -8,7 +8,6 @@ from math import inf
 from pathlib import Path
 from typing import Any
 
-from analysis.measures.metrics import LIVENESS
 from analysis.render import Finding
 from leadersim._arguments import checked
 from leadersim._cases import shrink
@@ -37,7 +36,7 @@ from leadersim._fuzz.search import (
     first_case,
 )
 from leadersim._fuzz.services.search import ServiceSearch
-from leadersim._fuzz.steps.cases import StepCases, explore, is_asynchronous
+from leadersim._fuzz.steps.cases import StepCases, explore
 from leadersim._fuzz.steps.shrink import shrink_steps
 from leadersim._run.current_test import current_test
 from leadersim._run.loading import from_dict
@@ -51,8 +50,10 @@ from sim.engine.run_limits import OutOfTime, time_left_s, time_limit, work_s
 from sim.engine.watchdog import remember_loops
 from sim.errors import UserError
 from sim.invariants import PROPERTIES
+from sim.invariants.registry import OF_LIVENESS
+from sim.steps import recovery
 from sim.steps.execution import Execution
-from sim.steps.file import has_steps
+from sim.steps.file import has_steps, takes_steps
 from sim.syntax.base import nearest
 from sim.syntax.trust import Trusted
 from sim.untrusted.file_kinds import instead_of_protocol
@@ -384,14 +385,14 @@ def _findings(scenario: dict[str, Any], found: Counterexample) -> tuple[Finding,
 
 
 def _as_steps(found: Counterexample, cases: StepCases) -> Counterexample | None:
-    """Return steps that violate the same invariant as a generated scenario, if some are found soon.
+    """Return steps that violate the same property as a generated scenario, if some are found soon.
 
-    Where only the order of events matters, they show the bug more plainly than durations and faults do.
+    They show the cause of a violation, which durations and faults hide.
     """
     violated = found.finding.property
-    if found.source or has_steps(found.case) or not is_asynchronous(cases.sampler.spec):
+    if found.source or has_steps(found.case) or not takes_steps(cases.sampler.spec):
         return None
-    if violated in (*LIVENESS, EXCEPTION):
+    if violated == EXCEPTION or (violated in OF_LIVENESS and violated not in recovery.PROPERTIES):
         return None
     parameters = from_dict(found.case).protocol.parameters
     for number in range(MORE_CASES):

@@ -37,7 +37,7 @@ from leadersim._cases.oracle import (
 )
 from leadersim._fuzz.corpus import Corpus
 from leadersim._fuzz.scenarios.generate import CASES_PER_SEED, GROUP_SIZE, CaseGenerator
-from leadersim._fuzz.steps.cases import StepCases, explore, groups_per_scenario_group
+from leadersim._fuzz.steps.cases import StepCases, explore
 from leadersim._steps.replay import Replayer, load_steps
 from leadersim._sweep.pools import Pool
 from protocols import registry
@@ -45,7 +45,7 @@ from sim.attempt import EXCEPTION, Attempt
 from sim.engine.run_limits import OutOfTime, cpu_s, events, time_limit
 from sim.errors import UserError
 from sim.rng.streams import Seed
-from sim.steps.file import has_steps
+from sim.steps.file import has_steps, takes_steps
 from sim.trace.records import Led, RunEnded, ServiceLed, get_start
 
 WORK = 4_000_000
@@ -63,6 +63,8 @@ SHIPPED = 0.15
 """The fraction of families after the first batch that are shipped scenarios, while any are left."""
 RESEEDED = 0.25
 """The share of a search that may go into further seeds of the user's scenarios."""
+STEP_FAMILIES = 8
+"""The families of step search that follow each one of scenarios, which costs as much as three or four."""
 SPLIT_PERIOD = 3
 """A family of split cases follows one in this many families of other scenarios."""
 OVERTIME, OVERTIME_MIN_S = 0.4, 5.0
@@ -385,7 +387,7 @@ class FuzzSearch:
         shipped = self.corpus.shipped(rng.copy())
         generated, executions = count(self.first, GROUP_SIZE), count(self.first, GROUP_SIZE)
         spec, splits = registry.get(target.protocol), count(self.first, GROUP_SIZE)
-        groups = groups_per_scenario_group(spec)
+        groups = STEP_FAMILIES if takes_steps(spec) else 0
         for index in count():
             if index >= BATCH and rng.chance(SHIPPED) and (scenario := next(shipped, None)):
                 yield Family(target, self.first, scenario)

@@ -33,12 +33,8 @@ from protocols.etcd.messages import (
     WatchResponse,
     only_reads,
 )
-from protocols.etcd.parameters import EtcdParameters
+from protocols.etcd.parameters import RENEWALS, RETRY_WAIT, EtcdParameters
 
-RETRY_WAIT = 500 * MS
-"""The shortest interval between keep-alives, and the delay before a session opens a new stream."""
-RENEWALS = 3
-"""The number of keep-alives that a client sends per TTL."""
 BACKOFF_BASE = SECOND  # gRPC, doc/connection-backoff.md
 BACKOFF_FACTOR = 1.6
 BACKOFF_JITTER = 0.2

@@ -32,6 +32,10 @@ from protocols.raft.parameters import (
     timeouts,
 )
 
+RETRY_WAIT = 500 * MS
+"""The shortest interval between keep-alives, and the delay before a session opens a new stream."""
+RENEWALS = 3
+"""The number of keep-alives that a client sends per TTL."""
 PING_INTERVAL_MIN = 10 * SECOND
 """grpc-go: `KeepaliveMinPingTime`."""
 
@@ -255,8 +259,9 @@ def check(parameters: EtcdParameters) -> Iterator[str]:
     yield from check_rate_bound(parameters.rate_bound)
     if parameters.ttl % SECOND:
         yield f"ttl must be a whole number of seconds in etcd, not {seconds(parameters.ttl)}"
-    if parameters.pause_bound and parameters.validity <= parameters.grant_ttl(parameters.ttl) // 3:
-        yield "pause_bound leaves less than a third of ttl, so every session ends before its first renewal"
+    renewal_ns = parameters.grant_ttl(parameters.ttl) // RENEWALS + RETRY_WAIT
+    if parameters.deadline == "request" and parameters.validity <= renewal_ns:
+        yield "rate_bound and pause_bound leave so little of ttl that a session may end before it is renewed"
     if not parameters.obey_done:
         yield "obey_done: a leader that ignores the end of its session causes split brain"
     yield from check_timers(parameters.heartbeat_interval, parameters.election_timeout)

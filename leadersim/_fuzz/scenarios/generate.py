@@ -203,7 +203,7 @@ class CaseGenerator:
 
     def _draw_group(self, number: int) -> CaseGroup:
         rng = Seed(number).stream(f"{self.stream_name} family")
-        recovers = rng.chance(0.55)
+        recovers = rng.chance(0.4)
         normal = self._sample_config(rng, False, recovers, None)
         slow = self._slowed(rng, normal)
         failover = max(slow.probed.failover_ns or rng.choice(sorted(slow.timeouts)[-3:]), 4 * slow.latency_ns)

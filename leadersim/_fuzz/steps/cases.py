@@ -13,31 +13,15 @@ from leadersim._fuzz.scenarios.random_faults import largest_drift_ppm
 from leadersim._fuzz.steps.scheduler import StepScheduler
 from leadersim._steps.verdict import judged
 from protocols import registry
-from protocols.api import ProtocolSpec
 from protocols.testing import group_of
-from sim.cluster.fault_model import PPB_PER_PPM, find_common_assumptions, strictest_assumptions
+from sim.cluster.fault_model import PPB_PER_PPM, strictest_assumptions
 from sim.engine.collector import quiet_collector
 from sim.rng.streams import Seed
 from sim.steps.execution import Execution, Setup
-from sim.steps.file import takes_steps, write_step_file
+from sim.steps.file import write_step_file
 
 TURNS = (300, 1000, 2000)
 """The lengths of test cases. Short ones try more weights, and long ones reach deeper states."""
-
-
-def is_asynchronous(spec: ProtocolSpec) -> bool:
-    """Return whether a protocol is safe in any order of events, unlike a lease. Step search suits it best."""
-    assumed = find_common_assumptions(spec, spec.parameters())
-    return (
-        takes_steps(spec) and len(spec.roles) == 1 and assumed.pause_ns is None and assumed.delay_ns is None
-    )
-
-
-def groups_per_scenario_group(spec: ProtocolSpec) -> int:
-    """Return how many groups of executions follow each group of scenarios. Executions are much faster."""
-    if not takes_steps(spec):
-        return 0
-    return 6 if is_asynchronous(spec) else 2
 
 
 @dataclass(frozen=True, slots=True)

@@ -31,14 +31,16 @@ EVENTS = (
 """The events that a move can follow. So can the arrival of each class of message."""
 RARE = 0.015
 """A class of message is rare if fewer than this fraction of the turns have had one."""
-RECOVERY_TURNS = 100
+HELP_TURNS = 100
 """The most turns for which a cluster that is stuck is left in peace."""
-RECOVERY_TIMEOUTS = 12
+HELP_TIMEOUTS = 12
 """After this many timers without a leader, the scheduler assumes that the partition leaves no quorum."""
 LEASE_TURNS = 400
 """The most turns that are spent on waiting for the end of a lease."""
 TIMERS_MAX = 30
 """The most timers that one move fires."""
+RECOVERY_SHARE = 0.25
+"""No further recovery is required while recoveries account for this share of the events."""
 WATCH_EVENTS = 40
 """A search spends little on a leader that seems to last. Most bugs of liveness leave none."""
 
@@ -76,7 +78,7 @@ class StepScheduler:
         self._delayed: list[Sent] = []  # by the current partition
         self._stuck_disk: NodeId | None = None
         self._planned: dict[int, tuple[Move, NodeId]] = {}  # by turn
-        self._turn = self._progress_at = self.elections = 0
+        self._turn = self._progress_at = self._recovery_events = self.elections = 0
         self._seen: Counter[str] = Counter()  # messages by class, and timers by name
         self._intercepted: set[Sent] = set()
         self._last_heard: dict[NodeId, NodeId] = {}
@@ -84,6 +86,8 @@ class StepScheduler:
         self._lease_timer = ""  # the timer that last ended a leadership
         # What distinguishes this test case from others.
         self._patience = rng.choice((30, 60, 150))  # the turns without progress after which faults end
+        # Where all timers fire on time, each one that overtakes a message is likely to end a session.
+        self._has_short_delays = execution.is_punctual and rng.chance(0.7)
         self._reorder = rng.choice((0, 0.1, 0.5, 1))
         self._interrupt = rng.choice((0.01, 0.03, 0.1, 0.2))
         self._duplicate = rng.choice((0, 0, 0.02, 0.2, 0.4))
@@ -122,7 +126,7 @@ class StepScheduler:
             elif self._turn > self._progress_at + self._patience:
                 self._help()
             elif not self._has_leader() and rng.chance(0.7):
-                self._follower_timer("")
+                self._await_leader()
             else:
                 move, target = moves[bisect(weights, rng.random() * weights[-1])]
                 move(target())
@@ -130,6 +134,13 @@ class StepScheduler:
 
     def _has_leader(self) -> bool:
         return any(node in self._contenders and node not in self._cut_off for node in self._world.leading)
+
+    def _await_leader(self) -> None:
+        if self._has_short_delays:
+            self._retransmit()
+            if self._ready:
+                return
+        self._follower_timer("")
 
     def _help(self) -> None:
         """Help a cluster that is stuck. A majority may have to do without the others."""
@@ -143,13 +154,13 @@ class StepScheduler:
         self._restart_all("")
         self._progress_at = began = self._turn
         timeouts = 0
-        while self._progress_at == began and self._turn < began + RECOVERY_TURNS:
+        while self._progress_at == began and self._turn < began + HELP_TURNS:
             self._turn += 1
             if not self._ready:
                 if self._has_leader():
                     break
                 timeouts += 1
-                if timeouts == RECOVERY_TIMEOUTS:
+                if timeouts == HELP_TIMEOUTS:
                     self._heal("")
                 self._follower_timer("")
             else:
@@ -191,7 +202,7 @@ class StepScheduler:
             self._bounce, self._bounce, self._block_disk, self._depose, self._depose, self._require_recovery,
         ]  # fmt: skip
         if self._execution.is_punctual:
-            optional.append((self._outlast_lease, self._holder, 2 * elections))
+            optional.append((self._outlast_lease, self._holder, 3))
             self._reactions.append(self._outlast_lease)
         spec = self._execution.setup.spec
         if spec.exclusive_leadership or spec.releases_lock:
@@ -368,13 +379,18 @@ class StepScheduler:
         if holder not in self._world.leading:
             return
         self._restart_all("")
+        due = execution.machines[holder].due
+        if rng.chance(0.3):  # a renewal may be wrong where the first grant is right
+            self._heal("")
+            self._run_until(max(due.values(), default=0))
         if rng.chance(0.7):
             self._isolate(holder)
         else:
             self._partition(holder)
-        if rng.chance(0.25):  # a server must remember the lease
-            self._bounce(rng.choice(self._world.servers))
-        due = execution.machines[holder].due
+        if rng.chance(0.3):  # the servers must remember the lease
+            for server in self._world.servers:
+                if server != holder and rng.chance(0.8):
+                    self._bounce(server)
         if not due:
             return
         timer = self._lease_timer if self._lease_timer in due else max(due, key=due.__getitem__)
@@ -426,6 +442,10 @@ class StepScheduler:
         self._ready += self._delayed[:late]
         self._held += self._delayed[late:]
         self._delayed = []
+        self._retransmit()
+
+    def _retransmit(self) -> None:
+        """Let the messages of TCP arrive that were held back. The newest of a channel brings the others."""
         self._ready.extend({id(sent.channel): sent for sent in self._held if sent.channel}.values())
         self._held = [sent for sent in self._held if sent.channel is None]
 
@@ -477,17 +497,21 @@ class StepScheduler:
     def _require_recovery(self, survivor: NodeId) -> None:
         """Require a leader, usually of the fewest nodes that must have one: others can hide a stuck node."""
         rng, world, execution = self._rng, self._world, self._execution
+        if self._recovery_events > RECOVERY_SHARE * execution.events:
+            return
         self._restart_all("")
         execution.voters.forget_replaced()
         if rng.chance(0.85):
             first = set(world.leading) if rng.chance(0.7) else set()
-            for node in sorted(self._targets, key=lambda node: (node == survivor, node not in first, rng.word())):
+            for node in sorted(
+                self._targets, key=lambda node: (node == survivor, node not in first, rng.word())
+            ):
                 if must_recover(execution, set(world.processes) - {node}):
                     self._do("crash", node)
         self._heal("")
         events = execution.events
         self._take(RECOVER)
-        self._turn += execution.events - events
+        self._recovery_events += execution.events - events
         self._ready[:] = [work for work in self._ready if not (isinstance(work, Sent) and work.has_arrived)]
         self._planned.clear()
 
@@ -505,7 +529,11 @@ class StepScheduler:
 
     def _hand_over(self, node: NodeId) -> None:
         """Have a contender give up its lock, or its place in the queue. This is the cheapest election."""
-        if node in self._world.leading and self._execution.supports(node, "resign") and self._rng.chance(0.95):
+        if (
+            node in self._world.leading
+            and self._execution.supports(node, "resign")
+            and self._rng.chance(0.95)
+        ):
             self._do("resign", node)
         elif node in self._world.leading or self._rng.chance(0.1):
             self._restart_all("")
@@ -513,7 +541,7 @@ class StepScheduler:
                 self._do("stop", node)
 
     def _overtake(self, node: NodeId) -> None:
-        """Delay the messages of a node while the lock is released, so that it acts on what is no longer true."""
+        """Delay the messages of a node while the lock is released, so that it acts on stale facts."""
         rng, ready = self._rng, self._ready
         delayed = [work for work in ready if isinstance(work, Sent) and node in work.step.nodes]
         ready[:] = [work for work in ready if work not in delayed]

@@ -30,6 +30,8 @@ EVENTS = 600_000
 """The budget, in the unit of `Execution.events`. It takes some 20 CPU seconds."""
 START_EVENTS, LOOP_EVENTS = 20, 5000
 """The cost of starting an execution, and of noticing that it is in a loop."""
+LONG_STEPS = 150
+"""Above this length, a new test case is likely to be a quicker way to a short list than deletions are."""
 FURTHER_CASES = 150
 """How many test cases are tried at a time in the search for a shorter way to the same violation."""
 
@@ -50,6 +52,7 @@ def shrink_steps(
     budget, numbers = _EventBudget(), count()
     best = _StepShrinker(execution, finding, cases, budget)
     try:
+        best = _StepShrinker(_find_shorter(execution, finding, cases, budget), finding, cases, budget)
         best.delete()
         best.perturb()
         best.tidy()
@@ -72,6 +75,22 @@ def shrink_steps(
         best.tidy()
     finally:
         keep(best.execution)
+
+
+def _find_shorter(
+    execution: Execution, finding: CaseFinding, cases: StepCases, budget: _EventBudget
+) -> Execution:
+    """Return the shortest of some new test cases with the same settings and violation.
+
+    The cost of deleting steps grows with the square of their number, and most of a long list is a preamble.
+    """
+    numbers = count()
+    while len(execution.steps) > LONG_STEPS and budget.left > EVENTS * 3 // 4:
+        case = explore(execution.setup, next(numbers), len(execution.steps) * 2 // 3)
+        budget.spend(case.execution, case.finding)
+        if case.finding is not None and case.finding.property == finding.property:
+            execution = min(execution, case.execution, key=lambda each: len(each.steps))
+    return execution
 
 
 class _Item(NamedTuple):
