@@ -242,7 +242,7 @@ class ParameterSampler:
         }
 
 
-def _move_towards(middle_ns: float, field: Field[Any], value: Any) -> int | tuple[int, int] | None:
+def _move_towards(middle_ns: float, field: Field[Any], value: Any) -> object:
     """Return a duration or a range halved or doubled towards the middle, or None if it is near enough."""
     unit = field.metadata["unit"]
     if unit == "duration_range" and 0 < value[1] < middle_ns / SPREAD:

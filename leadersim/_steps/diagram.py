@@ -95,7 +95,7 @@ class Diagram:
         self._lane = max(map(len, self._nodes)) + 1
         self._rows = [_Row(0, "", "all nodes start")]
         self._number = 0
-        self._recoveries: set[int] = set()  # the numbers of those steps
+        self._actions: dict[int, str] = {}  # by the number of the step
         self._sent_in: dict[Sent, int] = {}
         listen = execution.world.listen
         for kind in _EFFECTS:
@@ -116,12 +116,11 @@ class Diagram:
     def begin(self, number: int, step: Step) -> None:
         """Note that a step is about to be taken."""
         self._number, value = number, step.value
+        self._actions[number] = step.action
         if step.action == "wait":
             value = format_duration(value, compact=True)
         elif step.action == "members":
             value = _members(asdict(value))
-        elif step.action == "recover":
-            self._recoveries.add(number)
         if step.action in _ACTIONS:
             self._add(step.node, _ACTIONS[step.action].format(node=step.node, value=value))
 
@@ -257,8 +256,11 @@ class Diagram:
         """Yield the rows, without the idle timers that were only due on the way."""
         for number, group in groupby(self._rows, lambda row: row.number):
             *earlier, last = group
-            rows = [row for row in earlier if self._verbose or not row.is_idle] + [last]
-            if number in self._recoveries and not self._verbose:
+            rows = [row for row in earlier if self._verbose or not row.is_idle]
+            is_needed = self._actions.get(number) == "timer" or last is self._rows[-1]
+            if self._verbose or is_needed or not last.is_idle:
+                rows.append(last)
+            if self._actions.get(number) == "recover" and not self._verbose:
                 rows = list(_abridge(rows))
             yield from rows
 

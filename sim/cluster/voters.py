@@ -23,6 +23,14 @@ class Voters:
         """Begin a recovery. Configurations that were replaced before it cannot hinder it."""
         self._replaced.clear()
 
+    def is_own_voter(self, node: str) -> bool:
+        """Return whether a server is a voter in the configuration that it uses itself."""
+        return any(node in voters for voters in self._current.get(node, [{node}]))
+
+    def is_left_out(self, node: str) -> bool:
+        """Return whether a server does not campaign, although another server counts on its vote."""
+        return not self.is_own_voter(node) and any(node in voters for voters in self.list_sets(()))
+
     def list_sets(self, servers: Iterable[str]) -> list[set[str]]:
         """Return each set of voters used since `forget_replaced`. All `servers` vote unless one says more."""
         current = [voters for sets in self._current.values() for voters in sets]

@@ -117,7 +117,11 @@ class Setup:
     def drifts_too_much(self) -> bool:
         """Whether a clock drifts more than a guarantee of the protocol allows."""
         ppm = strictest_assumptions(self.spec, self.parameters).clock_rate_ppm
-        return ppm is not None and any(abs(ppb) > ppm * PPB_PER_PPM for ppb in self.drift_ppb.values())
+        return ppm is not None and self.drifts_more_than(ppm)
+
+    def drifts_more_than(self, ppm: int) -> bool:
+        """Return whether the rate error of any clock is above a limit."""
+        return any(abs(ppb) > ppm * PPB_PER_PPM for ppb in self.drift_ppb.values())
 
 
 class Impossible(Exception):

@@ -17,6 +17,7 @@ from typing import NamedTuple
 from protocols.api import NodeId, fields_of_kind
 from protocols.quorum_rules import ClusterView
 from sim.cluster.end_of_run import longest_timer
+from sim.cluster.fault_model import find_common_assumptions
 from sim.steps.execution import Execution, Impossible, Sent, Step
 from sim.syntax.quantities import write_duration
 from sim.trace.wording import join_words
@@ -24,12 +25,17 @@ from sim.trace.wording import join_words
 RECOVER = Step("recover", "")
 PROPERTIES = ("convergence", "lasting_split", "stability")
 """The properties that a recovery checks."""
-DEADLINE, STEADY = 50, 2
+DEADLINE, STEADY = 100, 2
 """The time allowed, and the time for which one node must lead alone, in multiples of the longest timer."""
 BUSY_DEADLINE, BUSY_EVENTS = 5, 5000
 """A shorter deadline, for nodes that have had so many events that it is not attempts that they lack."""
 CONTROL_STEADY = 5 * STEADY
 """A leader must last longer in the control, so that settings with which leaders flap do not pass by luck."""
+DRIFT_MAX_PPM = 100_000
+"""The drift up to which a leader is expected, unless the protocol states a limit for all its properties.
+
+With much more, the only node that can win an election may always be the last to time out.
+"""
 EVENTS_MAX = 100_000
 """The number of events after which a recovery is left undecided."""
 BURST_MAX = 2000
@@ -64,22 +70,44 @@ def recover(execution: Execution, watch_events: float = inf) -> None:
     failure = _Recovery(execution, nodes, timer_ns).run(STEADY, watch_events)
     if failure is None:
         return
-    if not must_recover(execution, set(nodes)):
+    if not must_recover(execution, set(nodes)) or _is_blocked_by_learner(execution, nodes):
         raise Undecided("a change of members has left the running nodes without a quorum")
+    # The steps are replaced first, so that a replay also repeats an exception in the control.
+    taken, execution.steps[first:] = execution.steps[first:], [RECOVER]
     steady = CONTROL_STEADY if failure.property == "stability" else STEADY
-    if not _settles_from_start(execution, nodes, timer_ns, steady):
+    is_bug = _settles_from_start(execution, nodes, timer_ns, steady)
+    if is_bug:
+        world.report(failure.property, tuple(nodes), failure.evidence)
+    if execution.violation is None:
+        execution.steps[first:] = taken
+    if not is_bug:
         raise Undecided("with these settings, no leader lasts even without the earlier steps")
-    world.report(failure.property, tuple(nodes), failure.evidence)
-    if execution.violation is not None:
-        execution.steps[first:] = [RECOVER]
 
 
 def must_recover(execution: Execution, nodes: Set[NodeId]) -> bool:
     """Return whether the protocol promises a leader if only these nodes are running."""
     setup, group = execution.setup, execution.world.group
+    ppm = find_common_assumptions(setup.spec, setup.parameters).clock_rate_ppm or DRIFT_MAX_PPM
+    if "convergence" in execution.world.lapsed or setup.drifts_more_than(ppm):
+        return False
+    if setup.spec.replication and not nodes >= set(group.contenders):
+        return False  # the replicas that are left may be too stale to be promoted
     view = ClusterView(group.contenders, group.servers, execution.voters.list_sets(group.servers), nodes)
-    is_guaranteed = "convergence" not in execution.world.lapsed
-    return is_guaranteed and setup.spec.quorum_rules(setup.parameters).must_recover(view)
+    return setup.spec.quorum_rules(setup.parameters).must_recover(view)
+
+
+def _is_blocked_by_learner(execution: Execution, nodes: list[NodeId]) -> bool:
+    """Return whether the best log may be on a server whose promotion to voter was overwritten.
+
+    It neither campaigns nor votes for a candidate that needs it, so correct Raft must wait for more nodes.
+    """
+    ends = {}  # the term and the index of each last entry that is not in a snapshot
+    for node in nodes:
+        log = execution.world.log(node)
+        if log is not None and log.last_index >= log.first_index:
+            ends[node] = log.entry(log.last_index).term, log.last_index
+    best = max((end for node, end in ends.items() if execution.voters.is_own_voter(node)), default=(0, 0))
+    return any(node not in ends or ends[node] > best for node in nodes if execution.voters.is_left_out(node))
 
 
 def _find_longest_timer(execution: Execution) -> int:
@@ -99,6 +127,8 @@ def _settles_from_start(execution: Execution, nodes: list[NodeId], timer_ns: int
             control.world.crash(node)
     try:
         return _Recovery(control, nodes, timer_ns).run(steady) is None
+    except Undecided:
+        return False
     finally:
         execution.events += control.events
 

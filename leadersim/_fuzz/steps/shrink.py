@@ -30,8 +30,6 @@ EVENTS = 600_000
 """The budget, in the unit of `Execution.events`. It takes some 20 CPU seconds."""
 START_EVENTS, LOOP_EVENTS = 20, 5000
 """The cost of starting an execution, and of noticing that it is in a loop."""
-LONG_STEPS = 150
-"""Above this length, a new test case is likely to be a quicker way to a short list than deletions are."""
 FURTHER_CASES = 150
 """How many test cases are tried at a time in the search for a shorter way to the same violation."""
 
@@ -84,9 +82,12 @@ def _find_shorter(
 
     The cost of deleting steps grows with the square of their number, and most of a long list is a preamble.
     """
-    numbers = count()
-    while len(execution.steps) > LONG_STEPS and budget.left > EVENTS * 3 // 4:
-        case = explore(execution.setup, next(numbers), len(execution.steps) * 2 // 3)
+    number, seeds = execution.setup.seed, count()
+    while EVENTS - budget.left < min(3 * len(execution.steps) ** 2, EVENTS // 2):
+        seed = next(seeds)
+        # The weights of the scheduler that found the bug are the most likely to find it again.
+        weights = number if seed % 3 else seed
+        case = explore(replace(execution.setup, seed=seed), weights, 1 + len(execution.steps) // 2)
         budget.spend(case.execution, case.finding)
         if case.finding is not None and case.finding.property == finding.property:
             execution = min(execution, case.execution, key=lambda each: len(each.steps))
