@@ -3,8 +3,8 @@
 `fuzz` is the entry point. `search` alternates between two kinds of test case, on several cores, and
 `corpus` reads either kind from files.
 
-- `steps`: a list of steps tests safety. `leadersim._steps` judges and draws it.
-- `scenarios`: a scenario also tests liveness, wall clocks and Patroni. `oracle` judges it, and `shrink`
+- `steps`: a list of steps tests safety and liveness. `leadersim._steps` judges and draws it.
+- `scenarios`: a scenario also tests pauses, wall clocks and Patroni. `oracle` judges it, and `shrink`
   reduces a counterexample.
 
 A user's service has a search of its own, in `services`, because its runs are expensive and its bugs come in

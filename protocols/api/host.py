@@ -251,6 +251,7 @@ NOTES: dict[str, tuple[str, ...]] = {
     "session_closed": ("session",),  # the transaction that closes it was applied here
     "znode_created": ("path", "session"),  # an ephemeral node of that session
     "znode_removed": ("path", "session", "deleted"),  # deleted: explicitly, not by expiry
+    "session_heard": ("session", "client"),  # and answered it, without waiting for the leader to renew it
     "session_renewed": ("session", "length"),  # the leader extended it to `length` ns from now
     "session_inherited": ("session", "length"),  # a new leader lets it last for `length` ns from now
     "session_expired": ("session",),  # the leader found it expired, and will close it

@@ -171,6 +171,7 @@ class ClientService(Service):
 
     def _touch(self, client: Client) -> None:
         """Record a client's activity. A follower reports it to the leader in its next ping reply."""
+        self.host.note("session_heard", client.session, client.connection.peer)
         if self.peer.leading:
             self.tracker.touch(client.session)
         else:

@@ -18,6 +18,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from protocols.api import SECOND, Assumptions, ProtocolSpec
+from sim.cluster.lost_renewals import watch_lost_renewals
 from sim.invariants.registry import OF_LIVENESS
 from sim.syntax.quantities import write_duration
 from sim.trace.records import BoundMeasured
@@ -157,6 +158,9 @@ class FaultModel:
         world.trace.listen("crashed", self._on_resumed)
         world.trace.listen("condition_broken", self._on_condition_broken)
         world.trace.listen("reply_late", self._on_reply_late)
+        watch_lost_renewals(
+            world.trace.listen, lambda node: world.leading_term(node) is not None, self._on_condition_broken
+        )
         if any(assumed.down_at_once is not None for assumed in self._assumptions):
             self._track_down_nodes(not self._stable_storage)
 

@@ -12,6 +12,7 @@ from typing import Any, TypeVar
 from protocols.api import Group, Handler, Host, NodeId, Process, ProtocolSpec, ReplicatedLog
 from protocols.common.callbacks import check_result
 from sim import invariants
+from sim.cluster.lost_renewals import watch_lost_renewals
 from sim.engine.handlers import check_handlers, check_ignored, check_unchanged, on_class
 from sim.engine.kernel import Livelock
 from sim.engine.terms import Terms
@@ -85,6 +86,7 @@ class StepWorld:
         self.lapsed = spec.find_waived(parameters)
         self.listen("condition_broken", self._lapse)
         self.listen("reply_late", self._lapse)
+        watch_lost_renewals(self.listen, lambda node: node in self.leading, self._lapse)
         # Without stable storage, a restarted node has recovered only once it knows a leader.
         has_stable_storage = all(assumed.stable_storage for assumed in self._assumptions)
         recoveries = ("started",) if has_stable_storage else ("led", "leader_known")

@@ -517,9 +517,14 @@ def hosted_libraries(rounds: int) -> Iterator[Measurement]:
         yield Measurement(f"hosted {library}, 10 min, ms of CPU", 1000 * turns.median("long"))
 
 
-# An earlier commit ---------------------------------------------------------------------------------
+def fuzzing(rounds: int) -> Iterator[Measurement]:
+    """How many leaders a search elects under faults. Its cases differ widely, so it needs many."""
+    for protocol in "redlock", "etcd", "zookeeper", "raft":
+        stats = leadersim.fuzz(protocol, seconds=4 * rounds).stats
+        yield Measurement(f"fuzz {protocol}, elections per CPU second", stats.elections / stats.cpu_s)
+
 
 CASES: tuple[Callable[[int], Iterator[Measurement]], ...] = (
     kernel, writes, heartbeats, trials, calls, services, hosted, hosted_libraries, memory, command_line,
-    check, drags, sweep, sweep_on_two_cores, sweep_memory, sweep_on_dask,
+    check, fuzzing, drags, sweep, sweep_on_two_cores, sweep_memory, sweep_on_dask,
 )  # fmt: skip

@@ -119,7 +119,14 @@ def can_be_fenced(protocol: str, duration_ns: int) -> bool:
 
 Event = tuple[str, str]
 """A `when:` event and the name of its record or message class, or "" if it has none."""
-_REDUNDANT = ("saved", "session_granted", "lease_observed", "votes_counted", "pre_votes_counted")
+_REDUNDANT = (
+    "saved",
+    "session_granted",
+    "session_heard",
+    "lease_observed",
+    "votes_counted",
+    "pre_votes_counted",
+)
 """The events that need no trigger: "saving" stands for the first, and "received" for the others."""
 TRIGGERS = {kind: event for event, kind in EVENTS.items() if event not in (*_REDUNDANT, REQUEST_SENT)}
 """The `when:` event for each kind of event of a run."""

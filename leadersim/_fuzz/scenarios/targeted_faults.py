@@ -8,9 +8,6 @@ These variations found fewer mutants:
 - about twice as many faults, because the cluster must make progress between them;
 - triggering all faults of a case by the same few events;
 - admin commands in more cases.
-
-Crashing all servers at an event (for X17, X32) and killing all contenders but one (for Z03, Z05) did not find
-those mutants in a minute each.
 """
 
 from __future__ import annotations

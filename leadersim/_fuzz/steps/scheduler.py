@@ -383,7 +383,7 @@ class StepScheduler:
         if rng.chance(0.3):  # a renewal may be wrong where the first grant is right
             self._heal("")
             self._run_until(max(due.values(), default=0))
-        if rng.chance(0.7):
+        if rng.chance(0.6):
             self._isolate(holder)
         else:
             self._partition(holder)

@@ -65,7 +65,8 @@ def test_fuzz_finds_a_mutant_and_leaves_a_scenario_that_fails(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Two clients hold the lock at once, although the lock server is correct."""
-    monkeypatch.setattr("leadersim._fuzz.search.groups_per_scenario_group", lambda spec: 0)
+    monkeypatch.setattr("leadersim._fuzz.search.STEP_FAMILIES", 0)
+    monkeypatch.setattr("leadersim._fuzz.fuzzer._as_steps", lambda found, cases: None)
     found = leadersim.fuzz("lock-mutant", cases=200, out=tmp_path / "mutant.yaml")
 
     assert found.status == "fail"
