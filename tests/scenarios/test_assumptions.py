@@ -12,6 +12,7 @@ from leadersim._cases.oracle import first_finding
 from sim.attempt import attempt
 from sim.engine.recorder import LEVELS
 from sim.engine.run_limits import EVENTS_MAX
+from sim.trace.records import Violated
 from tests.support.answers import finding_of
 from tests.support.scenarios import scenario_file
 
@@ -171,3 +172,22 @@ def test_a_picture_marks_no_violation_that_the_verdict_passes_over() -> None:
 @pytest.mark.slow
 def test_explain_cures_stale_lease_reads_with_reads_that_need_no_clock() -> None:
     assert leadersim.explain(leadersim.loads(SLOW_READ_LEASE)).mitigations == ["protocol.reads=read_index"]
+
+
+LOST_PING = """
+duration: 40s
+protocol: {name: zookeeper, tick_time: 200ms, session_timeout: 20s, max_session_timeout: 20s}
+network: {latency: 1ms}
+clocks: {drift: {contenders: -9%, servers: 9%}}
+faults:
+  - {when: {event: received, message: client_pong, node: leader}, isolate: s1, for: 30s}
+"""
+
+
+def test_a_ping_that_a_follower_answered_but_never_reported_is_beyond_the_assumptions() -> None:
+    """The client counts 20 s on a slow clock from the last ping that the leader knows of, on a fast one."""
+    results = (leadersim.run(leadersim.loads(LOST_PING), seed=seed) for seed in range(10))
+    violation = next(each for result in results for each in result.records if type(each) is Violated)
+
+    assert violation.property == "exclusive_leadership"
+    assert "never learned of the last ping" in violation.broken_assumption

@@ -196,7 +196,11 @@ def test_a_split_case_finds_a_bug_that_needs_settings_clocks_and_a_partition(num
 def test_a_search_has_split_cases_among_its_first() -> None:
     planned = search.FuzzSearch(search.FuzzTarget("redlock"), 0, search.FuzzStats())._families()
 
-    assert {family.kind for family in islice(planned, search.BATCH)} == {"scenarios", "splits", "steps"}
+    assert {family.kind for family in islice(planned, search.CASES_MIN // GROUP_SIZE)} == {
+        "scenarios",
+        "splits",
+        "steps",
+    }
 
 
 @pytest.mark.slow

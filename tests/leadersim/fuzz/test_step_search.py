@@ -34,6 +34,22 @@ def test_a_test_case_raises_no_alarm_and_its_file_repeats_it(protocol: str) -> N
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "violated"),
+    [
+        ("PRE_VOTE_DEADLOCK", "convergence"),
+        ("MISSED_WAKEUP", "convergence"),
+        ("HALF_MARGIN", "exclusive_leadership"),
+    ],
+)
+def test_a_classic_bug_is_found_early_and_shown_in_few_steps(name: str, violated: str) -> None:
+    found = leadersim.fuzz(f"tests.mutants.short:{name}", cases=200)
+
+    assert [finding.fields["property"] for finding in found.findings] == [violated]
+    assert len(found.scenario["steps"]) <= 20
+
+
+@pytest.mark.slow
 def test_a_counterexample_is_short_and_is_tried_first_next_time(tmp_path: Path) -> None:
     with SUBTLE["S01"].applied():
         found = leadersim.fuzz("raft", cases=500, corpus=tmp_path)

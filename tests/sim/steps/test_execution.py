@@ -103,3 +103,12 @@ def test_the_bench_checks_the_invariants() -> None:
         assert list(elect("majority_vote").violations) == ["majority_vote"]
         with pytest.raises(AssertionError, match="majority_vote is violated"):
             elect()
+
+
+def test_before_timer_stops_just_short_of_it() -> None:
+    before = Step("before_timer", "n1", "election")
+    execution = after(before)
+
+    assert 0 < execution.machines["n1"].due["election"] - execution.now_ns <= 100_000
+    with pytest.raises(Impossible, match="due already"):
+        execution.take(before)

@@ -1,0 +1,107 @@
+"""Classic bugs in the short protocols of `leadersim.examples`, which step search must find."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any
+
+from leadersim.examples import lease, raft, zookeeper
+from leadersim.protocol import NodeId, ProtocolSpec, message
+
+
+def with_process(spec: ProtocolSpec, process: type, role: str = "contender") -> ProtocolSpec:
+    """Return a protocol in which one role has another process."""
+    roles = tuple(replace(each, create=process) if each.name == role else each for each in spec.roles)
+    return replace(spec, name=process.__name__.lower(), roles=roles)
+
+
+@message
+class PreVote:
+    term: int
+
+
+@message
+class PreVoteReply:
+    term: int
+    granted: bool
+
+
+class PreVoteDeadlock(raft.Server):
+    """A pre-vote of an old term is ignored, and a grant carries the voter's own term (etcd issue 8243)."""
+
+    def __init__(self, *arguments: Any) -> None:
+        super().__init__(*arguments)
+        self.pre_votes: set[NodeId] = set()
+        self.handlers |= {PreVote: self.on_pre_vote, PreVoteReply: self.on_pre_vote_reply}
+
+    def start_election(self) -> None:
+        self.state, self.pre_votes = "follower", set()
+        self.reset_election_timer()
+        for server in self.servers:
+            self.host.send(server, PreVote(self.current_term + 1))
+
+    def on_pre_vote(self, source: NodeId, request: PreVote) -> None:
+        if request.term >= self.current_term:
+            self.host.send(source, PreVoteReply(self.current_term, request.term > self.current_term))
+
+    def on_pre_vote_reply(self, source: NodeId, reply: PreVoteReply) -> None:
+        if not reply.granted:
+            self.observe(reply.term)
+        elif self.state == "follower" and reply.term >= self.current_term:
+            self.pre_votes.add(source)
+            if len(self.pre_votes) > len(self.servers) / 2:
+                super().start_election()
+
+
+class HalfMargin(lease.Contender):
+    """The margin allows for the drift of its own clock, but not for that of the server's."""
+
+    def on_granted(self, server: NodeId, reply: lease.Granted) -> None:
+        half_ns = self.parameters.ttl * lease.MAX_DRIFT_PPM // 1_000_000
+        super().on_granted(server, replace(reply, asked_at=reply.asked_at + half_ns))
+
+
+class Immortal(lease.Server):
+    """A lease that is read from disk has no expiry until it is renewed."""
+
+    def start(self) -> None:
+        if self.lease.holder is not None:
+            self.expires_at = 1 << 62
+
+
+class RenewsLate(lease.Contender):
+    """Once it has lost a lease, it renews the following ones too late."""
+
+    has_lost = False
+
+    def on_expiry(self) -> None:
+        super().on_expiry()
+        self.has_lost = True
+
+    def ask(self) -> None:
+        if self.has_lost and self.token is not None:
+            self.request_timer.set(self.parameters.ttl)
+        else:
+            super().ask()
+
+
+class MissedWakeup(zookeeper.Client):
+    """If the znode goes between the failed create and the watch, it waits for a notification."""
+
+    previous = ""
+
+    def on_reply(self, server: NodeId, reply: zookeeper.Reply) -> None:
+        if self.request is None or reply.request_id != self.request.request_id:
+            return
+        if (self.previous, self.request.operation) == ("create", "watch") and reply.zxid is None:
+            reply = replace(reply, zxid=-1)
+        else:
+            self.previous = self.request.operation
+        super().on_reply(server, reply)
+
+
+PRE_VOTE_DEADLOCK = with_process(raft.SPEC, PreVoteDeadlock)
+HALF_MARGIN = with_process(lease.SPEC, HalfMargin)
+IMMORTAL = with_process(lease.SPEC, Immortal, "server")
+RENEWS_LATE = with_process(lease.SPEC, RenewsLate)
+MISSED_WAKEUP = with_process(zookeeper.SPEC, MissedWakeup)

@@ -1,0 +1,141 @@
+"""The step `recover`: what fails it, and what is not the fault of the protocol."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+import leadersim
+from leadersim.examples import lease, raft
+from leadersim.protocol import NodeId
+from sim.steps import recovery
+from tests.mutants import short
+
+LEASE = "leadersim.examples.lease:SPEC"
+RECOVER = {"do": "recover"}
+
+
+def do(action: str, *nodes: str) -> list[dict[str, Any]]:
+    return [{"node": node, "do": action} for node in nodes]
+
+
+def exchange(node: str, peer: str, request: str, reply: str) -> list[dict[str, Any]]:
+    return [{"node": peer, "receive": request, "from": node}, {"node": node, "receive": reply, "from": peer}]
+
+
+def elect(node: str, *voters: str, reply: str = "Vote") -> list[dict[str, Any]]:
+    steps = [{"node": node, "timer": "election"}]
+    for voter in voters:
+        steps += exchange(node, voter, "RequestVote", reply)
+    return steps
+
+
+def recover_after(
+    steps: list[dict[str, Any]], name: str, drift: object = None, **settings: object
+) -> leadersim.Replay:
+    protocol = {"name": name, **settings}
+    return leadersim.replay({"protocol": protocol, "drift": drift or {}, "steps": [*steps, RECOVER]})
+
+
+class NeverStepsDown(raft.Server):
+    def observe(self, term: int) -> None:
+        if self.state != "leader":
+            super().observe(term)
+
+
+class NeverGrants(lease.Server):
+    def on_acquire(self, contender: NodeId, request: lease.Acquire) -> None:
+        pass
+
+
+class LongQuarantine(lease.Server):
+    """Correct, with a timer that no setting declares."""
+
+    def start(self) -> None:
+        if self.lease.holder is not None:
+            self.expires_at = 1 << 62
+            self.host.timer("quarantine", super().start).set(200 * self.ttl)
+
+
+NEVER_STEPS_DOWN = short.with_process(raft.SPEC, NeverStepsDown)
+NEVER_GRANTS = short.with_process(lease.SPEC, NeverGrants, "server")
+LONG_QUARANTINE = short.with_process(lease.SPEC, LongQuarantine, "server")
+
+ACQUIRE = [{"node": "n1", "timer": "request"}, *exchange("n1", "s1", "Acquire", "Granted")]
+HOLDER_DIES_AFTER_RESTART = [*ACQUIRE, *do("crash", "s1", "n1"), *do("restart", "s1")]
+HOLDER_LOSES_LEASE = [*ACQUIRE, {"node": "n1", "timer": "lease end"}, *do("crash", "n2", "n3")]
+TWO_LEADERS = [*elect("n1", "n2"), *elect("n2", "n3")]
+
+
+@pytest.mark.parametrize(
+    ("violated", "wrong", "right", "steps"),
+    [
+        ("convergence", f"{short.__name__}:IMMORTAL", LEASE, HOLDER_DIES_AFTER_RESTART),
+        ("stability", f"{short.__name__}:RENEWS_LATE", LEASE, HOLDER_LOSES_LEASE),
+        ("lasting_split", f"{__name__}:NEVER_STEPS_DOWN", "leadersim.examples.raft:SPEC", TWO_LEADERS),
+    ],
+)
+def test_each_failure_has_its_property(
+    violated: str, wrong: str, right: str, steps: list[dict[str, Any]]
+) -> None:
+    failed = recover_after(steps, wrong, nodes=3)
+
+    assert failed.findings[0].fields["property"] == violated
+    assert len(str(failed).splitlines()) < 70  # of hundreds of events
+    assert recover_after(steps, right, nodes=3)
+
+
+def test_a_leader_with_a_log_must_confirm_a_write(monkeypatch: pytest.MonkeyPatch) -> None:
+    assert recover_after([], "raft", nodes=3)
+    monkeypatch.setattr("sim.steps.execution.Execution._on_reply", lambda *arguments: None)
+    assert not recover_after([], "raft", nodes=3)
+
+
+def test_a_failure_that_needs_no_steps_is_not_blamed_on_them() -> None:
+    assert recover_after([], f"{__name__}:NEVER_GRANTS").findings[0].code == "recovery-undecided"
+
+
+def test_a_recovery_that_is_given_up_does_not_pass(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(recovery, "EVENTS_MAX", 10)
+    assert recover_after([], LEASE).status == "inconclusive"
+
+
+def test_the_deadline_allows_for_a_timer_that_is_no_setting() -> None:
+    assert recover_after(HOLDER_DIES_AFTER_RESTART, f"{__name__}:LONG_QUARANTINE", ttl="1s")
+
+
+@pytest.mark.parametrize(
+    ("steps", "protocol", "drift"),
+    [
+        (do("crash", "n1", "n2", "n3"), "raft", None),
+        ([], "raft", {"n1": "30%"}),
+        (do("crash", "n1"), "redis-sentinel", None),
+        (do("power_off", "s1"), "zookeeper", None),
+    ],
+)
+def test_it_is_impossible_where_no_leader_is_promised(
+    steps: list[dict[str, Any]], protocol: str, drift: object
+) -> None:
+    assert list(recover_after(steps, protocol, drift).impossible) == [len(steps) + 1]
+
+
+def test_a_half_open_connection_does_not_block_it() -> None:
+    """etcd's clients send no pings, so those that wait would never notice that their server has restarted."""
+    steps = [RECOVER, *do("power_off", "s1"), *do("restart", "s1"), *do("crash", "n1")]
+    assert recover_after(steps, "etcd", servers=1, ttl="3s")
+
+
+def test_raft_is_not_blamed_for_a_promotion_that_was_overwritten() -> None:
+    """n1 needs the vote of n4, which has the best log but is a learner. n3 needs that of n1."""
+    append = "AppendEntries", "AppendEntriesReply"
+    steps = elect("n1", "n2", "n3", reply="RequestVoteReply")
+    for peer in "n2", "n3", "n4":
+        steps += exchange("n1", peer, *append)
+    steps += [{"node": "n1", "members": {"voters": ["n4"]}}, {"wait": "1s"}]
+    steps += elect("n2", "n3", reply="RequestVoteReply")
+    steps += [*exchange("n2", "n4", *append), *do("crash", "n2")]
+
+    replayed = recover_after(steps, "raft", nodes=4, learners=1, membership="single", voter_stickiness=True)
+
+    assert [finding.code for finding in replayed.findings] == ["recovery-undecided"]
