@@ -26,9 +26,9 @@ from leadersim._cases.editing import Case
 from leadersim._run.loading import from_dict
 from sim.attempt import EXCEPTION, Attempt, attempt, attempt_twice, not_deterministic
 from sim.cluster.cluster import Cluster
-from sim.cluster.end_of_run import longest_timer
 from sim.engine.run_limits import EVENTS_MAX
 from sim.scenario.expectations import SAFETY, SAFETY_CONDITIONS
+from sim.steps.recovery import find_longest_timer
 from sim.syntax.quantities import duration, write_duration
 from sim.syntax.times import read_time_in
 from sim.trace.expectation import VIOLATION_PREFIX
@@ -236,7 +236,8 @@ def may_need_more_time(case: Case, broken_property: str) -> bool:
 def with_extended_deadline(case: Case) -> dict[str, Any]:
     """Return the case with a much longer recovery deadline: at least three times the longest timer."""
     within = duration(case["liveness"]["within"])
-    longer = max(DEADLINE_FACTOR * within, 3 * longest_timer(from_dict(case).protocol.parameters))
+    protocol = from_dict(case).protocol
+    longer = max(DEADLINE_FACTOR * within, 3 * find_longest_timer(protocol.spec, protocol.parameters))
     return with_deadline(case, longer)
 
 

@@ -8,7 +8,7 @@ from math import inf
 from pathlib import Path
 from typing import Any
 
-from analysis.render import Finding
+from analysis.render import Block, Finding
 from leadersim._arguments import checked
 from leadersim._cases import shrink
 from leadersim._cases.complexity import complexity
@@ -314,6 +314,7 @@ class FuzzCampaign:
         found, skipped = self.counterexample, tuple(self.corpus.skipped)
         findings: tuple[Finding, ...] = ()
         replayed = None
+        timeline: Sequence[Block] = ()
         if found is not None:
             try:
                 with time_limit(self.report_s), remember_loops(self._loops):
@@ -321,7 +322,7 @@ class FuzzCampaign:
                         replayed = replay(self.scenario | {"description": ""})
                         findings = replayed.findings or (found.finding.for_answer(),)
                     else:
-                        findings = _findings(self.scenario, found)
+                        findings, timeline = _run_again(self.scenario, found)
             except OutOfTime:
                 findings = (found.finding.for_answer(found.case.get("seed")),)
                 skipped += (
@@ -343,6 +344,7 @@ class FuzzCampaign:
             findings,
             replayed,
             self._file,
+            _timeline=timeline,
             _needs_trust=bool(self.corpus.used),
         )
 
@@ -370,18 +372,24 @@ class FuzzCampaign:
         )
 
 
-def _findings(scenario: dict[str, Any], found: Counterexample) -> tuple[Finding, ...]:
-    """Return the violation in a shrunk scenario, and any exception that `leadersim run` meets after it."""
+def _run_again(
+    scenario: dict[str, Any], found: Counterexample
+) -> tuple[tuple[Finding, ...], Sequence[Block]]:
+    """Return the violation in a shrunk scenario with any exception after it, and the timeline of its run."""
     violated, steps, seed = found.finding.property, DEADLINE_FACTOR * found.steps, scenario["seed"]
     violation = (check_case(scenario, steps, ignore=found.ignore) or found.finding).for_answer(seed)
     if violated == EXCEPTION:
-        return (violation,)
+        return (violation,), ()
     if later := check_case(scenario, steps, ignore=tuple(PROPERTIES)):
-        return violation, Finding("exception-after-violation", {"message": later.evidence}, seed)
+        return (violation, Finding("exception-after-violation", {"message": later.evidence}, seed)), ()
+    try:
+        result = run(scenario)
+    except UserError:  # without the budget of a test case, it is too large
+        return (violation,), ()
     if from_dict(scenario).protocol.spec.is_hosted:  # its tracebacks, and the lines at which it waits
-        details = dict.fromkeys(each.detail.rstrip() for each in run(scenario).summary.findings)
+        details = dict.fromkeys(each.detail.rstrip() for each in result.summary.findings)
         violation = replace(violation, detail="\n\n".join(filter(None, details)))
-    return (violation,)
+    return (violation,), result._answer().blocks
 
 
 def _as_steps(found: Counterexample, cases: StepCases) -> Counterexample | None:

@@ -12,6 +12,7 @@ from leadersim._fuzz.scenarios.random_faults import US, log_uniform, us
 from protocols.api import MS, SECOND, Assumptions, ProtocolSpec, effective_fields
 from sim.cluster.end_of_run import longest_timer
 from sim.rng.streams import Stream
+from sim.steps.recovery import observe
 
 COUNTS = (1, 2, 3, 5, 10)
 """Values for count settings. Tiny logs, snapshots and batches make a short run reach their limits."""
@@ -30,7 +31,7 @@ def _is_processing_time(field: Field[Any]) -> bool:
 
 
 def timeouts_of(spec: ProtocolSpec, parameters: Any) -> list[int]:
-    """Return the protocol's distinct configured durations of at least a millisecond, in nanoseconds."""
+    """Return the protocol's distinct durations of at least a millisecond, in nanoseconds."""
     values = [
         getattr(parameters, field.name)
         for field in effective_fields(parameters)
@@ -38,6 +39,8 @@ def timeouts_of(spec: ProtocolSpec, parameters: Any) -> list[int]:
     ]
     durations = [ns for value in values for ns in (value if isinstance(value, tuple) else (value,))]
     durations.append(longest_timer(parameters))  # a timeout counted in ticks is not a duration setting
+    if constant_ns := observe(spec).constant_ns:
+        durations += [constant_ns // 10, constant_ns]  # its shorter constants are unknown
     return [ns for ns in dict.fromkeys(durations) if ns >= MS] or [*spec.times_ns]
 
 

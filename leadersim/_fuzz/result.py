@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
@@ -37,6 +37,7 @@ from sim.attempt import EXCEPTION
 from sim.errors import UserError
 from sim.interface import Argument, is_command_line
 from sim.steps.file import has_steps
+from sim.steps.recovery import observe
 from sim.syntax.yaml_document import to_yaml
 from sim.trace.wording import join_words
 from sim.untrusted.files import read_file, write_text
@@ -100,6 +101,7 @@ class FuzzResult(Judged, Displayed):
     failures: tuple[Failure, ...] = ()
     coverage: Coverage | None = None
     _needs_trust: bool = False  # whether `scenarios` use code or data of their own
+    _timeline: Sequence[Block] = ()  # of a counterexample that is a scenario
 
     if not TYPE_CHECKING:  # a type checker would accept any attribute
 
@@ -127,6 +129,16 @@ class FuzzResult(Judged, Displayed):
         return decide([is_safe, is_thorough])
 
     @property
+    def _unchecked(self) -> dict[str, str]:
+        """What the protocol lacks for each guarantee that no test case could check."""
+        stats, spec = self.stats, registry.get(self.protocol)
+        lacks = {name: lack for name, lack in stats.unobserved.items() if name not in stats.checked}
+        if not observe(spec).has_terms and "exclusive_leadership" not in stats.checked:
+            # Each leadership gets a number of its own, so no invariant could see two leaders.
+            lacks["election_safety"] = "a term in `host.lead`, or `exclusive_leadership=True` in its spec"
+        return lacks
+
+    @property
     def _inconclusive_reason(self) -> Finding | None:
         """The reason why the absence of a counterexample is inconclusive, or None."""
         stats = self.stats
@@ -143,9 +155,9 @@ class FuzzResult(Judged, Displayed):
             return Finding("too-few-cases", {"cases": stats.cases, "needed": CASES_MIN})
         if not stats.elections:
             return Finding("no-election-in-search")
-        if stats.unobserved:
-            name, lack = min(stats.unobserved)
-            return Finding("guarantee-not-checked", {"property": name, "needed": lack})
+        for name, lack in sorted(self._unchecked.items()):
+            if name not in self.target.ignore:
+                return Finding("guarantee-not-checked", {"property": name, "needed": lack})
         if stats.missed:
             return Finding("files-not-run", {"count": len(stats.missed), "first": str(stats.missed[0])})
         return None
@@ -295,6 +307,8 @@ class FuzzResult(Judged, Displayed):
             yield Paragraph(str(self.stats), minor=True)
             if self.coverage is not None:
                 yield covered(self.coverage)
+        if self.counterexample is None and (checked := sorted(self.stats.checked - set(self.target.ignore))):
+            yield Paragraph(f"Checked: {join_words(checked)}.", minor=True)
         if self.target.ignore:
             yield Paragraph(f"Ignored: {join_words(self.target.ignore)}.", minor=True)
         if EXCEPTION in self.target.ignore:
@@ -307,6 +321,8 @@ class FuzzResult(Judged, Displayed):
             f"No counterexample was found in {format_count(self.stats.cases, 'test case')}. "
             f"Only the guarantees of {self.protocol} were checked, within its fault model."
         )
+        if "exclusive_leadership" not in self.stats.checked:
+            text += " They allow two leaders at once in different terms."
         if self.coverage is not None:
             faults = join_words(["a crash", *(f"a {kind}" for kind in self.coverage.tolerated)])
             text = (
@@ -325,6 +341,7 @@ class FuzzResult(Judged, Displayed):
     def _shown_counterexample(self) -> Iterator[Block]:
         if not has_steps(self.scenario):
             yield self._shown_scenario()
+            yield from self._timeline
             return
         count = len(self.scenario["steps"])
         if self.replay is not None and count <= DRAWN_MAX:

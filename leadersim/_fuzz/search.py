@@ -26,6 +26,7 @@ from typing import Literal
 from uuid import UUID, uuid4  # noqa: TID251  tells apart equal searches on the same workers
 
 from analysis.formatting import format_count, format_duration
+from analysis.measures.facts import Facts
 from leadersim._cases.oracle import (
     CaseFinding,
     Trial,
@@ -116,7 +117,8 @@ class FuzzStats:
         unconfirmed: Whether the time ran out while a missed recovery deadline was being confirmed.
         is_finished: Whether the search has reached its limit.
         missed: The user's scenarios and past counterexamples that were not run in full by then.
-        unobserved: The guarantees that no test case could check, each with what the protocol lacks for that.
+        checked: The properties whose violation some scenario would have reported.
+        unobserved: The guarantees that some scenario could not check, each with what the protocol lacks.
             It is None until a scenario has had a leader.
     """
 
@@ -127,7 +129,8 @@ class FuzzStats:
     unconfirmed: bool = False
     is_finished: bool = False
     missed: list[Path] = field(default_factory=list)
-    unobserved: frozenset[tuple[str, str]] | None = None
+    checked: set[str] = field(default_factory=set)
+    unobserved: dict[str, str] = field(default_factory=dict)
 
     def __str__(self) -> str:
         return f"{format_count(self.cases, 'test case')} with {format_count(self.elections, 'election')}"
@@ -191,10 +194,10 @@ class CaseOutcome:
         elections: The number of leaders elected in it.
         skip_reason: Why it, or a part of it, was not judged. This is reported for the user's files.
         is_incomplete: Whether the part that was not judged could have shown a bug.
-        is_excused: Whether that is because it exceeded the protocol's assumptions.
+        is_excused: Whether that may be due to a fix: it exceeded the assumptions, or a fault hit no node.
         is_cut_short: Whether the time ran out. A `finding` is then unconfirmed.
         work: The cost of generating and running it, in the unit of `WORK`.
-        unobserved: As in `RunEnded`, or None unless it is a scenario that had a leader.
+        end: Its last record, or None unless it is a scenario that had a leader.
     """
 
     trial: Trial
@@ -205,7 +208,7 @@ class CaseOutcome:
     is_excused: bool = False
     is_cut_short: bool = False
     work: int = 0
-    unobserved: frozenset[tuple[str, str]] | None = None
+    end: RunEnded | None = None
 
 
 class _Worker:
@@ -296,11 +299,15 @@ def _run(target: FuzzTarget, trial: Trial) -> CaseOutcome:
         )
     if trial.source and (unchecked := _unchecked(trial, attempt)):
         return CaseOutcome(trial, finding, elections, unchecked, is_incomplete=True)
+    if trial.source and (missed := [fault for fault in Facts(attempt.run).listed_faults if fault.is_missed]):
+        reason = f"this fault hit no node: {missed[0].name}"
+        return CaseOutcome(trial, finding, elections, reason, is_incomplete=True, is_excused=True)
     if false_alarm:
         return CaseOutcome(trial, finding, elections, f"only its liveness check, which {false_alarm}")
     end = attempt.run.records[-1]
-    unobserved = frozenset(end.unobserved) if elections and isinstance(end, RunEnded) else None
-    return CaseOutcome(trial, finding, elections, unobserved=unobserved)
+    return CaseOutcome(
+        trial, finding, elections, end=end if elections and isinstance(end, RunEnded) else None
+    )
 
 
 def _unchecked(trial: Trial, attempt: Attempt) -> str:
@@ -418,9 +425,9 @@ class FuzzSearch:
             stats.cases += 1
             stats.work += outcome.work
             stats.elections += outcome.elections
-        if outcome.unobserved is not None:
-            earlier = outcome.unobserved if stats.unobserved is None else stats.unobserved
-            stats.unobserved = earlier & outcome.unobserved
+        if outcome.end is not None:
+            stats.checked.update(outcome.end.checked)
+            stats.unobserved.update(outcome.end.unobserved)
         if outcome.finding is None:
             return None
         return Counterexample(**vars(trial), number=number, finding=outcome.finding)

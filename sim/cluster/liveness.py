@@ -246,7 +246,7 @@ class LivenessPhase:
                 world.report("step_down", (node,), f"{node} still leads long after it was isolated")
 
     def _check_stability(self, until_ns: int) -> None:
-        """Report any change of leader before `until_ns`, unless a hosted program chose to give up."""
+        """Report any change of leader before `until_ns`, unless the leader chose to give up."""
         world, leaders = self._world, self._leaders()
         if len(leaders) != 1:
             return
@@ -254,7 +254,7 @@ class LivenessPhase:
 
         def on_stopped(node: str, reason: str) -> None:
             nonlocal until_ns
-            is_on_purpose = world.protocol.is_hosted and reason in (GAVE_UP, *RELEASED)
+            is_on_purpose = reason in (GAVE_UP, *RELEASED)
             if node == leader and is_on_purpose:  # such as a lock that is released after each job
                 until_ns = 0
             if world.now < until_ns and node == leader:

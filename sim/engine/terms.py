@@ -13,12 +13,12 @@ class Terms:
     def __init__(self, ordered: bool) -> None:
         self._ordered = ordered
         self._numbers: dict[int, int] = {}
-        self._invented = 0
+        self.invented = 0
 
     def invent_token(self) -> int:
         """Return a new token for a leader that has given none."""
-        self._invented += 1
-        return self._invented
+        self.invented += 1
+        return self.invented
 
     def begin(self, token: int) -> int:
         """Return the term of a leadership that begins, and assign the next number to a new random token."""

@@ -14,11 +14,13 @@ from contextlib import suppress
 from math import inf
 from typing import NamedTuple
 
-from protocols.api import NodeId, fields_of_kind
+from protocols.api import SECOND, NodeId, ProtocolSpec, fields_of_kind, find_main_timer
 from protocols.quorum_rules import ClusterView
 from sim.cluster.end_of_run import longest_timer
 from sim.cluster.fault_model import find_common_assumptions
-from sim.steps.execution import Execution, Impossible, Sent, Step
+from sim.engine.watchdog import EndlessLoop, watch_for_loops
+from sim.steps.execution import Execution, Impossible, Sent, Setup, Step
+from sim.steps.file import takes_steps
 from sim.syntax.quantities import write_duration
 from sim.trace.wording import join_words
 
@@ -38,8 +40,11 @@ With much more, the only node that can win an election may always be the last to
 """
 EVENTS_MAX = 100_000
 """The number of events after which a recovery is left undecided."""
-BURST_MAX = 2000
-"""So is one with this many steps between two timers. Without latency, it would never reach its deadline."""
+BURST_MAX, BURST_LATENCY = 1000, 0.002
+"""After this many steps between two timers, messages take this fraction of the longest timer.
+
+Without latency, no time would pass for nodes that retry without a pause.
+"""
 
 
 class Undecided(Exception):
@@ -66,8 +71,11 @@ def recover(execution: Execution, watch_events: float = inf) -> None:
     machines = execution.machines.values()
     if any(machine.tcp.programs for machine in machines) and not all(each.has_power for each in machines):
         raise Impossible("a machine has no power, and steps do not simulate the timeouts of TCP")
-    timer_ns = _find_longest_timer(execution)
-    failure = _Recovery(execution, nodes, timer_ns).run(STEADY, watch_events)
+    timer_ns = max(
+        find_longest_timer(execution.setup.spec, execution.setup.parameters), execution.longest_timer_ns
+    )
+    recovery = _Recovery(execution, nodes, timer_ns)
+    failure = recovery.run(STEADY, watch_events)
     if failure is None:
         return
     if not must_recover(execution, set(nodes)) or _is_blocked_by_learner(execution, nodes):
@@ -75,7 +83,7 @@ def recover(execution: Execution, watch_events: float = inf) -> None:
     # The steps are replaced first, so that a replay also repeats an exception in the control.
     taken, execution.steps[first:] = execution.steps[first:], [RECOVER]
     steady = CONTROL_STEADY if failure.property == "stability" else STEADY
-    is_bug = _settles_from_start(execution, nodes, timer_ns, steady)
+    is_bug = _settles_from_start(execution, nodes, recovery, steady)
     if is_bug:
         world.report(failure.property, tuple(nodes), failure.evidence)
     if execution.violation is None:
@@ -110,14 +118,47 @@ def _is_blocked_by_learner(execution: Execution, nodes: list[NodeId]) -> bool:
     return any(node not in ends or ends[node] > best for node in nodes if execution.voters.is_left_out(node))
 
 
-def _find_longest_timer(execution: Execution) -> int:
-    """Return the longest timer that the settings declare or a process has set, in nanoseconds."""
-    setup = execution.setup
-    return max(longest_timer(setup.parameters) or max(setup.spec.times_ns), execution.longest_timer_ns)
+def find_longest_timer(spec: ProtocolSpec, parameters: object) -> int:
+    """Return the longest timer of a protocol in nanoseconds, whether it is a setting or a constant."""
+    return max(longest_timer(parameters), observe(spec).constant_ns) or max(spec.times_ns)
 
 
-def _settles_from_start(execution: Execution, nodes: list[NodeId], timer_ns: int, steady: int) -> bool:
-    """Run the control: the same settings and clocks, but none of the steps."""
+class Observed(NamedTuple):
+    """What a protocol does not declare, but shows in its first election with the default settings.
+
+    Attributes:
+        constant_ns: Its longest timer, rounded, if that is far longer than any setting and none is
+            declared as its lease or election timeout. Otherwise 0.
+        has_terms: False if it leads without giving a term.
+    """
+
+    constant_ns: int = 0
+    has_terms: bool = True
+
+
+_observed: dict[object, Observed] = {}
+
+
+def observe(spec: ProtocolSpec) -> Observed:
+    """Let a protocol elect a leader without faults, once in each process."""
+    key = spec.parameters, spec.roles
+    if key not in _observed and takes_steps(spec):
+        execution = Execution(Setup(spec, spec.parameters()))
+        # A bug that ends this run is met again by the first test case, which reports it.
+        with suppress(Exception, EndlessLoop, SystemExit), watch_for_loops(lambda: execution.events):
+            execution.start()
+            _Recovery(execution, list(execution.machines), 10 * SECOND).run(STEADY, watch_events=100)
+        defaults = execution.setup.parameters
+        is_constant = not find_main_timer(defaults) and execution.longest_timer_ns > 2 * longest_timer(
+            defaults
+        )
+        constant_ns = int(float(f"{execution.longest_timer_ns:.1g}")) if is_constant else 0
+        _observed[key] = Observed(constant_ns, not execution.world.terms.invented)
+    return _observed.get(key, Observed())
+
+
+def _settles_from_start(execution: Execution, nodes: list[NodeId], failed: _Recovery, steady: int) -> bool:
+    """Run the control: the same settings, clocks and latency, but none of the steps."""
     control = Execution(execution.setup)
     control.start()
     if not must_recover(control, set(nodes)):  # the steps have changed the members
@@ -126,7 +167,7 @@ def _settles_from_start(execution: Execution, nodes: list[NodeId], timer_ns: int
         if node not in nodes:
             control.world.crash(node)
     try:
-        return _Recovery(control, nodes, timer_ns).run(steady) is None
+        return _Recovery(control, nodes, failed.timer_ns, failed.latency_ns).run(steady) is None
     except Undecided:
         return False
     finally:
@@ -141,10 +182,11 @@ class _Failure(NamedTuple):
 class _Recovery:
     """Runs some nodes without faults. Each message arrives at once, and a process that exits is restarted."""
 
-    def __init__(self, execution: Execution, nodes: list[NodeId], timer_ns: int) -> None:
+    def __init__(self, execution: Execution, nodes: list[NodeId], timer_ns: int, latency_ns: int = 0) -> None:
         self._execution = execution
         self._nodes = nodes
-        self._timer_ns = timer_ns
+        self.timer_ns = timer_ns
+        self.latency_ns = latency_ns
         self._in_flight: deque[Sent] = deque(execution.list_tcp_in_flight())  # old datagrams are lost
         self._leaders: list[NodeId] = []
         self._changed_ns, self._changed_at = execution.now_ns, execution.events
@@ -165,7 +207,7 @@ class _Recovery:
                 self._note_leaders()
                 at_ns, step = self._find_next()
                 if len(self._leaders) == 1 and not self._needs_write():
-                    if self._resigns or at_ns > self._changed_ns + steady * self._timer_ns:
+                    if self._resigns or at_ns > self._changed_ns + steady * self.timer_ns:
                         return None
                     if execution.events > self._changed_at + watch_events:
                         raise Undecided("its leader was not watched for long enough")
@@ -178,13 +220,13 @@ class _Recovery:
                     raise Undecided(f"it needs more than {EVENTS_MAX:,} events")
                 burst = 0 if step.action == "timer" else burst + 1
                 if burst > BURST_MAX:
-                    raise Undecided("the nodes exchange messages without a pause")
+                    self.latency_ns = int(BURST_LATENCY * self.timer_ns)
                 self._take(step)
         return None
 
     def _is_late(self, at_ns: float) -> bool:
         is_busy = self._execution.events - self._began_at > BUSY_EVENTS
-        return at_ns - self._began_ns > (BUSY_DEADLINE if is_busy else DEADLINE) * self._timer_ns
+        return at_ns - self._began_ns > (BUSY_DEADLINE if is_busy else DEADLINE) * self.timer_ns
 
     def _take(self, step: Step) -> None:
         if self._execution.violation is None:
@@ -222,15 +264,17 @@ class _Recovery:
                 return now_ns, Step("restart", node)
         timer = execution.next_timer(self._nodes)
         due_ns = execution.machines[timer[0]].due[timer[1]] if timer else inf
-        if self._in_flight and self._in_flight[0].sent_ns < due_ns:
+        if self._in_flight and self._in_flight[0].sent_ns + self.latency_ns < due_ns:
+            if (delay_ns := self._in_flight[0].sent_ns + self.latency_ns - now_ns) > 0:
+                return now_ns, Step("wait", "", delay_ns)
             return now_ns, self._in_flight.popleft().step
         if len(self._leaders) == 1 and self._needs_write() and now_ns >= self._next_request_ns:
-            self._next_request_ns = now_ns + self._timer_ns // 2
+            self._next_request_ns = now_ns + self.timer_ns // 2
             return now_ns, Step("request", self._leaders[0], "put", number=self._serial)
         return due_ns, Step("timer", *timer) if timer else None
 
     def _describe_failure(self, at_ns: float) -> _Failure:
-        span_ns = min(at_ns - self._began_ns, DEADLINE * self._timer_ns)
+        span_ns = min(at_ns - self._began_ns, DEADLINE * self.timer_ns)
         when = f"{write_duration(int(float(f'{span_ns:.2g}')))} without faults"
         leaders = join_words(self._leaders)
         is_changing = self._execution.now_ns - self._changed_ns < span_ns / 2

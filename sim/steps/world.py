@@ -80,7 +80,7 @@ class StepWorld:
         self._report = report
         self._hosts: dict[NodeId, Host] = {}
         self._starts: Counter[NodeId] = Counter()
-        self._terms, self._service_terms = Terms(spec.ordered_terms), Terms(ordered=True)
+        self.terms, self._service_terms = Terms(spec.ordered_terms), Terms(ordered=True)
         self._listeners: defaultdict[str, list[Callable[..., None]]] = defaultdict(list)
         self._assumptions = spec.assumptions_for(parameters)
         self.lapsed = spec.find_waived(parameters)
@@ -183,7 +183,7 @@ class StepWorld:
     def lead(self, node: NodeId, term: int | None = None) -> None:
         """Record that a process considers itself leader."""
         contends = node in self.group.contenders
-        terms = self._terms if contends else self._service_terms
+        terms = self.terms if contends else self._service_terms
         if term is None:
             if node in self.leading:
                 return  # it has renewed its lease

@@ -100,6 +100,21 @@ class MissedWakeup(zookeeper.Client):
         super().on_reply(server, reply)
 
 
+class CountsFromNewest(lease.Contender):
+    """It takes any grant for the reply to its newest request."""
+
+    asked_at = 0
+
+    def ask(self) -> None:
+        self.asked_at = self.host.now()
+        super().ask()
+
+    def on_granted(self, server: NodeId, reply: lease.Granted) -> None:
+        is_renewal = self.token == reply.token
+        super().on_granted(server, replace(reply, asked_at=self.asked_at) if is_renewal else reply)
+
+
+COUNTS_FROM_NEWEST = with_process(lease.SPEC, CountsFromNewest)
 PRE_VOTE_DEADLOCK = with_process(raft.SPEC, PreVoteDeadlock)
 HALF_MARGIN = with_process(lease.SPEC, HalfMargin)
 IMMORTAL = with_process(lease.SPEC, Immortal, "server")

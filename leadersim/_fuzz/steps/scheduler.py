@@ -383,6 +383,8 @@ class StepScheduler:
         if rng.chance(0.3):  # a renewal may be wrong where the first grant is right
             self._heal("")
             self._run_until(max(due.values(), default=0))
+        if rng.chance(0.4):
+            self._disturb_renewal(holder)
         if rng.chance(0.6):
             self._isolate(holder)
         else:
@@ -399,6 +401,19 @@ class StepScheduler:
             self._take(Step("before_timer", holder, timer))
             self._ready.reverse()
             self._run_until(execution.now_ns)
+
+    def _disturb_renewal(self, holder: NodeId) -> None:
+        """Let a renewal begin. Then its replies come at the last moment, or old ones come in their place."""
+        rng, execution = self._rng, self._execution
+        self._heal("")
+        self._run_until(min(execution.machines[holder].due.values(), default=0) - 1)
+        self._fire_next([holder])
+        self._work(rng.randrange(0, 4 * len(self._world.servers)))
+        inbound = [alike for (_, target, _), alike in execution.sent.items() if target == holder and alike]
+        if rng.chance(0.5) and (timer := execution.next_timer([holder])):
+            self._take(Step("before_timer", *timer))
+        for alike in inbound:
+            self._take(alike[-1].step)
 
     def _run_until(self, until_ns: float) -> bool:
         """Let all that the partition allows happen in order. Return False if that takes too many turns."""

@@ -1,0 +1,77 @@
+"""Protocols that declare less than the examples do get neither a false alarm nor an empty pass."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+import leadersim
+from leadersim._fuzz import result
+from leadersim.examples import lease
+from leadersim.protocol import MS, NodeId, Role, parameter
+from tests.mutants.short import with_process
+
+
+@dataclass(frozen=True)
+class Unrelated:
+    nodes: int = parameter(3, "count", "Number of contenders.", minimum=1)
+    request_timeout: int = parameter(20 * MS, "duration", "Far shorter than the lease.", minimum=MS)
+
+
+def hard_code(role: Role) -> Role:
+    return replace(
+        role, create=lambda host, group, _, disk: role.create(host, group, lease.Parameters(), disk)
+    )
+
+
+class WithoutTerms(lease.Contender):
+    def on_granted(self, server: NodeId, reply: lease.Granted) -> None:
+        self.token = reply.token
+        super().on_granted(server, reply)
+        if self.expires_at > self.host.now():
+            self.host.lead()
+
+
+class Impatient(lease.Contender):
+    def __init__(self, *arguments: Any) -> None:
+        super().__init__(*arguments)
+        self.handlers[lease.Denied] = lambda server, reply: self.ask()
+
+
+CONSTANTS = replace(lease.SPEC, parameters=Unrelated, roles=tuple(map(hard_code, lease.SPEC.roles)))
+PROMISES_NOTHING = replace(with_process(lease.SPEC, WithoutTerms), exclusive_leadership=False)
+IMPATIENT = with_process(lease.SPEC, Impatient)
+
+
+@pytest.fixture(autouse=True)
+def few_cases_suffice(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(result, "CASES_MIN", 1)
+
+
+def test_a_run_waits_for_a_lease_that_is_a_constant() -> None:
+    crash = {"at": "20s", "crash": "leader"}
+    assert leadersim.run({"duration": "90s", "protocol": f"{__name__}:CONSTANTS", "faults": [crash]})
+
+
+def test_a_search_waits_for_a_lease_that_is_a_constant() -> None:
+    assert leadersim.fuzz(CONSTANTS, cases=15)
+
+
+def test_time_passes_in_a_recovery_whose_nodes_retry_without_a_pause() -> None:
+    assert leadersim.replay({"protocol": f"{__name__}:IMPATIENT", "steps": [{"do": "recover"}]})
+
+
+def test_a_search_that_could_not_see_two_leaders_is_inconclusive() -> None:
+    assert leadersim.fuzz(PROMISES_NOTHING, cases=1).status == "inconclusive"
+    assert leadersim.fuzz(PROMISES_NOTHING, cases=1, ignore=["election_safety"])
+
+
+@pytest.mark.parametrize(("at", "status"), [("0s", "inconclusive"), ("1s", "pass")])
+def test_a_given_fault_must_hit_a_node(at: str, status: str, tmp_path: Path) -> None:
+    (tmp_path / "crash.yaml").write_text(
+        f"protocol: raft\nduration: 2s\nfaults: [{{at: {at}, crash: leader}}]"
+    )
+    assert leadersim.fuzz("raft", start_with=tmp_path, cases=1).status == status
