@@ -10,6 +10,7 @@ import re
 import shutil
 import sys
 from collections.abc import Generator, Iterator
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -34,12 +35,12 @@ def pytest_runtest_protocol(item: pytest.Item) -> Iterator[None]:
 
 
 @pytest.hookimpl(hookwrapper=True)
-def pytest_pyfunc_call() -> Iterator[None]:
+def pytest_runtest_setup() -> Iterator[None]:
     """Forget the searches of fixtures, which may be meant for other tests."""
+    yield
     if test := current_test.get():
         test.searches.clear()
         test.unread.clear()
-    yield
 
 
 @pytest.hookimpl(trylast=True)  # so it is called only after the test itself has passed
@@ -71,7 +72,9 @@ def _find_operands(excinfo: pytest.ExceptionInfo[BaseException]) -> Iterator[obj
         return
     entry = excinfo.traceback[-1]
     variables = {**entry.frame.f_globals, **entry.frame.f_locals}
-    named = re.findall(r"\w+", str(entry.statement)) if entry.frame.code.fullsource else []
+    named = []
+    with suppress(Exception):  # its file may be missing, or a template that is not Python
+        named = re.findall(r"\w+", str(entry.statement))
     computed = [name for name in variables if str(name).startswith("@py_assert")]
     values = [variables.get(name) for name in (*named, *computed)]
     yield from values

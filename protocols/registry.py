@@ -314,7 +314,9 @@ def import_object(target: str, what: str, fits: Callable[[Any], bool]) -> Any:
         if error.name is None or not f"{module_name}.".startswith(f"{error.name}."):
             raise
         raise LookupError(f"there is no module {module_name!r}") from error
-    value = getattr(module, attribute, None)
+    if not hasattr(module, attribute):
+        raise LookupError(f"{module_name}:{attribute} is not {what}: the module has no such name")
+    value = getattr(module, attribute)
     if not fits(value):
         raise LookupError(f"{module_name}:{attribute} is not {what}")
     return value

@@ -28,7 +28,7 @@ from sim.attempt import EXCEPTION, Attempt, attempt, attempt_twice, not_determin
 from sim.cluster.cluster import Cluster
 from sim.engine.run_limits import EVENTS_MAX
 from sim.scenario.expectations import SAFETY, SAFETY_CONDITIONS
-from sim.steps.recovery import find_longest_timer
+from sim.steps.observation import find_longest_timer
 from sim.syntax.quantities import duration, write_duration
 from sim.syntax.times import read_time_in
 from sim.trace.expectation import VIOLATION_PREFIX

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, fields, replace
+from itertools import count
 from math import inf
 from pathlib import Path
 from typing import Any
@@ -165,7 +166,8 @@ def _find_name(spec: ProtocolSpec) -> str:
         return target
     if spec.is_hosted:
         raise UserError("other processes must import a service, so assign it at the top level of a module")
-    name = f"local-{spec.name}"  # a variant often keeps the name of its original
+    names = (f"local-{spec.name}-{number}" for number in count(1))  # variants often share a name
+    name = next(name for name in names if not registry.is_local(name) or registry.get(name) is spec)
     registry.register(spec, name)
     return name
 

@@ -12,7 +12,7 @@ from leadersim._fuzz.scenarios.random_faults import US, log_uniform, us
 from protocols.api import MS, SECOND, Assumptions, ProtocolSpec, effective_fields
 from sim.cluster.end_of_run import longest_timer
 from sim.rng.streams import Stream
-from sim.steps.recovery import observe
+from sim.steps.observation import observe
 
 COUNTS = (1, 2, 3, 5, 10)
 """Values for count settings. Tiny logs, snapshots and batches make a short run reach their limits."""

@@ -37,7 +37,6 @@ from sim.attempt import EXCEPTION
 from sim.errors import UserError
 from sim.interface import Argument, is_command_line
 from sim.steps.file import has_steps
-from sim.steps.recovery import observe
 from sim.syntax.yaml_document import to_yaml
 from sim.trace.wording import join_words
 from sim.untrusted.files import read_file, write_text
@@ -129,16 +128,6 @@ class FuzzResult(Judged, Displayed):
         return decide([is_safe, is_thorough])
 
     @property
-    def _unchecked(self) -> dict[str, str]:
-        """What the protocol lacks for each guarantee that no test case could check."""
-        stats, spec = self.stats, registry.get(self.protocol)
-        lacks = {name: lack for name, lack in stats.unobserved.items() if name not in stats.checked}
-        if not observe(spec).has_terms and "exclusive_leadership" not in stats.checked:
-            # Each leadership gets a number of its own, so no invariant could see two leaders.
-            lacks["election_safety"] = "a term in `host.lead`, or `exclusive_leadership=True` in its spec"
-        return lacks
-
-    @property
     def _inconclusive_reason(self) -> Finding | None:
         """The reason why the absence of a counterexample is inconclusive, or None."""
         stats = self.stats
@@ -155,7 +144,7 @@ class FuzzResult(Judged, Displayed):
             return Finding("too-few-cases", {"cases": stats.cases, "needed": CASES_MIN})
         if not stats.elections:
             return Finding("no-election-in-search")
-        for name, lack in sorted(self._unchecked.items()):
+        for name, lack in sorted(stats.unchecked.items()):
             if name not in self.target.ignore:
                 return Finding("guarantee-not-checked", {"property": name, "needed": lack})
         if stats.missed:

@@ -47,6 +47,7 @@ from sim.engine.run_limits import OutOfTime, cpu_s, events, time_limit
 from sim.errors import UserError
 from sim.rng.streams import Seed
 from sim.steps.file import has_steps, takes_steps
+from sim.steps.observation import observe
 from sim.trace.records import Led, RunEnded, ServiceLed, get_start
 
 WORK = 4_000_000
@@ -118,8 +119,7 @@ class FuzzStats:
         is_finished: Whether the search has reached its limit.
         missed: The user's scenarios and past counterexamples that were not run in full by then.
         checked: The properties whose violation some scenario would have reported.
-        unobserved: The guarantees that some scenario could not check, each with what the protocol lacks.
-            It is None until a scenario has had a leader.
+        unchecked: The guarantees that could not be checked, each with what the protocol lacks for that.
     """
 
     cases: int = 0
@@ -130,7 +130,7 @@ class FuzzStats:
     is_finished: bool = False
     missed: list[Path] = field(default_factory=list)
     checked: set[str] = field(default_factory=set)
-    unobserved: dict[str, str] = field(default_factory=dict)
+    unchecked: dict[str, str] = field(default_factory=dict)
 
     def __str__(self) -> str:
         return f"{format_count(self.cases, 'test case')} with {format_count(self.elections, 'election')}"
@@ -197,6 +197,7 @@ class CaseOutcome:
         is_excused: Whether that may be due to a fix: it exceeded the assumptions, or a fault hit no node.
         is_cut_short: Whether the time ran out. A `finding` is then unconfirmed.
         work: The cost of generating and running it, in the unit of `WORK`.
+        may_be_stuck: As in `Execution`.
         end: Its last record, or None unless it is a scenario that had a leader.
     """
 
@@ -209,6 +210,7 @@ class CaseOutcome:
     is_cut_short: bool = False
     work: int = 0
     end: RunEnded | None = None
+    may_be_stuck: bool = False
 
 
 class _Worker:
@@ -270,7 +272,9 @@ def _explore(target: FuzzTarget, cases: StepCases, number: int) -> CaseOutcome:
     ran = explore(cases.setup(number), number)
     work = round(STEP_WORK * ran.execution.events)
     if ran.finding is None or ran.finding.property in target.ignore:
-        return CaseOutcome(Trial({"steps": []}), elections=ran.elections, work=work)
+        return CaseOutcome(
+            Trial({"steps": []}), elections=ran.elections, work=work, may_be_stuck=ran.execution.may_be_stuck
+        )
     return CaseOutcome(Trial(cases.written(ran.execution), 0), ran.finding, ran.elections, work=work)
 
 
@@ -339,6 +343,7 @@ class FuzzSearch:
         self._finished: set[Path] = set()  # also the files that are beyond the assumptions
         self._to_reseed: deque[CaseOutcome] = deque()
         self._reseeded_work = 0
+        self._unobserved: dict[str, str] = {}  # as in `RunEnded`, of any scenario
         self._seeds = count(first + CASES_PER_SEED // 2)  # far from those that people choose
         self.left_s = inf  # of the budget of the worker that has used most; negative in overtime
 
@@ -367,8 +372,20 @@ class FuzzSearch:
                     if is_done or stats.cases >= last or self.left_s <= 0:
                         self.corpus.skip_rest(self._finished)
                         stats.missed = [p for p in self.corpus.required() if p not in self._finished]
+                        stats.unchecked |= self._find_unchecked()
                         stats.is_finished = True
                         return None
+
+    def _find_unchecked(self) -> dict[str, str]:
+        checked = self.stats.checked
+        lacks = {name: lack for name, lack in self._unobserved.items() if name not in checked}
+        if (
+            not observe(registry.get(self.target.protocol)).has_terms
+            and "exclusive_leadership" not in checked
+        ):
+            # Each leadership gets a number of its own, so no invariant could see two leaders.
+            lacks["election_safety"] = "a term in `host.lead`, or `exclusive_leadership=True` in its spec"
+        return lacks
 
     def _batches(self) -> Iterator[list[Family]]:
         """Yield the files, and then batches without end. Each is planned once the previous one has run."""
@@ -425,9 +442,13 @@ class FuzzSearch:
             stats.cases += 1
             stats.work += outcome.work
             stats.elections += outcome.elections
-        if outcome.end is not None:
+        if outcome.end is not None and not self.corpus.is_cached(trial.source):
             stats.checked.update(outcome.end.checked)
-            stats.unobserved.update(outcome.end.unobserved)
+            self._unobserved.update(outcome.end.unobserved)
+        if outcome.may_be_stuck:
+            stats.unchecked["convergence"] = (
+                "shorter timers: a cluster had no leader for as long as it was run"
+            )
         if outcome.finding is None:
             return None
         return Counterexample(**vars(trial), number=number, finding=outcome.finding)

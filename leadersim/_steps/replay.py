@@ -33,6 +33,7 @@ from sim.errors import format_place, is_our_module
 from sim.scenario.loading import read_document, validate
 from sim.steps import execution as engine
 from sim.steps import recovery
+from sim.steps.fair_run import Undecided
 from sim.steps.file import StepFile
 from sim.syntax import yaml_document
 from sim.syntax.base import Context
@@ -152,7 +153,7 @@ class Replayer:
                     recovery.recover(self.execution)
                 else:
                     self.execution.take(written.step)
-            except recovery.Undecided as error:
+            except Undecided as error:
                 self._undecided = Finding("recovery-undecided", {"number": number, "reason": str(error)})
             except engine.Unsupported as error:
                 self._cancel(number, str(error), is_invalid=True)

@@ -52,8 +52,17 @@ def check_generator(result: object, name: str, yields: str) -> None:
 def check_timer(name: str, callback: object, first: object) -> None:
     """Raise `NeverRuns` unless a timer that was created with the callback `first` would run `callback`."""
     check_callback(callback)
-    if callback is not first and code_of(callback) is not code_of(first):
+    if callback is not first and (
+        code_of(callback) is not code_of(first) or _list_bound(callback) != _list_bound(first)
+    ):
         raise NeverRuns(f"the timer {name!r} already has another callback; give each timer a name of its own")
+
+
+def _list_bound(function: object) -> list[object]:
+    """Return the values that a `partial`, or the defaults and the closure of a lambda, pass to its code."""
+    if isinstance(function, partial):
+        return [function.args, function.keywords]
+    return [getattr(function, "__defaults__", None), getattr(function, "__closure__", None)]
 
 
 def code_of(function: object) -> CodeType | None:

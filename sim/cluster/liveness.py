@@ -254,7 +254,7 @@ class LivenessPhase:
 
         def on_stopped(node: str, reason: str) -> None:
             nonlocal until_ns
-            is_on_purpose = reason in (GAVE_UP, *RELEASED)
+            is_on_purpose = reason in RELEASED or (world.protocol.is_hosted and reason == GAVE_UP)
             if node == leader and is_on_purpose:  # such as a lock that is released after each job
                 until_ns = 0
             if world.now < until_ns and node == leader:

@@ -12,7 +12,7 @@ from sim.trace.records import get_start
 
 def watch_undeclared_lease(world: World) -> None:
     """Raise the recovery bound of a run to suit the timers that its leaders have set."""
-    if world.scenario.liveness or world.protocol.is_hosted or find_main_timer(world.parameters):
+    if world.protocol.is_hosted or find_main_timer(world.parameters):
         return
 
     def note_timers(node: str, reason: str = "") -> None:

@@ -108,7 +108,7 @@ def _list_bare_calls(code: CodeType) -> list[tuple[int, str]]:
 def check_unchanged(process: Process, at_start: Mapping[type, Handler]) -> None:
     """Raise `NeverRuns` if a process has changed its handlers since the engine read them."""
     handlers = process.handlers
-    if handlers is at_start or is_our_module(type(process).__module__):
+    if handlers == at_start or is_our_module(type(process).__module__):
         return
     for cls in {**at_start, **handlers}:
         check_callback(handlers.get(cls))

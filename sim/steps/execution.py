@@ -173,8 +173,8 @@ class _Timer:
         machine = self._machine
         machine.due.pop(self._name, None)  # timers that are due together fire in the order of their setting
         local_ns = max(0, ceil(after_ns))
-        if local_ns > machine.execution.longest_timer_ns:
-            machine.execution.longest_timer_ns = local_ns
+        if local_ns >= machine.execution.longest_timers.get(self._name, 0):
+            machine.execution.longest_timers[self._name] = local_ns
         true_ns = -(-local_ns * BILLION // machine.rate)  # rounded up, so that it never fires early
         machine.due[self._name] = machine.execution.now_ns + true_ns
 
@@ -273,7 +273,8 @@ class Execution:
     Attributes:
         steps: The steps that were taken, each message and request with its number.
         events: The number of steps and timers so far, as a measure of cost.
-        longest_timer_ns: The longest time for which a process has set a timer.
+        longest_timers: The most nanoseconds for which a timer of each name has been set.
+        may_be_stuck: Whether a recovery was given up without a leader, although its control elects one.
         sent: All messages, oldest first, by source, target and the name of their class.
         operations: The client's operations by serial.
         violation: The property and the evidence of the first violation that is not ignored, or None.
@@ -284,7 +285,9 @@ class Execution:
         self.setup = setup
         self.assumed = strictest_assumptions(spec, parameters)
         self.is_punctual = self.assumed.pause_ns is not None
-        self.now_ns = self.events = self.longest_timer_ns = 0
+        self.now_ns = self.events = 0
+        self.longest_timers: dict[str, int] = {}
+        self.may_be_stuck = False
         self.steps: list[Step] = []
         self.sent: defaultdict[tuple[NodeId, NodeId, str], list[Sent]] = defaultdict(list)
         self.operations: dict[int, Operation] = {}

@@ -131,7 +131,7 @@ class StepWorld:
         self._hosts[node] = host
         process = self.roles[node].create(host, self.group, self.parameters, self.storages[node].copy())
         check_handlers(process)
-        self.processes[node], self.handlers[node] = process, process.handlers
+        self.processes[node], self.handlers[node] = process, dict(process.handlers)
         self.note(node, "started", self._starts[node])
         self._starts[node] += 1
         check_result(process.start())  # type: ignore[func-returns-value]

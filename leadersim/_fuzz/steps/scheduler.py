@@ -20,7 +20,8 @@ from typing import Any
 from protocols.api import ChangeMembers, NodeId, Stop
 from sim.rng.streams import Stream
 from sim.steps.execution import Action, Execution, Impossible, Sent, Step
-from sim.steps.recovery import RECOVER, Undecided, must_recover, recover
+from sim.steps.fair_run import Undecided
+from sim.steps.recovery import RECOVER, must_recover, recover
 
 Move = Callable[[NodeId], None]
 

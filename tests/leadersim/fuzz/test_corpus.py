@@ -267,6 +267,6 @@ def test_a_counterexample_is_replayed_as_it_is_and_tests_a_fix(mine: str, tmp_pa
     assert again.scenario["duration"] == "9s"
     assert again.scenario["liveness"]["within"] == "5s"
     assert fixed.counterexample is None
-    assert fixed.skipped == ()
+    assert (fixed.skipped, fixed.stats.missed) == ((), [])
     assert "this" not in sys.modules
     assert str(search.FuzzStats(1, 1)) == "1 test case with 1 election"

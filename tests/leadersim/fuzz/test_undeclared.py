@@ -10,9 +10,10 @@ import pytest
 
 import leadersim
 from leadersim._fuzz import result
-from leadersim.examples import lease
-from leadersim.protocol import MS, NodeId, Role, parameter
-from tests.mutants.short import with_process
+from leadersim.examples import lease, raft
+from leadersim.protocol import MS, SECOND, NodeId, Role, parameter
+from sim.steps import fair_run
+from tests.mutants.short import PreVoteDeadlock, with_process
 
 
 @dataclass(frozen=True)
@@ -23,7 +24,10 @@ class Unrelated:
 
 def hard_code(role: Role) -> Role:
     return replace(
-        role, create=lambda host, group, _, disk: role.create(host, group, lease.Parameters(), disk)
+        role,
+        create=lambda host, group, _, disk: role.create(
+            host, group, lease.Parameters(poll_interval=200 * MS), disk
+        ),
     )
 
 
@@ -41,6 +45,13 @@ class Impatient(lease.Contender):
         self.handlers[lease.Denied] = lambda server, reply: self.ask()
 
 
+class CleansUpHourly(PreVoteDeadlock):
+    def start(self) -> None:
+        super().start()
+        self.host.timer("clean up", lambda: None).set(3600 * SECOND)
+
+
+CLEANS_UP_HOURLY = with_process(raft.SPEC, CleansUpHourly)
 CONSTANTS = replace(lease.SPEC, parameters=Unrelated, roles=tuple(map(hard_code, lease.SPEC.roles)))
 PROMISES_NOTHING = replace(with_process(lease.SPEC, WithoutTerms), exclusive_leadership=False)
 IMPATIENT = with_process(lease.SPEC, Impatient)
@@ -57,7 +68,21 @@ def test_a_run_waits_for_a_lease_that_is_a_constant() -> None:
 
 
 def test_a_search_waits_for_a_lease_that_is_a_constant() -> None:
-    assert leadersim.fuzz(CONSTANTS, cases=15)
+    """The holder dies before it has set a timer for its lease."""
+    granted = [{"node": "n1", "timer": "request"}, {"node": "s1", "receive": "Acquire", "from": "n1"}]
+    steps = [*granted, {"node": "n1", "do": "crash"}, {"do": "recover"}]
+    assert leadersim.replay({"protocol": f"{__name__}:CONSTANTS", "steps": steps})
+
+
+@pytest.mark.slow
+def test_an_unrelated_long_timer_does_not_hide_a_deadlock() -> None:
+    assert leadersim.fuzz(CLEANS_UP_HOURLY, cases=45).status == "fail"
+
+
+@pytest.mark.slow
+def test_a_deadlock_that_cannot_be_confirmed_does_not_pass(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(fair_run, "EVENTS_MAX", 200)
+    assert leadersim.fuzz(CLEANS_UP_HOURLY, cases=45).status == "inconclusive"
 
 
 def test_time_passes_in_a_recovery_whose_nodes_retry_without_a_pause() -> None:

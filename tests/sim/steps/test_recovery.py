@@ -9,7 +9,7 @@ import pytest
 import leadersim
 from leadersim.examples import lease, raft
 from leadersim.protocol import NodeId
-from sim.steps import recovery
+from sim.steps import fair_run
 from tests.mutants import short
 
 LEASE = "leadersim.examples.lease:SPEC"
@@ -97,7 +97,7 @@ def test_a_failure_that_needs_no_steps_is_not_blamed_on_them() -> None:
 
 
 def test_a_recovery_that_is_given_up_does_not_pass(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(recovery, "EVENTS_MAX", 10)
+    monkeypatch.setattr(fair_run, "EVENTS_MAX", 10)
     assert recover_after([], LEASE).status == "inconclusive"
 
 

@@ -1,0 +1,73 @@
+"""What a protocol does not declare, but shows when it runs with its default settings and without faults."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import NamedTuple
+
+from protocols.api import SECOND, ProtocolSpec, find_main_timer
+from sim.cluster.end_of_run import longest_timer
+from sim.engine.watchdog import EndlessLoop, watch_for_loops
+from sim.steps.execution import Execution, Setup
+from sim.steps.fair_run import DEADLINE, FairRun, Undecided
+from sim.steps.file import takes_steps
+
+HOUSEKEEPING_FACTOR = 20
+"""A timer has nothing to do with elections if it is never touched, and this much longer than all that are."""
+
+
+class Observed(NamedTuple):
+    """The result of `observe`.
+
+    Attributes:
+        constant_ns: The longest timer, rounded, if it is far longer than any setting and no setting is
+            declared as the lease or election timeout. Otherwise 0.
+        housekeeping: The names of timers that do not count, such as that of an hourly clean-up.
+        has_terms: False if the protocol leads without giving a term.
+    """
+
+    constant_ns: int = 0
+    housekeeping: frozenset[str] = frozenset()
+    has_terms: bool = True
+
+
+_observed: dict[int, tuple[ProtocolSpec, Observed]] = {}  # by id, which the reference to the spec keeps valid
+
+
+def observe(spec: ProtocolSpec) -> Observed:
+    """Return what a protocol shows without faults. It is run only once in each process."""
+    if id(spec) not in _observed:
+        _observed[id(spec)] = spec, _observe(spec) if takes_steps(spec) else Observed()
+    return _observed[id(spec)][1]
+
+
+def find_longest_timer(spec: ProtocolSpec, parameters: object) -> int:
+    """Return the longest timer of a protocol in nanoseconds, whether it is a setting or a constant."""
+    return max(longest_timer(parameters), observe(spec).constant_ns) or max(spec.times_ns)
+
+
+def _observe(spec: ProtocolSpec) -> Observed:
+    defaults = spec.parameters()
+    execution = Execution(Setup(spec, defaults))
+    untouched: set[str] = set()
+    # A bug that ends this run is met again by the first test case, which reports it.
+    with suppress(Exception, EndlessLoop, SystemExit), watch_for_loops(lambda: execution.events):
+        execution.start()
+        run = FairRun(execution, list(execution.machines), 60 * SECOND)
+        early, late = _watch_leader(run, execution, 100), _watch_leader(run, execution, 1500)
+        if run.leaders:
+            untouched = {name for name, _ in early & late}
+    timers, declared_ns = execution.longest_timers, longest_timer(defaults)
+    active_ns = max([declared_ns, *(ns for name, ns in timers.items() if name not in untouched)])
+    housekeeping = frozenset(name for name in untouched if timers[name] > HOUSEKEEPING_FACTOR * active_ns)
+    longest_ns = max((ns for name, ns in timers.items() if name not in housekeeping), default=0)
+    is_constant = not find_main_timer(defaults) and longest_ns > 2 * declared_ns
+    constant_ns = int(float(f"{longest_ns:.1g}")) if is_constant else 0
+    return Observed(constant_ns, housekeeping, not execution.world.terms.invented)
+
+
+def _watch_leader(run: FairRun, execution: Execution, events: int) -> set[tuple[str, int]]:
+    """Run until a leader has lasted for some events. Return the name and the deadline of each timer."""
+    with suppress(Undecided):
+        run.run(DEADLINE, events)
+    return {timer for machine in execution.machines.values() for timer in machine.due.items()}
