@@ -44,6 +44,10 @@ def test_object(monkeypatch, tmp_path):
 def test_here():
     assert leadersim.fuzz(HERE)
 
+def test_template(tmp_path):
+    (tmp_path / "page.txt").write_text("{{ it's no Python")
+    exec(compile("assert 0", tmp_path / "page.txt", "exec"))
+
 def test_forgotten():
     leadersim.fuzz(SPEC)
 
@@ -74,6 +78,7 @@ def test_a_failure_is_shown_once_with_a_command_that_replays_it(tmp_path: Path) 
     cases = ET.parse(tmp_path / "report.xml").iter("testcase")
     reports = {case.get("name"): failure for case in cases if (failure := case.findtext("failure"))}
 
+    assert "leadersim ---" not in reports.pop("test_template")
     assert set(reports) == {"test_name", "test_object", "test_here", "test_forgotten", "test_run"}
     assert screen.count("replay: ") == len(reports)
     assert screen.count("Fuzzing ") == len(reports) - 1

@@ -107,6 +107,7 @@ def forgets_to_delegate(self: Any, *arguments: object) -> None:
         (lambda self, *_: self.handlers.update({lease.Denied: generator}), "ScriptRunner"),
         (lambda self, *_: self.handlers.update({lease.Denied: self.on_granted}), "read once"),
         (lambda self, *_: self.host.timer("request", self.on_expiry), "another callback"),
+        (lambda self, *_: [self.host.timer("retry", partial(print, n)) for n in "ab"], "another callback"),
         (lambda self, *_: self.host.send("n1", type("Late", (lease.Granted,), {})(0, 0, 0)), "subclass Late"),
         (lambda self, *_: ScriptRunner(self.host, self.helper()).start(), "yielded None"),
         (lambda self, *_: Connections(self.host, self.helper, print), "ScriptRunner"),
