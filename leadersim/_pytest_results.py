@@ -29,7 +29,9 @@ FORGOTTEN = "This test ignores a search that did not pass. Write `assert leaders
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_protocol(item: pytest.Item) -> Iterator[None]:
     """Let `fuzz` know the test that calls it."""
-    previous = current_test.set(RunningTest(item.config.rootpath, item.config.getini("pythonpath")))
+    previous = current_test.set(
+        RunningTest(item.nodeid, item.config.rootpath, item.config.getini("pythonpath"))
+    )
     yield
     current_test.reset(previous)
 

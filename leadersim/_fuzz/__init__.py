@@ -4,7 +4,7 @@
 `corpus` reads either kind from files.
 
 - `steps`: a list of steps tests safety and liveness. `leadersim._steps` judges and draws it.
-- `scenarios`: a scenario also tests pauses, wall clocks and Patroni. `oracle` judges it, and `shrink`
+- `scenarios`: a scenario also tests bounded pauses, workloads and Patroni. `oracle` judges it, and `shrink`
   reduces a counterexample.
 
 A user's service has a search of its own, in `services`, because its runs are expensive and its bugs come in

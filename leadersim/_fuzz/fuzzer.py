@@ -8,6 +8,7 @@ from itertools import count
 from math import inf
 from pathlib import Path
 from typing import Any
+from zlib import crc32
 
 from analysis.render import Block, Finding
 from leadersim._arguments import checked
@@ -166,7 +167,10 @@ def _find_name(spec: ProtocolSpec) -> str:
         return target
     if spec.is_hosted:
         raise UserError("other processes must import a service, so assign it at the top level of a module")
-    names = (f"local-{spec.name}-{number}" for number in count(1))  # variants often share a name
+    # Variants often share a name. The new one must not depend on which other tests have run.
+    test = current_test.get()
+    first = crc32(test.nodeid.encode()) % 1_000_000 if test else 1
+    names = (f"local-{spec.name}-{number}" for number in count(first))
     name = next(name for name in names if not registry.is_local(name) or registry.get(name) is spec)
     registry.register(spec, name)
     return name

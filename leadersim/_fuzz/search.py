@@ -384,7 +384,11 @@ class FuzzSearch:
             and "exclusive_leadership" not in checked
         ):
             # Each leadership gets a number of its own, so no invariant could see two leaders.
-            lacks["election_safety"] = "a term in `host.lead`, or `exclusive_leadership=True` in its spec"
+            lacks["election_safety"] = (
+                "a term in `host.lead`, or `exclusive_leadership=True` in its spec; "
+                "to test only liveness, ignore election_safety"
+            )
+            checked -= {"election_safety", "monotone_term"}
         return lacks
 
     def _batches(self) -> Iterator[list[Family]]:

@@ -12,12 +12,14 @@ class RunningTest:
     """One call of a test.
 
     Attributes:
+        nodeid: pytest's name for it, with its parameters.
         rootdir: pytest's rootdir, which stays the same if the test changes the working directory.
         pythonpath: The folders in the setting of that name.
         searches: The results of `fuzz` that did not pass.
         unread: Those of them that the test has not looked at.
     """
 
+    nodeid: str
     rootdir: Path
     pythonpath: list[Path]
     searches: list[object] = field(default_factory=list)

@@ -61,6 +61,7 @@ _ACTIONS = {
     "members": "{node} is told to change the members: {value}",
     "wait": "{value} pass",
     "before_timer": "time passes until just before the timer '{value}' of {node}",
+    "wall_clock": "the wall clock of {node} is now {value}",
     "recover": "all faults end for the nodes that are running",
 }
 """The sentence for each action of a step. Messages, timers and requests are described when they happen."""
@@ -96,6 +97,7 @@ class Diagram:
         self._rows = [_Row(0, "", "all nodes start")]
         self._number = 0
         self._actions: dict[int, str] = {}  # by the number of the step
+        self._last_fired: dict[tuple[NodeId, str], _Row] = {}
         self._sent_in: dict[Sent, int] = {}
         listen = execution.world.listen
         for kind in _EFFECTS:
@@ -119,6 +121,8 @@ class Diagram:
         self._actions[number] = step.action
         if step.action == "wait":
             value = format_duration(value, compact=True)
+        elif step.action == "wall_clock":
+            value = f"{format_duration(abs(value), compact=True)} {'behind' if value < 0 else 'ahead'}"
         elif step.action == "members":
             value = _members(asdict(value))
         if step.action in _ACTIONS:
@@ -203,6 +207,14 @@ class Diagram:
 
     def _on_fired(self, node: NodeId, name: str) -> None:
         self._add(node, f"timer '{name}' fires at {self._execution.now_ns / 1e9:.3f} s", is_timer=True)
+        self._last_fired[node, name] = self._rows[-1]
+
+    def show_stopped_timers(self) -> None:
+        """Show the last firing of each timer that is no longer set. It may be why the nodes are stuck."""
+        for (node, name), row in self._last_fired.items():
+            machine = self._execution.machines[node]
+            if row.is_idle and name in machine.timers and name not in machine.due:
+                row.effects.append("it never fires again")
 
     def _on_requested(self, node: NodeId, request: Request) -> None:
         command, time_s = " ".join(map(str, request.command)), self._execution.now_ns / 1e9

@@ -142,6 +142,8 @@ class Replayer:
         self._calls: list[str] = []
         self.execution.world.listen("violated", self._note_calls)
         self.finding = judged(self.execution, self._drive)
+        if self.finding is not None and self.finding.property in recovery.PROPERTIES:
+            self._diagram.show_stopped_timers()
 
     def _drive(self) -> None:
         for number, written in enumerate(self._file.steps, 1):
@@ -213,13 +215,26 @@ class Replayer:
             if self._impossible:
                 text += f" The file lists the {format_count(len(self._impossible), 'other')} as prevented."
         findings = () if deciding is None else (deciding,)
-        blocks: list[Block] = [self._diagram.drawn()]
+        blocks: list[Block] = [self._diagram.drawn(), *self._explain_pauses()]
         if self._calls:
             calls = Code("\n".join(f"  {call}" for call in self._calls))
             blocks.append(Section("The violation was noticed during these calls", [calls]))
         conclusion = Conclusion(status, LABELS[status], text, deciding)
         answer = Answer(name, list(self._subject()), (), blocks, findings, conclusion, advice)
         return Replay(name, status, findings, self._impossible, answer)
+
+    def _explain_pauses(self) -> Iterator[Paragraph]:
+        """Name the overdue timers of leaders that overlap, since no step shows a pause."""
+        execution = self.execution
+        if execution.is_punctual or self.finding is None or self.finding.property != "exclusive_leadership":
+            return
+        for node in list(execution.world.leading)[:-1]:
+            due = execution.machines[node].due
+            if overdue := [repr(name) for name in due if due[name] < execution.now_ns]:
+                yield Paragraph(
+                    f"{node} is paused, and has missed {join_words(overdue)} among its timers. If the "
+                    "protocol relies on timers that fire on time, declare `Assumptions(pause_ns=0)`."
+                )
 
     def _subject(self) -> Iterator[Paragraph]:
         if self._file.description:

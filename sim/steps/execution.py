@@ -64,7 +64,17 @@ Command = Literal[
     "recover",
 ]
 Action = (
-    Literal["receive", "timer", "before_timer", "wait", "request", "transfer", "members", "disconnect"]
+    Literal[
+        "receive",
+        "timer",
+        "before_timer",
+        "wait",
+        "wall_clock",
+        "request",
+        "transfer",
+        "members",
+        "disconnect",
+    ]
     | Command
 )
 
@@ -76,7 +86,8 @@ class Step(NamedTuple):
         action: What happens.
         node: Where it happens; "" for "wait" and "recover".
         value: The name of the message class, of the timer or of the other node; "put" or "get"; the
-            nanoseconds to wait; or a `ChangeMembers`. A `Command` has none.
+            nanoseconds to wait, or by which a wall clock is ahead;
+            or a `ChangeMembers`. A `Command` has none.
         source: The sender of the message.
         number: Which message of that class and sender is meant, from 1, or the serial of a request. 0 means
             the newest message that has not arrived, or a new request.
@@ -209,6 +220,8 @@ class StepHost:
         self.rate = BILLION + execution.setup.drift_ppb.get(node, 0)
         self.timers: dict[str, _Timer] = {}
         self.due: dict[str, int] = {}
+        self.wall_error_ns = 0
+        self.has_read_wall = False
         self.has_power = True
         self.is_stopping = False
         self.unanswered: list[Callable[[], None]] = []
@@ -226,8 +239,9 @@ class StepHost:
         return self.execution.now_ns * self.rate // BILLION
 
     def wall(self) -> int:
-        """Return the wall clock, which is exact, in nanoseconds since 1970."""
-        return WALL_EPOCH_NS + self.execution.now_ns
+        """Return the wall clock, which does not drift, in nanoseconds since 1970."""
+        self.has_read_wall = True
+        return WALL_EPOCH_NS + self.execution.now_ns + self.wall_error_ns
 
     def timer(self, name: str, callback: Callable[[], None]) -> _Timer:
         """Return the timer with this name. An existing timer keeps its callback."""
@@ -339,10 +353,17 @@ class Execution:
                 self._receive(self._find_message(step))
             case "wait":
                 self._wait(step.value)
+            case "wall_clock":
+                self._set_wall_clock(self.machines[step.node], step.value)
             case "restart":
                 self._restart(self.machines[step.node])
             case _ if step.node not in self.world.processes:
                 raise Impossible(f"{step.node} is not running")
+            case _:
+                self._act_on_process(step)
+
+    def _act_on_process(self, step: Step) -> None:
+        match step.action:
             case "timer":
                 self._fire(self.machines[step.node], step.value)
             case "before_timer":
@@ -465,6 +486,11 @@ class Execution:
         has_fired = self._fire_until(machine.get_deadline(name), nodes, last=(machine.id, name))
         if not has_fired and self.violation is None:
             raise Preempted(f"an earlier timer has cancelled or postponed '{name}' of {machine.id}")
+
+    def _set_wall_clock(self, machine: StepHost, error_ns: int) -> None:
+        if self.assumed.clock_error_ns is not None and abs(error_ns) > self.assumed.clock_error_ns:
+            raise Impossible("the error of the wall clock is larger than the protocol assumes")
+        machine.wall_error_ns = error_ns
 
     def _wait_until_before(self, machine: StepHost, name: str) -> None:
         duration_ns = machine.get_deadline(name) - BEFORE_TIMER_NS - self.now_ns

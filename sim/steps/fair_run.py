@@ -95,10 +95,12 @@ class FairRun:
                 self._execution.take(step)
 
     def _end_faults(self) -> None:
-        """Resume the disks, and reset half-open connections, as TCP keep-alive would in the end."""
+        """Resume the disks, correct the wall clocks, and reset half-open connections as keep-alive would."""
         machines = self._execution.machines
         for node in self._nodes:
             self._take(Step("resume_disk", node))
+            if machines[node].wall_error_ns:
+                self._take(Step("wall_clock", node, 0))
             for own in list(machines[node].tcp.connections.values()):
                 is_known = (node, own.id, not own.opener) in machines[own.peer].tcp.connections
                 if own.opened and own.is_open and not is_known:

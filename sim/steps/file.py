@@ -13,7 +13,16 @@ from sim.cluster.fault_model import PPB_PER_PPM, strictest_assumptions
 from sim.invariants import PROPERTIES
 from sim.scenario.components import Protocol, ProtocolBlock
 from sim.steps.execution import Action, Command, Execution, Setup, Step
-from sim.syntax.base import Context, Model, PositiveDuration, RateError, Read, nearest, validation_error
+from sim.syntax.base import (
+    Context,
+    Model,
+    PositiveDuration,
+    RateError,
+    Read,
+    SignedDuration,
+    nearest,
+    validation_error,
+)
 from sim.syntax.quantities import write_duration
 
 _ACTIONS: tuple[Action, ...] = (
@@ -21,6 +30,7 @@ _ACTIONS: tuple[Action, ...] = (
     "timer",
     "before_timer",
     "wait",
+    "wall_clock",
     "request",
     "transfer",
     "members",
@@ -72,6 +82,7 @@ class WrittenStep(Model):
     timer: str | None = None
     before_timer: str | None = None
     wait: PositiveDuration | None = None
+    wall_clock: SignedDuration | None = None
     request: Literal["put", "get"] | None = None
     serial: Number | None = None
     transfer: Node | None = None
@@ -172,10 +183,10 @@ def _write_steps(execution: Execution) -> Iterator[dict[str, object]]:
                 newest_serial = max(newest_serial, step.number)
             case "members":
                 values["members"] = {key: list(nodes) for key, nodes in asdict(step.value).items() if nodes}
-            case "wait":
-                values = {"wait": write_duration(step.value)}
-            case "recover":
-                values = {"do": "recover"}
+            case "wait" | "wall_clock":
+                values[step.action] = write_duration(step.value)
             case _ if step.value is None:
                 values = {"node": step.node, "do": step.action}
+        if not step.node:
+            del values["node"]
         yield values

@@ -10,7 +10,7 @@ from functools import partial
 from typing import Any, TypeVar
 
 from protocols.api import Group, Handler, Host, NodeId, Process, ProtocolSpec, ReplicatedLog
-from protocols.common.callbacks import check_result
+from protocols.common.callbacks import NeverRuns, check_result
 from sim import invariants
 from sim.cluster.lost_renewals import watch_lost_renewals
 from sim.engine.handlers import check_handlers, check_ignored, check_unchanged, on_class
@@ -76,6 +76,7 @@ class StepWorld:
         self.leading: dict[NodeId, int] = {}
         self.down: set[NodeId] = set()
         self.soon: deque[Callable[[], None]] = deque()
+        self._releases_lock = spec.releases_lock
         self._post = post
         self._report = report
         self._hosts: dict[NodeId, Host] = {}
@@ -131,6 +132,10 @@ class StepWorld:
         self._hosts[node] = host
         process = self.roles[node].create(host, self.group, self.parameters, self.storages[node].copy())
         check_handlers(process)
+        if self._releases_lock and node in self.group.contenders and not hasattr(process, "resign"):
+            raise NeverRuns(
+                f"the spec has `releases_lock`, but {type(process).__name__} has no method `resign`"
+            )
         self.processes[node], self.handlers[node] = process, dict(process.handlers)
         self.note(node, "started", self._starts[node])
         self._starts[node] += 1

@@ -114,6 +114,20 @@ class CountsFromNewest(lease.Contender):
         super().on_granted(server, replace(reply, asked_at=self.asked_at) if is_renewal else reply)
 
 
+class ExpiresByWallClock(lease.Server):
+    """A lease also ends when its time has passed on the wall clock."""
+
+    wall_expiry = 1 << 62
+
+    def on_acquire(self, contender: NodeId, request: lease.Acquire) -> None:
+        if self.host.wall() >= self.wall_expiry:
+            self.expires_at = self.host.now()
+        super().on_acquire(contender, request)
+        if self.lease.holder == contender:
+            self.wall_expiry = self.host.wall() + self.ttl
+
+
+EXPIRES_BY_WALL_CLOCK = with_process(lease.SPEC, ExpiresByWallClock, "server")
 COUNTS_FROM_NEWEST = with_process(lease.SPEC, CountsFromNewest)
 PRE_VOTE_DEADLOCK = with_process(raft.SPEC, PreVoteDeadlock)
 HALF_MARGIN = with_process(lease.SPEC, HalfMargin)

@@ -91,7 +91,7 @@ class StepScheduler:
         self._has_short_delays = execution.is_punctual and rng.chance(0.7)
         self._reorder = rng.choice((0, 0.1, 0.5, 1))
         self._interrupt = rng.choice((0.01, 0.03, 0.1, 0.2))
-        self._duplicate = rng.choice((0, 0, 0.02, 0.2, 0.4))
+        self._duplicate = rng.choice((0, 0, 0, 0.02, 0.1, 0.3))
         self._slow_disk = rng.choice((0, 0, 0.1, 1))
         self._torn = rng.choice((0, 0.05, 0.3))  # the chance of a crash between two saves
         self._reactive = rng.choice((0, 0.1, 0.2, 0.4))
@@ -196,12 +196,15 @@ class StepScheduler:
             (self._crash, victim, 2 * faults),
             (self._bounce, victim, 2 * faults),
             (self._block_disk, victim, faults),
-            (self._require_recovery, anyone, 0.3 * elections),
+            (self._step_clock, victim, faults),
         ]
         self._reactions = [  # those that are listed twice are twice as likely
             self._isolate, self._isolate, self._partition, self._release, self._timer, self._crash,
-            self._bounce, self._bounce, self._block_disk, self._depose, self._depose, self._require_recovery,
+            self._bounce, self._bounce, self._block_disk, self._depose, self._depose,
         ]  # fmt: skip
+        if rng.chance(0.4):  # a recovery also repairs the differences that deep bugs of safety need
+            optional.append((self._require_recovery, anyone, 0.6 * elections))
+            self._reactions += [self._require_recovery] * 2
         if self._execution.is_punctual:
             optional.append((self._outlast_lease, self._holder, 3))
             self._reactions.append(self._outlast_lease)
@@ -371,6 +374,17 @@ class StepScheduler:
         if until_ns > execution.now_ns:
             self._take(Step("wait", "", until_ns - execution.now_ns))
 
+    def _step_clock(self, node: NodeId) -> None:
+        self._set_clock(node, is_ahead=self._rng.chance(0.5))
+
+    def _set_clock(self, node: NodeId, is_ahead: bool) -> None:
+        """Make a wall clock as wrong as the protocol allows, if the node reads it."""
+        error_ns = self._execution.assumed.clock_error_ns
+        if error_ns is None:
+            error_ns = max(self._timeouts_ns)
+        if error_ns and self._execution.machines[node].has_read_wall:
+            self._take(Step("wall_clock", node, error_ns if is_ahead else -error_ns))
+
     def _outlast_lease(self, holder: NodeId) -> None:
         """Cut a leader off, and let the others ask for its lease in the last instant before it ends.
 
@@ -381,6 +395,23 @@ class StepScheduler:
             return
         self._restart_all("")
         due = execution.machines[holder].due
+        wrong_clocks = self._nodes if rng.chance(0.5) else []
+        for node in wrong_clocks:
+            self._step_clock(node)
+        self._cut_off_holder(holder)
+        for node in wrong_clocks:
+            self._set_clock(node, is_ahead=node != holder)
+        if not due:
+            return
+        timer = self._lease_timer if self._lease_timer in due else max(due, key=due.__getitem__)
+        silence_ns = (due[timer] - execution.now_ns) * rng.choice((0.05, 0.3, 0.9))
+        if self._run_until(due[timer] - silence_ns) and holder in self._world.leading:
+            self._take(Step("before_timer", holder, timer))
+            self._ready.reverse()
+            self._run_until(execution.now_ns)
+
+    def _cut_off_holder(self, holder: NodeId) -> None:
+        rng, due = self._rng, self._execution.machines[holder].due
         if rng.chance(0.3):  # a renewal may be wrong where the first grant is right
             self._heal("")
             self._run_until(max(due.values(), default=0))
@@ -394,14 +425,6 @@ class StepScheduler:
             for server in self._world.servers:
                 if server != holder and rng.chance(0.8):
                     self._bounce(server)
-        if not due:
-            return
-        timer = self._lease_timer if self._lease_timer in due else max(due, key=due.__getitem__)
-        silence_ns = (due[timer] - execution.now_ns) * rng.choice((0.05, 0.3, 0.9))
-        if self._run_until(due[timer] - silence_ns) and holder in self._world.leading:
-            self._take(Step("before_timer", holder, timer))
-            self._ready.reverse()
-            self._run_until(execution.now_ns)
 
     def _disturb_renewal(self, holder: NodeId) -> None:
         """Let a renewal begin. Then its replies come at the last moment, or old ones come in their place."""

@@ -40,6 +40,7 @@ def test_a_test_case_raises_no_alarm_and_its_file_repeats_it(protocol: str) -> N
         ("PRE_VOTE_DEADLOCK", "convergence"),
         ("MISSED_WAKEUP", "convergence"),
         ("COUNTS_FROM_NEWEST", "exclusive_leadership"),
+        ("EXPIRES_BY_WALL_CLOCK", "exclusive_leadership"),
         ("HALF_MARGIN", "exclusive_leadership"),
     ],
 )

@@ -10,8 +10,9 @@ import pytest
 
 import leadersim
 from leadersim._fuzz import result
+from leadersim.errors import UserError
 from leadersim.examples import lease, raft
-from leadersim.protocol import MS, SECOND, NodeId, Role, parameter
+from leadersim.protocol import MS, SECOND, Assumptions, NodeId, Role, parameter
 from sim.steps import fair_run
 from tests.mutants.short import PreVoteDeadlock, with_process
 
@@ -54,6 +55,7 @@ class CleansUpHourly(PreVoteDeadlock):
 CLEANS_UP_HOURLY = with_process(raft.SPEC, CleansUpHourly)
 CONSTANTS = replace(lease.SPEC, parameters=Unrelated, roles=tuple(map(hard_code, lease.SPEC.roles)))
 PROMISES_NOTHING = replace(with_process(lease.SPEC, WithoutTerms), exclusive_leadership=False)
+TOLERATES_PAUSES = replace(lease.SPEC, assumptions=Assumptions())
 IMPATIENT = with_process(lease.SPEC, Impatient)
 
 
@@ -83,6 +85,16 @@ def test_an_unrelated_long_timer_does_not_hide_a_deadlock() -> None:
 def test_a_deadlock_that_cannot_be_confirmed_does_not_pass(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(fair_run, "EVENTS_MAX", 200)
     assert leadersim.fuzz(CLEANS_UP_HOURLY, cases=45).status == "inconclusive"
+
+
+def test_a_release_that_is_declared_must_exist() -> None:
+    with pytest.raises(UserError, match="no method `resign`"):
+        leadersim.fuzz(replace(lease.SPEC, releases_lock=True), cases=10)
+
+
+@pytest.mark.slow
+def test_a_counterexample_that_needs_a_pause_says_so() -> None:
+    assert "pause_ns=0" in str(leadersim.fuzz(TOLERATES_PAUSES, cases=50))
 
 
 def test_time_passes_in_a_recovery_whose_nodes_retry_without_a_pause() -> None:
