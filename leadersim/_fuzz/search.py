@@ -65,9 +65,9 @@ SHIPPED = 0.15
 """The fraction of families after the first batch that are shipped scenarios, while any are left."""
 RESEEDED = 0.25
 """The share of a search that may go into further seeds of the user's scenarios."""
-STEP_FAMILIES = 8
+STEP_FAMILIES = 6
 """The families of step search that follow each one of scenarios, which costs as much as three or four."""
-SPLIT_PERIOD = 3
+SPLIT_PERIOD = 2
 """A family of split cases follows one in this many families of other scenarios."""
 OVERTIME, OVERTIME_MIN_S = 0.4, 5.0
 """The fraction of its time limit, and the least CPU seconds, by which a search may finish what it began."""

@@ -204,6 +204,11 @@ def assume(parameters: DatabaseRowParameters) -> Iterator[Assumptions]:
         )
     if parameters.replicas and not (parameters.synchronous or parameters.unsafe):
         yield Assumptions(properties=NEED_EVERY_COMMIT)  # until the standby is promoted
+    patience_ns = shorten_for_drift(parameters.request_timeout, parameters.rate_bound)
+    if parameters.replicas and parameters.synchronous and parameters.replication_delay >= patience_ns:
+        yield Assumptions(
+            properties=("convergence", "stability"), waived_because="requests time out before they commit"
+        )
 
 
 # The row, and statements on it ----------------------------------------------------------------------

@@ -66,7 +66,11 @@ class StepCases:
     def _draw_parameters(self, group: int) -> Any:
         rng = Seed(group).stream("step settings")
         parameters = self.sampler.for_steps(self.sampler.draw(rng), rng)
-        return self.sampler.tighten(parameters) if rng.chance(0.9) else parameters
+        # Unless all timers fire on time, the scheduler can leave out polls and heartbeats anyway.
+        is_punctual = strictest_assumptions(self.sampler.spec, parameters).pause_ns is not None
+        if rng.chance(0.9 if is_punctual else 0.2):
+            return self.sampler.tighten(parameters)
+        return parameters
 
 
 @quiet_collector()
