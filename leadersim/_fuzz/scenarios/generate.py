@@ -203,7 +203,7 @@ class CaseGenerator:
 
     def _draw_group(self, number: int) -> CaseGroup:
         rng = Seed(number).stream(f"{self.stream_name} family")
-        recovers = rng.chance(0.4)
+        recovers = rng.chance(0.55)
         normal = self._sample_config(rng, False, recovers, None)
         slow = self._slowed(rng, normal)
         failover = max(slow.probed.failover_ns or rng.choice(sorted(slow.timeouts)[-3:]), 4 * slow.latency_ns)
@@ -323,8 +323,6 @@ class CaseGenerator:
         """Sample a latency and, unless `given`, settings. Prefer those with which a failover succeeds."""
         for _ in range(ATTEMPTS):
             parameters = self.sampler.draw(rng, quiescent) if given is None else given
-            if not quiescent and rng.chance(0.6):
-                parameters = self.sampler.tighten(parameters)
             timeouts, tolerates = timeouts_of(self.spec, parameters), self._fault_model(rng, parameters)
             latency_fraction = 0.002 if quiescent else log_uniform(rng, 0.003, 0.2 if recovers else 0.7)
             latency = min(latency_fraction * min(timeouts), (tolerates.delay_ns or 1e18) / 4)
