@@ -128,8 +128,11 @@ class _Spins(Raft):
 
 
 class _Echoes(Raft):
-    def start(self) -> None:
+    def __init__(self, *arguments: Any) -> None:
+        super().__init__(*arguments)
         self.handlers[str] = self.host.send
+
+    def start(self) -> None:
         self.host.send(self.id, "again")
 
 
