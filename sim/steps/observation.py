@@ -31,14 +31,17 @@ class Observed(NamedTuple):
     has_terms: bool = True
 
 
-_observed: dict[int, tuple[ProtocolSpec, Observed]] = {}  # by id, which the reference to the spec keeps valid
+_observed: list[tuple[ProtocolSpec, Observed]] = []  # a spec need not be hashable
 
 
 def observe(spec: ProtocolSpec) -> Observed:
     """Return what a protocol shows without faults. It is run only once in each process."""
-    if id(spec) not in _observed:
-        _observed[id(spec)] = spec, _observe(spec) if takes_steps(spec) else Observed()
-    return _observed[id(spec)][1]
+    for known, observed in reversed(_observed):
+        if known is spec:
+            return observed
+    observed = _observe(spec) if takes_steps(spec) else Observed()
+    _observed.append((spec, observed))
+    return observed
 
 
 def find_longest_timer(spec: ProtocolSpec, parameters: object) -> int:

@@ -15,6 +15,7 @@ from leadersim._fuzz.corpus import CACHE_VARIABLE
 from leadersim._fuzz.scenarios.generate import GROUP_SIZE
 from leadersim.examples import raft
 from leadersim.faults import Fault
+from protocols import registry
 
 pytestmark = pytest.mark.slow
 
@@ -50,7 +51,8 @@ def _in_a_project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def fuzz(server: type[raft.Server], **options: Any) -> leadersim.FuzzResult:
-    """Search a spec that no module defines."""
+    """Search a spec that no module defines, as a new process would."""
+    registry._registered.clear()
     return leadersim.fuzz(replace(raft.SPEC, roles=(replace(raft.SPEC.roles[0], create=server),)), **options)
 
 
@@ -62,10 +64,10 @@ def test_a_counterexample_is_tried_first_and_changes_nothing_once_it_is_out_of_d
     assert fuzz(Forgetful, keep=["nodes"]).stats.cases > 0
 
     for name, text in {
-        "message": "protocol: local-example-raft\nsteps: [{node: n1, receive: Renamed, from: n2}]",
-        "setting": "protocol: {name: local-example-raft, renamed: 1}\nduration: 1s",
+        "message": "protocol: NAME\nsteps: [{node: n1, receive: Renamed, from: n2}]",
+        "setting": "protocol: {name: NAME, renamed: 1}\nduration: 1s",
     }.items():
-        found.file.with_stem(f"counterexample-{name}").write_text(text)
+        found.file.with_stem(f"counterexample-{name}").write_text(text.replace("NAME", found.protocol))
     fixed = fuzz(raft.Server, cases=2)
     assert fixed
     assert str(fixed) == str(before)

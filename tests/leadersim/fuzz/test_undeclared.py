@@ -78,13 +78,13 @@ def test_a_search_waits_for_a_lease_that_is_a_constant() -> None:
 
 @pytest.mark.slow
 def test_an_unrelated_long_timer_does_not_hide_a_deadlock() -> None:
-    assert leadersim.fuzz(CLEANS_UP_HOURLY, cases=45).status == "fail"
+    assert leadersim.fuzz(CLEANS_UP_HOURLY, cases=100).status == "fail"
 
 
 @pytest.mark.slow
 def test_a_deadlock_that_cannot_be_confirmed_does_not_pass(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(fair_run, "EVENTS_MAX", 200)
-    assert leadersim.fuzz(CLEANS_UP_HOURLY, cases=45).status == "inconclusive"
+    assert leadersim.fuzz(CLEANS_UP_HOURLY, cases=100).status == "inconclusive"
 
 
 def test_a_release_that_is_declared_must_exist() -> None:
