@@ -35,6 +35,7 @@ from sim.trace.records import (
     ProcessRaised,
     ProcessWaiting,
     ReadsChecked,
+    StateLost,
     Violated,
 )
 
@@ -56,6 +57,7 @@ def findings_of(
     yield from findings
     if any(finding.verdict != "pass" for finding in findings):  # healthy programs log errors too
         yield from _find_logged_errors(metrics.facts)
+        yield from _find_lost_state(metrics.facts)
 
 
 def _find_all(
@@ -65,6 +67,7 @@ def _find_all(
     yield from _violations(metrics)
     yield from _exceptions(facts)
     yield from _anomalies(metrics)
+    yield from _find_lost_commit(facts)
     yield from _split_brain(metrics)
     yield from _find_exceeded_assumptions(facts)
     if overload := _find_overload(facts):  # it also explains why a cluster does not recover
@@ -114,7 +117,7 @@ def _violations(metrics: Metrics) -> Iterator[Finding]:
             yield Finding(code, {"message": violation.evidence}, metric=metric)
         elif code == "stale-write":
             yield Finding(code, {"count": metrics["stale_writes"] or 1}, metric="stale_writes")
-        elif code and code != "uncaught-exception":  # `_exceptions` reports that with its traceback
+        elif code and code not in ("uncaught-exception", "lost-commit"):  # those have their own functions
             fields = {
                 "property": name,
                 "evidence": violation.evidence,
@@ -122,6 +125,22 @@ def _violations(metrics: Metrics) -> Iterator[Finding]:
             }
             detail = _describe_waits(metrics.facts) if name in _STUCK else ""
             yield Finding(code, fields, metric=metric, detail=detail)
+
+
+def _find_lost_commit(facts: Facts) -> Iterator[Finding]:
+    """Yield one finding for all invariants of the log that were violated because state was lost."""
+    for violation in facts.of(Violated):
+        if violation_code(violation) == "lost-commit":
+            fields = {"property": violation.property, "evidence": violation.evidence}
+            yield Finding("lost-commit", fields, metric=VIOLATION_PREFIX + violation.property)
+            return
+
+
+def _find_lost_state(facts: Facts) -> Iterator[Finding]:
+    """Yield the first loss of stored state, unless the protocol is blamed for a violation all the same."""
+    losses = facts.of(StateLost)
+    if losses and all(violation.broken_assumption for violation in facts.of(Violated)):
+        yield Finding("state-lost", {"event": losses[0].event})
 
 
 def _exceptions(facts: Facts) -> Iterator[Finding]:

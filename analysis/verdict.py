@@ -17,7 +17,7 @@ from analysis.measures.metrics import Metrics
 from analysis.render import Finding, Severity, rank_of
 from analysis.render.finding import violation_code
 from sim.trace.expectation import VIOLATION_PREFIX, Condition
-from sim.trace.records import LOST_STATE, Violated
+from sim.trace.records import LOST_COMMIT, Violated
 
 Status = Literal["pass", "unsafe_as_expected", "fail", "inconclusive"]
 ACCEPTED = ("pass", "unsafe_as_expected")
@@ -36,7 +36,7 @@ _REVEALED_BY: dict[str, tuple[str, ...]] = {
     **dict.fromkeys(("linearizability", "answer_order", "read_lease"), ("stale_reads",)),
     "election_safety": ("same_term",),
     **dict.fromkeys(("convergence", "progress"), ("recovery_timeouts", "not_recovered")),
-    **dict.fromkeys(sorted(LOST_STATE), ("lost_writes",)),
+    **dict.fromkeys(sorted(LOST_COMMIT), ("lost_writes",)),
 }  # fmt: skip
 """For each property, the metrics that reveal its violation, in addition to the counts of violations."""
 _NAMED_BY = {
@@ -54,7 +54,7 @@ _NAMED_BY = {
 _NO_RECOVERY = (VIOLATION_PREFIX + "convergence", VIOLATION_PREFIX + "progress")
 _IMPLIED_BY = {
     "same-term": (VIOLATION_PREFIX + "election_safety",),
-    "lost-write": ("lost_write_period", *(VIOLATION_PREFIX + name for name in sorted(LOST_STATE))),
+    "lost-write": ("lost_write_period", *(VIOLATION_PREFIX + name for name in sorted(LOST_COMMIT))),
     "stale-write": (VIOLATION_PREFIX + "stale_write", VIOLATION_PREFIX + "fencing"),
     "stale-read": (VIOLATION_PREFIX + "linearizability",),
     "split-brain": (

@@ -351,6 +351,7 @@ CHECKS: dict[str, Callable[[Any], Any]] = {
     "leave_out": partial(_names, "a list of kinds of trace events such as ['noted']"),
     "jobs": partial(_integer, 1, 1000),
     "scheduler": lambda value: str(_path("the address or the file of a Dask scheduler", value)),
+    "lose_state": partial(_instance, bool, "True or False"),
     "resume": partial(_instance, bool, "True or False"),
     "minimise": partial(
         _parsable, lambda name: read_figure(_instance(str, "the name of a metric", name), METRICS)

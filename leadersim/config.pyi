@@ -130,7 +130,7 @@ class ConsulLock(_Protocol):
         """
 
 class Etcd(_Protocol):
-    def __init__(self, *, nodes: int | None = None, election_timeout: _duration | None = None, heartbeat_interval: _duration | None = None, pre_vote: bool | None = None, servers: int | None = None, lease_checkpoint_interval: _duration | None = None, recipe: str | None = None, ttl: _duration | None = None, request_timeout: _duration | None = None, keep_alive_time: _duration | None = None, keep_alive_timeout: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, election_timeout: _duration | None = None, heartbeat_interval: _duration | None = None, pre_vote: bool | None = None, servers: int | None = None, initial_cluster_state: str | None = None, lease_checkpoint_interval: _duration | None = None, recipe: str | None = None, ttl: _duration | None = None, request_timeout: _duration | None = None, keep_alive_time: _duration | None = None, keep_alive_timeout: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
         r"""Leader election among etcd clients, using leases (concurrency.Election or Mutex)
 
         Args:
@@ -139,6 +139,7 @@ class Etcd(_Protocol):
             heartbeat_interval: etcd's --heartbeat-interval: the interval between the leader's heartbeats, in whole milliseconds.
             pre_vote: A server starts an election only after a majority has confirmed that it would vote for it. This keeps a server that rejoins after a partition from disrupting the leader.
             servers: Number of members of the etcd cluster.
+            initial_cluster_state: etcd's --initial-cluster-state, which matters after a `wipe`. With new, the member refuses to start if it reaches a peer. With existing, it rejoins once a leader has been elected since the wipe.
             lease_checkpoint_interval: Interval at which the remaining TTL of longer leases is replicated, so that a leader change does not reset it. 0 disables checkpoints.
             recipe: The recipe that contenders use: Election.Campaign (election) or Mutex.Lock (mutex).
             ttl: TTL of a contender's session lease, in whole seconds. A crashed leader is replaced when its lease expires. etcd grants at least 1.5 election timeouts.
@@ -151,7 +152,7 @@ class Etcd(_Protocol):
         """
 
 class EtcdCluster(_Protocol):
-    def __init__(self, *, nodes: int | None = None, heartbeat_interval: _duration | None = None, election_timeout: _duration | None = None, pre_vote: bool | None = None, snapshot_count: int | None = None, membership: str | None = None, voters: int | None = None, learners: int | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, heartbeat_interval: _duration | None = None, election_timeout: _duration | None = None, pre_vote: bool | None = None, snapshot_count: int | None = None, initial_cluster_state: str | None = None, membership: str | None = None, voters: int | None = None, learners: int | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
         r"""Leader election among the members of etcd 3.4 to 3.6, with etcd's own settings
 
         Args:
@@ -160,6 +161,7 @@ class EtcdCluster(_Protocol):
             election_timeout: etcd's --election-timeout: a follower starts an election after a silence of one to two times this. At least 5 heartbeat intervals and at most 50s. It is rounded down to whole heartbeat intervals.
             pre_vote: A server starts an election only after a majority has confirmed that it would vote for it. This keeps a server that rejoins after a partition from disrupting the leader.
             snapshot_count: etcd's --snapshot-count: the number of entries between snapshots.
+            initial_cluster_state: etcd's --initial-cluster-state, which matters after a `wipe`. With new, the member refuses to start if it reaches a peer. With existing, it rejoins once a leader has been elected since the wipe.
             membership: How the membership can change: fixed (not at all), single (one voter at a time) or joint (joint consensus).
             voters: Number of initial voters, counted from the first server. 0 means all servers except the learners. Requires membership: single or joint.
             learners: Number of initial learners (non-voting members), counted after the voters. Requires membership: single or joint.
@@ -169,7 +171,7 @@ class EtcdCluster(_Protocol):
         """
 
 class EtcdNaiveBlindPut(_Protocol):
-    def __init__(self, *, nodes: int | None = None, election_timeout: _duration | None = None, heartbeat_interval: _duration | None = None, pre_vote: bool | None = None, servers: int | None = None, lease_checkpoint_interval: _duration | None = None, ttl: _duration | None = None, request_timeout: _duration | None = None, keep_alive_time: _duration | None = None, keep_alive_timeout: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, election_timeout: _duration | None = None, heartbeat_interval: _duration | None = None, pre_vote: bool | None = None, servers: int | None = None, initial_cluster_state: str | None = None, lease_checkpoint_interval: _duration | None = None, ttl: _duration | None = None, request_timeout: _duration | None = None, keep_alive_time: _duration | None = None, keep_alive_timeout: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
         r"""UNSAFE, from tutorials: a node that finds no leader key in etcd puts it unconditionally
 
         Args:
@@ -178,6 +180,7 @@ class EtcdNaiveBlindPut(_Protocol):
             heartbeat_interval: etcd's --heartbeat-interval: the interval between the leader's heartbeats, in whole milliseconds.
             pre_vote: A server starts an election only after a majority has confirmed that it would vote for it. This keeps a server that rejoins after a partition from disrupting the leader.
             servers: Number of members of the etcd cluster.
+            initial_cluster_state: etcd's --initial-cluster-state, which matters after a `wipe`. With new, the member refuses to start if it reaches a peer. With existing, it rejoins once a leader has been elected since the wipe.
             lease_checkpoint_interval: Interval at which the remaining TTL of longer leases is replicated, so that a leader change does not reset it. 0 disables checkpoints.
             ttl: TTL of a contender's session lease, in whole seconds. A crashed leader is replaced when its lease expires. etcd grants at least 1.5 election timeouts.
             request_timeout: How long a contender waits for a reply before it treats the request as failed.
@@ -189,7 +192,7 @@ class EtcdNaiveBlindPut(_Protocol):
         """
 
 class EtcdNaiveKeyPerNode(_Protocol):
-    def __init__(self, *, nodes: int | None = None, election_timeout: _duration | None = None, heartbeat_interval: _duration | None = None, pre_vote: bool | None = None, servers: int | None = None, lease_checkpoint_interval: _duration | None = None, ttl: _duration | None = None, request_timeout: _duration | None = None, keep_alive_time: _duration | None = None, keep_alive_timeout: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, election_timeout: _duration | None = None, heartbeat_interval: _duration | None = None, pre_vote: bool | None = None, servers: int | None = None, initial_cluster_state: str | None = None, lease_checkpoint_interval: _duration | None = None, ttl: _duration | None = None, request_timeout: _duration | None = None, keep_alive_time: _duration | None = None, keep_alive_timeout: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
         r"""UNSAFE, from tutorials: each node puts its own key in etcd and leads if the key is new
 
         Args:
@@ -198,6 +201,7 @@ class EtcdNaiveKeyPerNode(_Protocol):
             heartbeat_interval: etcd's --heartbeat-interval: the interval between the leader's heartbeats, in whole milliseconds.
             pre_vote: A server starts an election only after a majority has confirmed that it would vote for it. This keeps a server that rejoins after a partition from disrupting the leader.
             servers: Number of members of the etcd cluster.
+            initial_cluster_state: etcd's --initial-cluster-state, which matters after a `wipe`. With new, the member refuses to start if it reaches a peer. With existing, it rejoins once a leader has been elected since the wipe.
             lease_checkpoint_interval: Interval at which the remaining TTL of longer leases is replicated, so that a leader change does not reset it. 0 disables checkpoints.
             ttl: TTL of a contender's session lease, in whole seconds. A crashed leader is replaced when its lease expires. etcd grants at least 1.5 election timeouts.
             request_timeout: How long a contender waits for a reply before it treats the request as failed.
@@ -654,7 +658,7 @@ class Liveness(_Liveness):
         """
 
 class MustTolerate(_MustTolerate):
-    def __init__(self, *, clock_rate: _rateBound | None = None, clock_error: _duration | None = None, pause: _duration | None = None, delay: _duration | None = None) -> None:
+    def __init__(self, *, clock_rate: _rateBound | None = None, clock_error: _duration | None = None, pause: _duration | None = None, delay: _duration | None = None, lost_state: bool | None = None) -> None:
         r"""Limits within which the protocol must be safe, even if they exceed its own assumptions. A violation within these limits fails the run. It is beyond the assumptions only if the run exceeded both the limit given here and the protocol's assumption.
 
         Args:
@@ -662,6 +666,7 @@ class MustTolerate(_MustTolerate):
             clock_error: maximum offset of a wall clock from true time
             pause: maximum process pause
             delay: maximum message delay
+            lost_state: whether a wiped disk or a deleted lock must do no harm
         """
 
 class Network(_Network):
@@ -730,7 +735,7 @@ class Expect(dict[str, Any]):
             stale_leader_time: time in which a node, paused or not, still considered itself leader after a successor was elected (seconds); a duration such as < 1s
             stale_writes: writes that a store accepted from a replaced leader after its successor had written or read there (count); an integer such as 0 or >= 1
             stale_reads: reads that returned a value which had been overwritten before they began (count); an integer such as 0 or >= 1
-            lost_writes: acknowledged writes that were lost, and logs that diverged (count); an integer such as 0 or >= 1
+            lost_writes: acknowledged writes that were lost (count); an integer such as 0 or >= 1
             lost_write_period: the longest period in which a primary with replicas confirmed writes that were then lost (RPO) (seconds); a duration such as < 1s
             same_term: terms with two leaders, simultaneous or not; always a bug (count); an integer such as 0 or >= 1
             failed_writes: fraction of commands since the first leader that failed, exceeded client_timeout, or were lost (fraction); a percentage such as >= 95%

@@ -25,7 +25,7 @@ from sim.faults.admin import Campaign, Members, Transfer
 from sim.faults.base import ActiveFault, Fault
 from sim.faults.disk_and_clock import ClockFault, DiskFault
 from sim.faults.network import Bridge, Cut, Degrade, Flap, Heal, Isolate, Partition, ResetConnections, Ring
-from sim.faults.process import Crash, Freeze, Pause, PowerOff, Restart, Slow, Stop
+from sim.faults.process import Crash, Freeze, Pause, PowerOff, Restart, Slow, Stop, Wipe
 from sim.faults.requests import Lose
 from sim.syntax.base import Duration, PositiveDuration
 from sim.syntax.selectors import Targets
@@ -58,4 +58,5 @@ __all__ = [
     "Stop",
     "Targets",
     "Transfer",
+    "Wipe",
 ]

@@ -26,12 +26,13 @@ from sim.faults.process import PowerOff as _PowerOff
 from sim.faults.process import Restart as _Restart
 from sim.faults.process import Slow as _Slow
 from sim.faults.process import Stop as _Stop
+from sim.faults.process import Wipe as _Wipe
 from sim.faults.requests import Lose as _Lose
 from sim.syntax.base import Duration as Duration
 from sim.syntax.base import PositiveDuration as PositiveDuration
 from sim.syntax.selectors import Targets as Targets
 
-__all__ = ["ActiveFault", "Bridge", "Campaign", "ClockFault", "Crash", "Cut", "Degrade", "DiskFault", "Duration", "Fault", "Flap", "Freeze", "Heal", "Isolate", "Lose", "Members", "Partition", "Pause", "PositiveDuration", "PowerOff", "ResetConnections", "Restart", "Ring", "Slow", "Stop", "Targets", "Transfer"]
+__all__ = ["ActiveFault", "Bridge", "Campaign", "ClockFault", "Crash", "Cut", "Degrade", "DiskFault", "Duration", "Fault", "Flap", "Freeze", "Heal", "Isolate", "Lose", "Members", "Partition", "Pause", "PositiveDuration", "PowerOff", "ResetConnections", "Restart", "Ring", "Slow", "Stop", "Targets", "Transfer", "Wipe"]
 
 _nodes: TypeAlias = Literal['leader', 'service leader', 'followers', 'a follower', 'another follower', 'others', 'all', 'a contender', 'a server', 'a client', 'each contender', 'each server', 'majority', 'majority with the leader', 'majority without the leader', 'minority', 'minority with the leader', 'minority without the leader', 'that node', 'contenders', 'servers', 'clients', 'resources'] | str | Sequence[Literal['leader', 'service leader', 'followers', 'a follower', 'another follower', 'others', 'all', 'a contender', 'a server', 'a client', 'each contender', 'each server', 'majority', 'majority with the leader', 'majority without the leader', 'minority', 'minority with the leader', 'minority without the leader', 'that node', 'contenders', 'servers', 'clients', 'resources'] | str]
 _duration: TypeAlias = str | Literal[0]
@@ -552,6 +553,29 @@ class Stop(_Stop):
             restart_after: time until the process restarts (default: never)
             grace_period: time until a process that has not exited is killed
             process: the only program to hit, if a node runs several, such as patroni (default: all)
+        """
+
+class Wipe(_Wipe):
+    def __init__(self, wipe: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, restart_after: _faultDuration | Literal['never'] | None = None) -> None:
+        r"""Kill the process and erase its disk, as when a volume or a data directory is lost. `restart_after` restarts the process with its configuration and no data. A process that is already down restarts when the fault that ended it says so, unless this one has a later `restart_after`.
+
+        Args:
+            wipe: nodes that lose their disk
+            at: once, at this time; with a range such as 20s..25s, each run draws the time
+            every: periodically, with this period
+            first: with `every`: the time of the first occurrence (default: one period)
+            jitter: with `every` or `when`: the maximum random delay of each occurrence
+            rate: at random, at this mean rate (a Poisson process)
+            seen: at random, at an observed rate, such as 4 in 18 months
+            from_: with `rate` or `seen`: the earliest time (default 0s)
+            until: with `every`, `rate` or `seen`: no occurrence from this time on
+            when: when an event occurs
+            delay: with `when`: the time from the event to the fault
+            times: with `when`: the maximum number of occurrences (default 1)
+            stream: the number of its random stream (default: its index in the list)
+            description: your own name for the fault, which results then use
+            for_: the same as restart_after
+            restart_after: time until the process restarts (default: never)
         """
 
 class Lose(_Lose):

@@ -106,6 +106,13 @@ protocols:
           partitions that heal or are one-way, which run two to three times slower. Otherwise they exchange datagrams,
           so latency alone never makes a stream time out. etcd's second stream, for log entries, is not modelled.
         no_warning: It takes a latency of about 5 s to time out a stream, which is far beyond usual election timeouts.
+      - &etcd-wiped-pair
+        text: Two members that start at once with empty disks and `--initial-cluster-state=existing` wait 10 s for each
+          other. Those of etcd 3.4.23 waited without limit in 4 of 5 trials.
+        name: wiped-pair
+        when: {fault: [wipe], of: server, run: [no quorum], settings: {preset: [etcd-3.4], initial_cluster_state: [existing]}}
+        warning: The outage may never end. Two empty members of etcd 3.4 that start together can wait for each other
+          until one of them is restarted.
       - text: A starting member does not advance its election ticks, so the first election is up to one timeout late.
         name: late-first-election
         when: {fault: [crash, power_off, stop, restart], election: [after]}
@@ -158,6 +165,7 @@ protocols:
         warning: Under heavy packet loss the downtime is too optimistic. The simulated servers exchange datagrams, and
           keep their own leader more often than real ones over TCP.
       - *etcd-disk
+      - *etcd-wiped-pair
       - *tcp
       - &half-open
         text: The kernel's TCP keepalive is not simulated, so a client without `keep_alive_time` never notices a

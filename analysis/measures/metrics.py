@@ -29,7 +29,7 @@ from analysis.measures.timeline import Interval, overlap_ns, total_ns
 from protocols.api import SECOND
 from sim.trace.expectation import DETAIL, VIOLATION_PREFIX, MetricInfo, MetricUnit
 from sim.trace.records import (
-    LOST_STATE,
+    LOST_COMMIT,
     AnomalyDetected,
     Campaigned,
     FaultStarted,
@@ -270,14 +270,18 @@ def stale_reads(facts: Facts) -> Value:
 
 @metric("lost_writes", unit="count")
 def lost_writes(facts: Facts) -> Value:
-    """Acknowledged writes that were lost, and logs that diverged.
+    """Acknowledged writes that were lost.
 
-    The value is None if the run had no client or workload that could have lost a write.
+    The value is None if the run had no client or workload that could have lost a write, or if the log that
+    stores them has lost entries and the writes in it could not be counted.
     """
     updates = facts.anomaly_totals.get("updates_lost")
-    count = sum(violation.property in LOST_STATE for violation in facts.of(Violated)) + (updates or 0)
-    could_lose_writes = updates is not None or facts.run.tally.ended > 0
-    return count if count or could_lose_writes else None
+    if updates is not None:
+        return updates
+    is_in_log = not (facts.start.resources or facts.start.replication)
+    if is_in_log and any(violation.property in LOST_COMMIT for violation in facts.of(Violated)):
+        return None
+    return 0 if facts.run.tally.ended > 0 else None
 
 
 @metric("lost_write_period", unit="seconds")

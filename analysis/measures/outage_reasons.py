@@ -39,7 +39,7 @@ def find_reason(
         if cluster.election.blocked == "no candidate":
             return OutageReason.NO_CANDIDATE
         return OutageReason.NO_ELECTION
-    newest = max(cluster.leader_terms, key=cluster.leader_terms.__getitem__, default=None)
+    newest = next(iter(cluster.newest_leaders), None)
     if newest is None or newest in stale or cluster.is_impaired(newest):
         return None
     if cluster.start.resources and not cluster.reaches_resource(newest):
@@ -51,7 +51,7 @@ def find_reason(
 
 def is_obstructed(cluster: State, stalled: Collection[str]) -> bool:
     """Return whether something other than the protocol may be why there is no effective leader."""
-    if not cluster.can_elect():
+    if not cluster.can_elect() or cluster.has_lost_state:
         return True
     start = cluster.start
     # No protocol replaces a leader that keeps its quorum, even if it reaches no client or not the store.

@@ -92,11 +92,14 @@ class Succession:
         return new.node != old.node and self._campaigned_ns.get(new.node, new.since_ns) <= old.since_ns
 
     def _mark_stale(self, led: Led) -> None:
-        """Of a new leader and each other one, mark the one with the lower term, or else the earlier one."""
+        """Of a new leader and each other one, mark the one with the lower term, or else the earlier one.
+
+        Lost state may have made the terms start again, so after it only the time counts.
+        """
         self.stale.discard(led.node)
         for node, term in self._cluster.leader_terms.items():
             if node != led.node:
-                self.stale.add(node if term <= led.term else led.node)
+                self.stale.add(node if term <= led.term or self._cluster.has_lost_state else led.node)
 
     def _note_step_down(self, at_ns: int, node: str) -> None:
         """Record that a node no longer considers itself leader."""

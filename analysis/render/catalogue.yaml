@@ -68,6 +68,14 @@ lost-write:
     A client was told that a write had succeeded, and the final state lacks it. With asynchronous
     replication, these are the writes that had not reached the replica that was promoted. With a lock, two
     holders overwrote each other's updates.
+lost-commit:
+  severity: unsafe
+  title: lost commits
+  one: The cluster lost entries that it had committed, and went on without them.
+  many: In {runs:,} of {total:,} runs the cluster lost entries that it had committed, and went on without them.
+  about: >-
+    Servers that had lost their data elected a leader whose log lacks committed entries. For a coordination service,
+    these are its sessions and locks. The fields `property` and `evidence` tell which invariant showed it first.
 stale-write:
   severity: unsafe
   title: stale writes
@@ -805,6 +813,16 @@ reads-not-checked:
   about: >-
     A read can be judged only if its value names one write, so a workload must send only get and put, and never
     write the same value to a key twice. Otherwise a limit on `stale_reads` is inconclusive.
+state-lost:
+  severity: note
+  title: lost state
+  one: "{event:sentence}. A protocol relies on its stored state, so what followed shows no bug in it."
+  many: >-
+    Stored state was lost in {runs:,} of {total:,} runs; for example, {event}. A protocol relies on that state, so what
+    followed shows no bug in it.
+  about: >-
+    A wiped disk or a deleted lock makes a cluster forget votes, commits or its leader. The run is unsafe if that does
+    harm, but it shows no bug in the protocol. `must_tolerate: {lost_state: true}` blames the protocol all the same.
 assumption-exceeded:
   severity: note
   title: an exceeded assumption

@@ -20,6 +20,7 @@ from sim.trace.wording import join_words, name_nodes, were, with_article
 _ENDS = {
     "power off": "lost power",
     "stop": "was stopped",
+    "wipe": "lost its disk",
     "disk full": "ended because its disk was full",
     "watchdog": "was reset by its watchdog",
 }

@@ -8,7 +8,7 @@ from typing import Any
 
 from analysis.measures.metrics import LIVENESS
 from analysis.render.catalogue import Severity, catalogue, fill
-from sim.trace.records import LOST_STATE, Violated
+from sim.trace.records import LOST_COMMIT, Violated
 
 MODEL_LIMIT = "model-limit"
 """The one warning that is about the model, and so never counts against the system that is simulated."""
@@ -29,7 +29,7 @@ CODE_OF_ANOMALY = {
     "refused_below_limit": "refused-below-the-limit",
 }
 """The anomalies of workloads, the most severe first, each with the code of its finding."""
-_HARMFUL = LOST_STATE | {"exclusive_work", "leader_writes", "uncaught_exception"}
+_HARMFUL = LOST_COMMIT | {"exclusive_work", "leader_writes", "uncaught_exception"}
 """The properties whose violation is itself the harm, such as a lost write or two nodes at the same work."""
 _CODE_OF_PROPERTY = {
     "stale_write": "stale-write",
@@ -153,4 +153,6 @@ def violation_code(violation: Violated) -> str:
     name, is_beyond_assumptions = violation.property, violation.broken_assumption
     if is_beyond_assumptions and name not in _HARMFUL:
         return ""
+    if is_beyond_assumptions and name in LOST_COMMIT:
+        return "lost-commit"
     return _CODE_OF_PROPERTY.get(name, "assumption-broken" if is_beyond_assumptions else "invariant-violated")

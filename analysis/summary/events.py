@@ -33,6 +33,7 @@ from sim.trace.records import (
     AnomalyDetected,
     Crashed,
     Exited,
+    FaultStarted,
     Led,
     Logged,
     MembersChanged,
@@ -264,13 +265,35 @@ def _voters(facts: Facts) -> Iterator[Event]:
             yield Event(after.at_ns, f"{join_words(gained)} got the right to vote", (effect,), 1)
 
 
+def _group_crash_loops(facts: Facts) -> list[list[Exited]]:
+    """Return the exits, in groups of one node and reason with no fault or leadership of it in between."""
+    loops: list[list[Exited]] = []
+    current: dict[tuple[str, str], list[Exited]] = {}
+    for record in facts.run.records:
+        if type(record) is Exited:
+            loop = current.setdefault((record.node, record.reason), [])
+            if not loop:
+                loops.append(loop)
+            loop.append(record)
+        elif type(record) is FaultStarted:
+            current.clear()
+        elif type(record) is Led:
+            current = {key: loop for key, loop in current.items() if key[0] != record.node}
+    return loops
+
+
 def _programs(facts: Facts) -> Iterator[Event]:
     """Yield the exits of processes, and the reasons that hosted programs have logged."""
-    for record in facts.of(Exited):
+    for first, *repeated in _group_crash_loops(facts):
+        last = repeated[-1] if repeated else first
         restart = "not restarted"
-        if record.restart_after_ns >= 0:
-            restart = f"restarted after {format_duration(record.restart_after_ns)}"
-        yield Event(record.at_ns, f"{record.node} exited", (record.reason, restart), 1)
+        if last.restart_after_ns >= 0:
+            restart = f"restarted after {format_duration(last.restart_after_ns)}"
+        what = f"{first.node} exited"
+        if repeated:
+            what += f" {len(repeated) + 1:,} times in {format_duration(last.at_ns - first.at_ns)}"
+            restart = f"then {restart}"
+        yield Event(first.at_ns, what, (first.reason, restart), 1)
     first_led_ns = next((led.at_ns for led in facts.of(Led)), facts.start.at_ns)
     for said in facts.of(Logged):
         if said.at_ns >= first_led_ns:  # how the first election went is of no interest if it succeeded
@@ -295,6 +318,11 @@ def _harms(facts: Facts) -> Iterator[Event]:
             continue
         if violation_code(violation) in ("invariant-violated", "assumption-broken", "liveness-violated"):
             yield Event(violation.at_ns, f"{violation.property} was violated", (), inf)
+    lost_commits = [
+        violation for violation in facts.of(Violated) if violation_code(violation) == "lost-commit"
+    ]
+    if lost_commits:
+        yield Event(lost_commits[0].at_ns, "the cluster went on without committed entries", (), inf)
     for mark in first_anomalies(facts.run.records):
         if mark.code not in ("", "lost-write"):  # those have their events above
             yield Event(mark.at_ns, f"{mark.title} began", (), inf)

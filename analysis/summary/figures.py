@@ -167,26 +167,31 @@ def _shares(runs: Runs) -> list[str]:
     return [format_percent(fmean(runs.values(metric).values())) for metric in metrics]
 
 
-def _writes(runs: Runs) -> Iterator[str]:
-    (run,) = runs.rows("runs")
+def _describe_harmed_writes(run: Row) -> str:
     stale, lost = run["stale_writes"], run["lost_writes"]
     if stale == 0 and not lost and run["same_term"]:
-        yield "stale ones cannot be told apart, since two leaders had the same token"
-    elif stale is not None and lost is not None:
-        yield f"{stale:,} stale, {lost:,} lost" if stale or lost else "none stale or lost"
-    elif stale is not None:
-        yield f"{stale:,} stale" if stale else "none stale"
-    elif lost is not None:
-        yield f"{lost:,} lost" if lost else "none lost"
-    else:
-        yield "not checked, since no workload writes"
+        return "stale ones cannot be told apart, since two leaders had the same token"
+    if stale is not None and lost is not None:
+        return f"{stale:,} stale, {lost:,} lost" if stale or lost else "none stale or lost"
+    if stale is not None:
+        return f"{stale:,} stale" if stale else "none stale"
+    if lost is not None:
+        return f"{lost:,} lost" if lost else "none lost"
+    if run["failed_writes"] is not None:
+        return "the log lost entries, but the writes among them could not be counted"
+    return "not checked, since no workload writes"
+
+
+def _writes(runs: Runs) -> Iterator[str]:
+    (run,) = runs.rows("runs")
+    yield _describe_harmed_writes(run)
     if run["lost_write_period"]:
         yield f"the loss covers {format_seconds(run['lost_write_period'])} of confirmed writes (RPO)"
     if run["detail.writes.refused"] and not run["split_brain_time"]:
         yield f"fencing rejected {format_count(run['detail.writes.refused'], 'outdated write')}"
     if run["failed_writes"]:
         share, timeout = format_share(run["failed_writes"]), format_seconds(run["timeout_s"])
-        if lost:
+        if run["lost_writes"]:
             yield f"{share} of the requests failed, were lost or took over {timeout}"
         else:
             yield f"{share} of the requests failed or took over {timeout}"

@@ -28,6 +28,7 @@ from leadersim._steps.replay import load_steps, replay
 from leadersim._sweep.user_code import leaves
 from protocols import registry
 from sim.errors import ScenarioError, UserError
+from sim.faults.registry import fault_type
 from sim.interface import Argument
 from sim.rng.streams import Stream
 from sim.scenario import Scenario
@@ -147,6 +148,8 @@ class Corpus:
                     case = self._read(path, is_users=False)
                 except UserError:
                     continue
+                if any(fault_type(entry).loses_state for entry in case["faults"]):
+                    continue
                 case.pop("liveness", None)  # its deadline was chosen for the shipped protocol
                 yield Trial(case, STEPS[1])
 
@@ -172,6 +175,8 @@ class Corpus:
         if name != self.protocol and not is_custom and name not in self._relatives():
             raise UserError(f"it is not a scenario of {self.protocol}; to use it, change `protocol` in it")
         values = {key: value for key, value in document.values.items() if key not in _NOT_FOR_TEST_CASES}
+        if isinstance(required := document.values.get("must_tolerate"), Mapping) and "lost_state" in required:
+            values["must_tolerate"] = {"lost_state": required["lost_state"]}
         values["protocol"] = settings | {"name": self.protocol}
         if kind is FileKind.STEPS:
             self._check_settings(load_steps(values, trusted=[self.protocol]).protocol)
@@ -222,7 +227,7 @@ class Corpus:
         return path
 
 
-def choose_cache(protocol: str, *arguments: Iterable[str | Path]) -> Path | None:
+def choose_cache(protocol: str, *arguments: Iterable[str | Path], lose_state: bool = False) -> Path | None:
     """Return the folder for the counterexamples of searches with these arguments, or None if that is off."""
     test, base = current_test.get(), os.environ.get(CACHE_VARIABLE, ".leadersim")
     if not base:
@@ -230,7 +235,12 @@ def choose_cache(protocol: str, *arguments: Iterable[str | Path]) -> Path | None
     root = test.rootdir if test and test.rootdir != Path.cwd() else Path()
     # The recovery deadline of a saved scenario suits only the timeouts for which it was chosen.
     spec = registry.get(protocol)
-    key = protocol, timeouts_of(spec, spec.parameters()), [sorted(map(str, each)) for each in arguments]
+    key = (
+        protocol,
+        timeouts_of(spec, spec.parameters()),
+        [sorted(map(str, each)) for each in arguments],
+        lose_state,
+    )
     return root / base / _digest(repr(key))
 
 

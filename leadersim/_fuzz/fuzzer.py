@@ -51,6 +51,7 @@ from sim.attempt import EXCEPTION, not_deterministic
 from sim.engine.run_limits import OutOfTime, time_left_s, time_limit, work_s
 from sim.engine.watchdog import remember_loops
 from sim.errors import UserError
+from sim.faults.process import has_disk
 from sim.invariants import PROPERTIES
 from sim.invariants.registry import OF_LIVENESS
 from sim.steps import recovery
@@ -80,6 +81,7 @@ def fuzz(
     first: int | None = None,
     keep: Sequence[str] = (),
     ignore: Sequence[str] = (),
+    lose_state: bool = False,
     out: Path | str | None = None,
     jobs: int = 1,
     scheduler: str | None = None,
@@ -120,6 +122,8 @@ def fuzz(
         ignore: Names of properties whose violations are not reported, or "exception" for exceptions in the
             protocol. `leadersim show properties` lists the properties. A test case continues after an ignored
             violation, but not after an exception.
+        lose_state: Whether one server also loses its disk again and again, which must then cause neither two
+            leaders nor a lost commit. Few protocols tolerate that, and no shipped one does.
         out: A file to which a counterexample is written, besides the corpus. Further failures of a
             service are written beside it, with a number in their names, and so is one test case for each kind
             of violation that breaks no promise.
@@ -141,9 +145,15 @@ def fuzz(
         >>> print(leadersim.fuzz("bully", cases=3).counterexample)
         None
     """
-    target = fuzz_target(protocol if isinstance(protocol, str) else _find_name(protocol), keep, ignore)
+    target = fuzz_target(
+        protocol if isinstance(protocol, str) else _find_name(protocol), keep, ignore, lose_state
+    )
     paths = tuple(map(Path, [start_with] if isinstance(start_with, str | Path) else start_with))
-    folder = choose_cache(target.protocol, keep, ignore, paths) if corpus is None else Path(corpus)
+    folder = (
+        choose_cache(target.protocol, keep, ignore, paths, lose_state=lose_state)
+        if corpus is None
+        else Path(corpus)
+    )
     files = Corpus(target.protocol, target.keep, folder, trusted=trusted, is_cache=corpus is None)
     campaign = FuzzCampaign(target, first_case(seed) if first is None else first, files, paths)
     campaign.run(SearchLimits(seconds, cases), jobs, scheduler)
@@ -421,7 +431,7 @@ def _another(target: FuzzTarget, found: Counterexample) -> Counterexample | None
 
     A failure that needs a coincidence hardly shrinks, but the same bug often has a simpler trigger.
     """
-    generator, end_s = CaseGenerator(target.protocol, target.keep), work_s() + SHRINK_S
+    generator, end_s = CaseGenerator(target.protocol, target.keep, target.lose_state), work_s() + SHRINK_S
     for number in range(found.case["seed"] + 1, found.case["seed"] + 1 + MORE_CASES):
         case = generator.case(number)
         finding = judge(case, ignore=found.ignore)
@@ -432,7 +442,9 @@ def _another(target: FuzzTarget, found: Counterexample) -> Counterexample | None
     return None
 
 
-def fuzz_target(protocol: str, keep: Sequence[str], ignore: Sequence[str]) -> FuzzTarget:
+def fuzz_target(
+    protocol: str, keep: Sequence[str], ignore: Sequence[str], lose_state: bool = False
+) -> FuzzTarget:
     """Return the target for these arguments of `fuzz`. Raise `UserError` if a name is unknown."""
     try:
         spec = registry.get(protocol)
@@ -446,7 +458,13 @@ def fuzz_target(protocol: str, keep: Sequence[str], ignore: Sequence[str]) -> Fu
     for name in ignore:
         if name not in (*PROPERTIES, EXCEPTION):
             raise UserError(f"there is no property {name!r}{nearest(name, (*PROPERTIES, EXCEPTION))}")
-    return FuzzTarget(protocol, tuple(keep), tuple(ignore))
+    if lose_state and spec.is_service:
+        raise UserError(
+            "the search of a service loses no state; run a scenario with the fault `wipe` instead"
+        )
+    if lose_state and not any(has_disk(spec, role) for role in spec.roles):
+        raise UserError(f"{protocol} stores nothing, so it has no state to lose")
+    return FuzzTarget(protocol, tuple(keep), tuple(ignore), lose_state)
 
 
 def minimize(

@@ -52,7 +52,7 @@ class FuzzResult(Judged, Displayed):
     """The result of `fuzz`. It is true if the search passed. `print` shows it as the command does.
 
     Attributes:
-        target: What was searched: the `protocol`, and the names in `keep` and `ignore`.
+        target: What was searched: the `protocol`, the names in `keep` and `ignore`, and `lose_state`.
         first: The number of the first test case.
         stats: What the search covered: the numbers of test `cases` and `elections`, and the CPU seconds
             `cpu_s`, excluding shrinking. `unconfirmed` is true if the time ran out before a missed recovery
@@ -154,6 +154,7 @@ class FuzzResult(Judged, Displayed):
         arguments = ["leadersim", "fuzz", self.protocol, *map(str, self.scenarios)]
         for option, names in (("--keep", self.target.keep), ("--ignore", self.target.ignore)):
             arguments += [option, ",".join(names)] if names else []
+        arguments += ["--lose-state"] if self.target.lose_state else []
         arguments += ["--corpus", str(self.corpus)] if self.corpus else []
         arguments += ["--trust"] if self._needs_trust else []
         return quoted(

@@ -99,11 +99,12 @@ class Counterexample(Trial):
 
 @dataclass(frozen=True, slots=True)
 class FuzzTarget:
-    """The protocol to fuzz, the settings to keep at their defaults, and the properties to ignore."""
+    """The protocol to fuzz, and the arguments of `fuzz` that decide what its test cases are."""
 
     protocol: str
     keep: tuple[str, ...] = ()
     ignore: tuple[str, ...] = ()
+    lose_state: bool = False
 
 
 @dataclass(slots=True)
@@ -218,7 +219,7 @@ class _Worker:
 
     def __init__(self, target: FuzzTarget) -> None:
         self.joined_s = cpu_s()
-        self.scenarios = CaseGenerator(target.protocol, target.keep)
+        self.scenarios = CaseGenerator(target.protocol, target.keep, target.lose_state)
         self.step_cases = StepCases(target.protocol, target.keep, target.ignore)
 
 

@@ -30,6 +30,7 @@ from protocols.api.host import (
     Timer,
     UsesPageCache,
     VotingStorage,
+    WipeableStorage,
 )
 from protocols.api.messages import (
     ChangeMembers,
@@ -129,6 +130,7 @@ __all__ = [
     "Unit",
     "UsesPageCache",
     "VotingStorage",
+    "WipeableStorage",
     "Workload",
     "WorkloadNode",
     "effective_fields",

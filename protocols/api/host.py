@@ -12,7 +12,7 @@ the order of two lines.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from typing import Any, Literal, Protocol
+from typing import Any, Literal, Protocol, runtime_checkable
 
 from protocols.api.messages import Entry, NodeId
 from protocols.common.randomness import Random
@@ -181,7 +181,7 @@ class Timer(Protocol):
 class Storage(Protocol):
     """A disk image: the state built from all durable records, which survives a crash.
 
-    An image may also implement `KeepsLog`, `VotingStorage` and `PreloadableStorage`.
+    An image may also implement `KeepsLog`, `VotingStorage`, `PreloadableStorage` and `WipeableStorage`.
     """
 
     def apply(self, record: Any) -> None:
@@ -385,3 +385,14 @@ class PreloadableStorage(Storage, Protocol):
         Args:
             length: The number of entries. All are of term 1 and uncommitted.
         """
+
+
+@runtime_checkable
+class WipeableStorage(Storage, Protocol):
+    """A disk image whose loss leaves less than a node has at its first start, such as no list of members.
+
+    Without this method, the fault `wipe` gives the node a new image from `Role.storage`.
+    """
+
+    def wiped(self) -> Storage:
+        """Return the image of the empty disk that replaces this one."""

@@ -21,6 +21,7 @@ from protocols.api import (
     scale_timers,
 )
 from protocols.common.validation import round_up, seconds
+from protocols.etcd.bootstrap import Bootstrap
 from protocols.etcd.streams import LINK_HEARTBEAT, READ_TIMEOUT, StreamingRaft
 from protocols.raft import product_spec
 from protocols.raft.parameters import ROUND_TRIPS_MIN, RaftParameters, check_features, inherit
@@ -54,6 +55,13 @@ class ClusterParameters:
     pre_vote: bool = inherit("pre_vote", True)
     snapshot_count: int = parameter(
         100_000, "count", "etcd's --snapshot-count: the number of entries between snapshots.", minimum=1
+    )
+    initial_cluster_state: str = parameter(
+        "new",
+        "text",
+        "etcd's --initial-cluster-state, which matters after a `wipe`. With new, the member refuses to start "
+        "if it reaches a peer. With existing, it rejoins once a leader has been elected since the wipe.",
+        choices=("new", "existing"),
     )
     membership: str = inherit("membership")
     voters: int = inherit("voters")
@@ -190,6 +198,7 @@ SPEC = product_spec(
     lambda parameters: timer_notices(parameters.heartbeat_interval, parameters.election_timeout),
     (ETCD_3_4, ETCD_3_5, ETCD_3_6),
     rules=_rules,
+    rejoin=Bootstrap,
     derive_timers=_derive_timers,
     over_tcp=StreamingRaft,
     lossless_pause_ns=READ_TIMEOUT - LINK_HEARTBEAT,

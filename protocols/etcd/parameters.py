@@ -49,6 +49,7 @@ class EtcdParameters(RaftParameters):
     # Members, with the defaults of etcd 3.5. `ClusterParameters.raft` gives their sources.
     heartbeat_interval: int = inherit("heartbeat_interval", of=ClusterParameters)
     election_timeout: int = inherit("election_timeout", of=ClusterParameters)  # type: ignore[assignment]
+    initial_cluster_state: str = inherit("initial_cluster_state", of=ClusterParameters)
     # etcd derives Raft's other timers from these two. As class variables they are no longer settings.
     tick: ClassVar[Any] = property(lambda self: self.heartbeat_interval)  # type: ignore[misc]
     election_ticks: ClassVar[Any] = property(  # type: ignore[misc]

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 
 from protocols.api import Assumptions, BrokenRule, EmptyStorage, Environment, Process, ProtocolSpec, Role
+from protocols.etcd.bootstrap import Bootstrap
 from protocols.etcd.cluster import timer_rules
 from protocols.etcd.election import BlindPut, Contender, KeyPerNode
 from protocols.etcd.parameters import (
@@ -54,7 +55,13 @@ def make_spec(
         parameters=NaiveParameters if naive else EtcdParameters,
         roles=(
             Role("contender", "n", lambda parameters: parameters.nodes, contender, EmptyStorage),
-            server_role(EtcdMachine, EtcdService, lambda parameters: parameters.servers, contend=False),
+            server_role(
+                EtcdMachine,
+                EtcdService,
+                lambda parameters: parameters.servers,
+                contend=False,
+                rejoin=Bootstrap,
+            ),
         ),
         check=check,
         derive_timers=derive_timers,

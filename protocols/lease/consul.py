@@ -43,6 +43,7 @@ from protocols.raft import server_role
 from protocols.raft.hashicorp import CONSUL, ConsulParameters, make_autopilot
 from protocols.raft.log import RaftStorage
 from protocols.raft.parameters import RaftParameters, assume_for_service, inherit
+from protocols.raft.rejoin import ExpectBootstrap
 from protocols.raft.server import Raft
 from protocols.raft.service import Member, Proposal, Service
 
@@ -686,7 +687,12 @@ SPEC = ProtocolSpec(
     roles=(
         contender_role(Lock),
         server_role(
-            Store, Endpoints, lambda parameters: parameters.servers, contend=False, process=_create_server
+            Store,
+            Endpoints,
+            lambda parameters: parameters.servers,
+            contend=False,
+            process=_create_server,
+            rejoin=ExpectBootstrap,
         ),
     ),
     check=check,

@@ -28,6 +28,7 @@ from protocols.common.validation import round_up, seconds
 from protocols.raft import product_spec
 from protocols.raft.autopilot import Autopilot, AutopilotSettings
 from protocols.raft.parameters import ROUND_TRIPS_MIN, RaftParameters, inherit
+from protocols.raft.rejoin import AwaitJoin, AwaitMembers, ExpectBootstrap
 from protocols.raft.rpc import CallingRaft
 from protocols.raft.server import Raft
 
@@ -129,6 +130,7 @@ LIBRARY = product_spec(
     LibraryParameters,
     _check_library,
     rules=_library_rules,
+    rejoin=AwaitMembers,
     over_tcp=CallingRaft,
 )
 
@@ -319,6 +321,7 @@ def _agent_spec(name: str, summary: str, parameters: type) -> ProtocolSpec:
         _check_multiplier,
         _timeouts,
         rules=_agent_rules,
+        rejoin=ExpectBootstrap,
         derive_timers=_derive_multiplier,
         over_tcp=CallingRaft,
         observer=make_autopilot,
@@ -344,6 +347,7 @@ VAULT = product_spec(
     lambda parameters: (),
     _timeouts,
     rules=_vault_rules,
+    rejoin=AwaitJoin,
     derive_timers=_derive_multiplier,
     over_tcp=CallingRaft,
 )

@@ -63,6 +63,15 @@ class Progress:
         self.next_index[peer] = index
         return True
 
+    def has_lost_log(self, peer: NodeId, refusal: AppendEntriesReply) -> bool:
+        """Return whether a follower that has acknowledged entries says that its log is empty."""
+        return refusal.conflict_index == 1 and not refusal.conflict_term and self.match_index[peer] > 0
+
+    def start_over(self, peer: NodeId) -> None:
+        """Forget what a follower has acknowledged, and continue with the first entry."""
+        self.add(peer)
+        self.next_index[peer] = 1
+
     def _find_conflict(self, peer: NodeId, refusal: AppendEntriesReply) -> int:
         """Return the index after the leader's last entry of the conflicting term, or else the hint."""
         log = self._log

@@ -23,7 +23,7 @@ from protocols.raft.log import RaftStorage
 from protocols.raft.observer import Observer
 from protocols.raft.parameters import PYSYNCOBJ_0_3, RaftParameters, assume, check, quorum_rules
 from protocols.raft.server import Raft
-from protocols.raft.service import Member, Service, add_service
+from protocols.raft.service import CreateServer, Member, Service, add_service
 
 
 class ProductParameters(Protocol):
@@ -35,6 +35,8 @@ class ProductParameters(Protocol):
 
 
 P = TypeVar("P", bound=ProductParameters)
+Rejoin = Callable[[Raft, Any], Observer]
+"""Takes a server whose disk was wiped and the parameters of its protocol; see `protocols.raft.rejoin`."""
 
 
 def server_role(
@@ -43,6 +45,7 @@ def server_role(
     count: Callable[[Any], int] = lambda parameters: parameters.nodes,
     contend: bool = True,
     process: Callable[..., Raft] = Raft,
+    rejoin: Rejoin | None = None,
 ) -> Role:
     """Return the role of Raft's servers: either the contenders n1, n2, ... or the servers s1, s2, ...
 
@@ -53,13 +56,26 @@ def server_role(
         contend: Whether the Raft leader is the leader that the scenario measures. Pass False if the protocol
             has separate contenders.
         process: Creates a server. It takes the same arguments as `Raft`.
+        rejoin: Creates the part that lets a wiped server rejoin. With None it votes and campaigns at once.
     """
     create = process  # a plain class where possible, so that users can derive from it
     if machine is not None:
         create = partial(create, machine=with_sessions(machine))
     if service is not None:
         create = add_service(create, service)
+    if rejoin is not None:
+        create = _add_rejoin(create, rejoin)
     return Role("contender" if contend else "server", "n" if contend else "s", count, create, RaftStorage)
+
+
+def _add_rejoin(create: CreateServer[Any], rejoin: Rejoin) -> CreateServer[Any]:
+    def create_server(host: Host, group: Group, parameters: object, storage: RaftStorage) -> Raft:
+        server = create(host, group, parameters, storage)
+        if storage.must_rejoin:
+            server.attach(rejoin(server, parameters))
+        return server
+
+    return create_server
 
 
 def _rules(parameters: RaftParameters, environment: Environment) -> Iterable[BrokenRule]:
@@ -100,6 +116,7 @@ def product_spec(
     *,
     rules: Callable[[P, Environment], Iterable[BrokenRule]],
     over_tcp: type[Raft],
+    rejoin: Rejoin,
     derive_timers: Callable[[P, int], Timers] = scale_timers,
     lossless_pause_ns: int | None = None,
     observer: Callable[[Raft, P, Group], Observer] | None = None,
@@ -116,10 +133,11 @@ def product_spec(
             server.attach(observer(server, settings, group))
         return server
 
-    role = server_role(process=partial(create, over_tcp))
+    role = server_role(process=partial(create, over_tcp), rejoin=rejoin)
+    lossless = _add_rejoin(partial(create, Raft), rejoin)
     return replace(
         make_spec(name),
-        roles=(replace(role, create_lossless=partial(create, Raft), lossless_pause_ns=lossless_pause_ns),),
+        roles=(replace(role, create_lossless=lossless, lossless_pause_ns=lossless_pause_ns),),
         summary=summary,
         parameters=parameters,
         check=check,

@@ -5,8 +5,12 @@ bounds that it `must_tolerate`. A violation is *beyond the assumptions* if the r
 has exceeded only the protocol's bound, the violation counts, because the protocol does not fit the scenario.
 A bound that the protocol does not assume cannot put a violation beyond the assumptions.
 
-Parameters that break a rule, and lying disks under a protocol that needs stable storage, are also beyond the
-assumptions. So is a property that the settings waive, whatever the scenario must tolerate.
+Parameters that break a rule are also beyond the assumptions. So is a property that the settings waive,
+whatever the scenario must tolerate.
+
+Lost state, such as a wiped disk or a deleted lock, excuses every later violation. It is the only fault that
+excuses two leaders in one term or a lost commit, because those rest on no timing. If the scenario must
+tolerate lost state, they count all the same, as do split brain and stale reads and writes.
 
 Only the roles that an assumption names are measured, and only up to the time of the violation.
 """
@@ -19,7 +23,7 @@ from typing import TYPE_CHECKING
 
 from protocols.api import SECOND, Assumptions, ProtocolSpec
 from sim.cluster.lost_renewals import watch_lost_renewals
-from sim.invariants.registry import OF_LIVENESS
+from sim.invariants.registry import OF_CONSENSUS, OF_LIVENESS
 from sim.syntax.quantities import write_duration
 from sim.trace.records import BoundMeasured
 from sim.trace.wording import join_words
@@ -32,6 +36,8 @@ if TYPE_CHECKING:
 PPB_PER_PPM = 1000
 Measured = tuple[int, str]
 """The worst value so far, and its node or link ("n1>n2"). The name may be empty if the value is 0."""
+_OF_HARM = (*OF_CONSENSUS, "exclusive_leadership", "stale_write", "linearizability")
+"""The properties that a scenario demands if it must tolerate lost state."""
 _MEANINGS = {
     "clock_rate": "the clock of {} had a rate error of",
     "clock_error": "the wall clock of {} was off by",
@@ -138,10 +144,11 @@ class FaultModel:
         self._required = scenario.must_tolerate
         self._bounds = tuple(_list_bounds(world, self._assumptions, self._required))
         self._named = {name for assumed in self._assumptions for name in assumed.properties}
-        self._stable_storage = all(assumed.stable_storage for assumed in self._assumptions)
+        self.stable_storage = all(assumed.stable_storage for assumed in self._assumptions)
         self._has_delay_bound = any(bound.name == "delay" for bound in self._bounds)
         # What, apart from a bound, has first ended the guarantee of a property. The key None stands for all.
         self._lapses: dict[str | None, str] = {}
+        self._lost_state = ""  # how stored state was first lost
         self._down: set[str] = set()
         self._paused_at: dict[str, int] = {}
         self._longest_pauses = dict.fromkeys(world.roles, 0)  # of those that have ended
@@ -162,12 +169,23 @@ class FaultModel:
             world.trace.listen, lambda node: world.leading_term(node) is not None, self._on_condition_broken
         )
         if any(assumed.down_at_once is not None for assumed in self._assumptions):
-            self._track_down_nodes(not self._stable_storage)
+            self._track_down_nodes(not self.stable_storage)
 
-    def break_assumption(self, assumption: str) -> None:
-        """Record that storage was not stable, if the protocol assumes that it is."""
-        if self._stable_storage:
-            self._lapse((), assumption)
+    def lose_state(self, event: str) -> None:
+        """Record that stored state is gone. `event` is a clause that says how."""
+        self._lost_state = self._lost_state or event
+
+    def excuses_consensus(self, property: str) -> bool:
+        """Return whether state was lost, or an assumption that names this property is broken."""
+        return self._is_excused_by_lost_state(property) or not self.is_guaranteed(property)
+
+    def _is_excused_by_lost_state(self, property: str | None) -> bool:
+        """Return whether lost state excuses a violation or, without a property, every violation.
+
+        The invariants of the mechanism, such as that a vote is on a disk, cannot hold after a loss.
+        """
+        is_required = self._required.lost_state and property in (None, *_OF_HARM)
+        return bool(self._lost_state) and not is_required
 
     def make_delay_listener(self, source: str, target: str) -> Callable[[int], None] | None:
         """Return the callback for the message delays of a link, or None if no delay bound applies.
@@ -196,6 +214,8 @@ class FaultModel:
             protocol to tolerate them.
         """
         outside = [reason for name, reason in self._lapses.items() if name in (None, property)]
+        if self._is_excused_by_lost_state(property):
+            outside.append(self._lost_state)
         tolerated = []
         for bound in self._bounds:
             if not bound.properties or property in bound.properties:

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from heapq import heappush
 from typing import Any
 
-from protocols.api import Storage
+from protocols.api import Storage, WipeableStorage
 from sim.engine.kernel import Kernel
 from sim.rng.distributions import Constant, Distribution
 from sim.rng.sampling import Sampler
@@ -169,6 +169,10 @@ class Disk:
         self._lied.clear()
         self.assess()
         return exposed
+
+    def erase(self, create: Callable[[], Storage]) -> None:
+        """Replace the disk by an empty one, while no process runs. `create` returns a role's first image."""
+        self.image = self.image.wiped() if isinstance(self.image, WipeableStorage) else create()
 
 
 def _ignore(count: int) -> None:

@@ -175,8 +175,12 @@ class World(Protocol):
     def reset_service_time(self, node: Node) -> None:
         """Give a node's processor the scenario's service time."""
 
-    def break_assumption(self, assumption: str) -> None:
-        """Record that storage is no longer stable. `assumption` describes what happened."""
+    @property
+    def assumes_stable_storage(self) -> bool:
+        """Whether the protocol relies on what a disk has reported as durable."""
+
+    def lose_state(self, nodes: tuple[str, ...], event: str) -> None:
+        """Record that stored state is gone, which excuses the violations that follow; see `StateLost`."""
 
     def report(self, property: str, nodes: tuple[str, ...], evidence: str) -> None:
         """Record a violation."""

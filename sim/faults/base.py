@@ -134,6 +134,7 @@ class Fault(Model):
             value certainly overlap on the same node or link. Default: it conflicts with nothing.
         hits_machine: Whether it is a fault of a machine or of its network, and so also hits the nodes that
             share a machine with its targets.
+        loses_state: Whether it destroys stored state. `fuzz` leaves out the shipped scenarios that have it.
         heals: Whether the `heal` fault ends it.
         at_once: Whether it is instantaneous. Then it accepts no `for` and is never undone.
         command: For an admin command, the message class or method name that targets must support.
@@ -193,6 +194,7 @@ class Fault(Model):
     planned: ClassVar[bool] = False
     acts_on: ClassVar[str] = ""
     hits_machine: ClassVar[bool] = False
+    loses_state: ClassVar[bool] = False
     heals: ClassVar[bool] = False
     at_once: ClassVar[bool] = False
     command: ClassVar[Any] = None

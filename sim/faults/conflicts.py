@@ -13,7 +13,7 @@ from itertools import islice
 
 from sim.faults.base import NETWORK, Fault, Resource
 from sim.faults.disk_and_clock import DiskFault
-from sim.faults.process import Crash, PowerOff, Restart
+from sim.faults.process import Crash, PowerOff, Restart, Wipe
 from sim.syntax.base import Context, ErrorAt, validation_error
 from sim.syntax.selectors import Nodes, resolve_static, spread_to_machines
 from sim.syntax.times import write_time
@@ -152,6 +152,8 @@ def _may_kill(fault: Fault, restart: Restart, at: int, context: Context) -> bool
     full_disk = isinstance(fault, DiskFault) and fault.disk.full
     if not (restart.ends(fault) or full_disk) or (fault.fixed_at is not None and fault.fixed_at > at):
         return False
+    if isinstance(fault, Wipe):  # it conflicts with nothing, and so names no resources
+        return True
     killed, started = _resources(fault, context), _resources(restart, context)
     return (
         killed is None

@@ -117,7 +117,8 @@ class DiskFault(Fault):
                 case "lying":
                     disk.lying = True
                     # The assumption is broken at once, not at a later crash: new commits are not durable.
-                    on.world.break_assumption(f"stable storage (the disk of {name} lies)")
+                    if on.world.assumes_stable_storage:
+                        on.world.lose_state((name,), f"{name}'s disk lied about its fsyncs")
                     on.hold(("lying", name), disk.stop_lying)
                 case "torn":
                     on.world.torn_write_nodes.append(name)

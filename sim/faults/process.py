@@ -1,4 +1,4 @@
-"""Faults of a process (crash, stop, restart, pause, slow) and of its machine (power_off, freeze).
+"""Faults of a process (crash, stop, restart, pause, slow) and of its machine (power_off, wipe, freeze).
 
 Each class is one kind of entry in a scenario's `faults:`, and its fields are the keys of that entry. At the
 entry's time, the nemesis resolves a selector such as `leader` to nodes, and calls `begin`. That acts on the
@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Annotated
 from pydantic import Field
 
 from protocols import api
+from sim.errors import UserError
 from sim.faults.base import ActiveFault, Fault, RequiredDuration
 from sim.faults.daemons import DaemonKey, ProcessFault, control_daemon
 from sim.rng.distributions import Constant, get_for_node
@@ -82,6 +83,49 @@ class PowerOff(Fault):
         _kill(on, "power off", host_up=False)
 
 
+class Wipe(Fault):
+    """Kill the process and erase its disk, as when a volume or a data directory is lost.
+
+    `restart_after` restarts the process with its configuration and no data. A process that is already down
+    restarts when the fault that ended it says so, unless this one has a later `restart_after`.
+    """
+
+    example = "{at: 10s, wipe: leader, restart_after: 5s}"
+    noun = "disk loss"
+    category = "crash"
+    loses_state = True
+    wipe: Targets = Field(description="nodes that lose their disk")
+    restart_after: RestartAfter = None
+
+    def describe_event(self, on: ActiveFault) -> str:
+        """Return a clause such as "n1's disk was wiped"."""
+        return f"{name_parts(on.targets, 'disk')} {'was' if len(on.targets) == 1 else 'were'} wiped"
+
+    def begin(self, on: ActiveFault) -> None:
+        """Kill the targets and empty their disks."""
+        world = on.world
+        for node in on.nodes:
+            if node.name not in world.roles:
+                raise UserError(f"wipe: {node.name} belongs to the workload, whose disks cannot be lost")
+            if node.up or self.restart_after is not None:
+                on.hold(("down", node.name), node.start)
+            node.crash("wipe")
+            node.disk.erase(world.roles[node.name].storage)
+        if any(decides_with_disk(world.protocol, world.roles[name]) for name in on.targets):
+            world.lose_state(on.targets, self.describe_event(on))
+
+
+def has_disk(protocol: api.ProtocolSpec, role: api.Role) -> bool:
+    """Return whether the nodes of a role may store anything. Any real program may write files."""
+    return protocol.is_hosted or role.storage is not api.EmptyStorage
+
+
+def decides_with_disk(protocol: api.ProtocolSpec, role: api.Role) -> bool:
+    """Return whether the election relies on the disks of a role. Those of a lock's clients are their own."""
+    is_client = protocol.is_service and not protocol.peers and role.name == "contender"
+    return has_disk(protocol, role) and not is_client
+
+
 def _kill(on: ActiveFault, cause: str, host_up: bool) -> None:
     world = on.world
     for node in on.nodes:
@@ -90,8 +134,8 @@ def _kill(on: ActiveFault, cause: str, host_up: bool) -> None:
         torn = on.stream.chance(world.scenario.disk.torn_writes) or node.name in world.torn_write_nodes
         survivors = on.stream.randrange(0, len(node.disk.unsynced) + 1)
         lost_synced_records = node.crash(cause, host_up, survivors if torn else 0)
-        if lost_synced_records:
-            world.break_assumption(f"stable storage (the disk of {node.name} lied)")
+        if lost_synced_records and world.assumes_stable_storage:
+            world.lose_state((node.name,), f"{node.name}'s disk lied about its fsyncs")
         on.hold(("down", node.name), node.start)
 
 
@@ -195,7 +239,7 @@ class Restart(Fault):
 
     def ends(self, other: Fault) -> bool:
         """Return whether `other` keeps processes down."""
-        return isinstance(other, Crash | PowerOff | Stop)
+        return isinstance(other, Crash | PowerOff | Stop | Wipe)
 
 
 class Pause(ProcessFault):

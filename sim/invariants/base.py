@@ -32,6 +32,7 @@ KINDS: dict[str, tuple[str, ...]] = {
     "service_followed": ("reason",),
     "started": ("incarnation",),
     "crashed": (),  # the process ended, for any reason
+    "state_lost": (),  # see `StateLost`; the first argument is empty
     "process_raised": ("exception", "place", "fatal"),  # a hosted program did not catch an exception
     "store_write": ("node", "term", "accepted", "fenced"),  # a write; the first argument is the resource
     "answered_leader": ("node", "term"),  # a leader's read; the first argument is the resource

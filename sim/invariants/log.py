@@ -99,6 +99,7 @@ class LogMatching(LogInvariant):
             self.report((index, entry.term), (first_node, node), evidence)
 
 
+@dataclass
 class LeaderCompleteness(LogInvariant):
     """A leader's log contains every entry that was committed in a lower term (Raft §5.4, Figure 3).
 
@@ -108,9 +109,26 @@ class LeaderCompleteness(LogInvariant):
 
     A commit is attributed to the term of the first node that reports it. That node is the leader, or learned
     of the commit in the same or a later term, which can only make the check more lenient.
+
+    Terms can start again after state was lost. A node that has since restarted or campaigned cannot owe its
+    victory to votes from before the loss, so it must have what was committed until then, whatever its term.
     """
 
     name = "leader_completeness"
+
+    _last_before_loss: int = 0  # the last index that was committed when state was lost
+    _active_since_loss: set[str] = field(default_factory=set)
+
+    def on_state_lost(self, _: str) -> None:
+        """Note which commits a later leader must have."""
+        self._last_before_loss = self.history.commits.last
+        self._active_since_loss.clear()
+
+    def on_campaigned(self, node: str, _: int) -> None:
+        """Note that the node's next victory is that of a new election."""
+        self._active_since_loss.add(node)
+
+    on_started = on_campaigned
 
     def on_led(self, node: str, term: int) -> None:
         """Report the first committed entry that the new leader lacks."""
@@ -118,7 +136,10 @@ class LeaderCompleteness(LogInvariant):
         if log is None:
             return
         for index, (entry, committed_in, committed_by) in self.history.commits.items.items():
-            if committed_in >= term or index < log.first_index:  # the latter is in its snapshot
+            is_earlier = committed_in < term or (
+                index <= self._last_before_loss and node in self._active_since_loss
+            )
+            if not is_earlier or index < log.first_index:  # the latter is in its snapshot
                 continue
             if index > log.last_index or not is_same_entry(log.entry(index), entry):
                 evidence = (

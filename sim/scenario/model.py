@@ -99,6 +99,7 @@ class MustTolerate(Model):
     )
     pause_ns: Duration | None = Field(None, alias="pause", description="maximum process pause")
     delay_ns: Duration | None = Field(None, alias="delay", description="maximum message delay")
+    lost_state: bool = Field(False, description="whether a wiped disk or a deleted lock must do no harm")
 
 
 class File(NamedTuple):
@@ -329,6 +330,7 @@ class Scenario(Model):
         if (protocol := info.data.get("protocol")) is not None:
             validation.check_admin_commands(value, protocol, info.context)
             validation.check_connection_resets(value, protocol)
+            validation.check_wipes(value, protocol, info.context)
             validation.check_requests(value, protocol)
             validation.check_daemons(value, protocol, info.context)
             class_names: dict[tuple[str | int, ...], str] = {

@@ -17,6 +17,7 @@ from sim.faults.admin import supports
 from sim.faults.base import Fault
 from sim.faults.daemons import ProcessFault
 from sim.faults.network import ResetConnections
+from sim.faults.process import Wipe, has_disk
 from sim.faults.triggers import REQUEST_SENT
 from sim.scenario.components import ProtocolBlock, WorkloadBlock
 from sim.syntax.base import Context, collect_errors, nearest, validation_error
@@ -133,6 +134,28 @@ def check_connection_resets(faults: tuple[Fault, ...], protocol: ProtocolBlock) 
     ]
     if errors:
         raise validation_error(errors)
+
+
+def check_wipes(faults: tuple[Fault, ...], protocol: ProtocolBlock, context: Context) -> None:
+    """Reject a `wipe` whose targets store nothing, since it would be a mere crash.
+
+    Raises:
+        ValidationError: With the path of each such fault.
+    """
+    if context.names is None:
+        return
+    group, spec = context.names.group, protocol.spec
+    members = {"contender": group.contenders, "server": group.servers}
+    with_disk = {node for role in spec.roles if has_disk(spec, role) for node in members[role.name]}
+    with collect_errors() as at:
+        for index, fault in enumerate(faults):
+            targets = _list_possible_targets(fault.wipe, context) if isinstance(fault, Wipe) else ()
+            with at(index), at("wipe"):
+                if targets and with_disk.isdisjoint(targets):
+                    advice = "; its state is on the servers, so select `a server` or `servers`"
+                    raise ValueError(
+                        f"these nodes store nothing for {protocol.name}{advice if with_disk else ''}"
+                    )
 
 
 def check_requests(faults: tuple[Fault, ...], protocol: ProtocolBlock) -> None:

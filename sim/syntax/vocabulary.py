@@ -12,6 +12,7 @@ _SYNONYMS = {
     "crash": "kill sigkill die fail pod_kill pod_failure container_kill",
     "stop": "shutdown terminate sigterm",
     "power_off": "poweroff power halt",
+    "wipe": "erase empty_disk lose_disk lost_disk disk_loss data_loss lose_state delete_volume amnesia",
     "reset_connections": "reset rst reset_peer",
     "pause": "suspend hang sigstop gc gc_pause hammer_time",
     "restart": "recover",

@@ -38,6 +38,7 @@ from sim.trace.records import (
     ServiceFollowed,
     ServiceLed,
     Started,
+    StateLost,
 )
 
 DISTURBANCES = frozenset({
@@ -68,6 +69,8 @@ class State:
             for node in self.peers
         }
         self.election = ElectionAssessed(0, blocked=None, explanation="")
+        self.has_lost_state = False  # if so, a higher term no longer means a later leader
+        self._elected_ns: dict[str, int] = {}
         self._ready: set[tuple[str, int]] = set()  # the leaders that have been ready, and in which term
         self._fence = -1  # the lowest term whose writes a fenced store accepts
 
@@ -83,10 +86,13 @@ class State:
                 self.election = record
             case Led():
                 self.leader_terms[record.node] = record.term
+                self._elected_ns[record.node] = record.at_ns
             case Served():
                 self._ready.add((record.node, record.term))
             case Followed():
                 self.leader_terms.pop(record.node, None)
+            case StateLost():
+                self.has_lost_state = True
             case _:
                 return False
         return True
@@ -129,6 +135,13 @@ class State:
 
     # Leaders ------------------------------------------------------------------------------------
 
+    @property
+    def newest_leaders(self) -> list[str]:
+        """The leaders in the highest term or, once the terms may have started again, the last one elected."""
+        rank = self._elected_ns if self.has_lost_state else self.leader_terms
+        highest = max((rank[node] for node in self.leader_terms), default=0)
+        return [node for node in self.leader_terms if rank[node] == highest]
+
     def effective_leaders(self, stalled: Container[str] = ()) -> list[str]:
         """Return the leaders that a client reaches and whose writes would be accepted.
 
@@ -160,7 +173,7 @@ class State:
         if self.start.resources:
             return self.reaches_resource(node) and term >= self._fence
         if self.start.needs_quorum_to_serve:  # the quorum has left it once a successor is elected
-            return self.nodes[node].has_quorum and term == max(self.leader_terms.values())
+            return self.nodes[node].has_quorum and node in self.newest_leaders
         return True
 
     def share_reaching(self, leaders: Collection[str]) -> float:

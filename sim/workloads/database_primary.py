@@ -30,6 +30,7 @@ from sim.workloads.client import (
     create_clients,
     name_clients,
 )
+from sim.workloads.lost_commits import LostCommits
 from sim.workloads.registry import BUILT_IN, RESOURCE, ExtraNode, WorkloadSpec, keeps_log
 from sim.workloads.resource import Action, AnomalyChecker, Resource, ResourceImage, StoreReply, StoreWrite
 from sim.workloads.stale_reads import ReadChecker
@@ -273,6 +274,7 @@ def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:
     if parameters.reads:
         ReadChecker(world)
     if not _name_resources(parameters, world.protocol):
+        LostCommits(world)
         return create_clients(world, parameters, draw)
     updates = UpdateChecker(world)
     Applications(world, lambda node: Primary(node, world, parameters))

@@ -12,7 +12,17 @@ from analysis.measures.metrics import Metrics
 from analysis.verdict import Verdict, judge
 from leadersim._run.loading import from_dict
 from sim.trace.expectation import Condition
-from sim.trace.records import Followed, LastContact, Led, Record, Served, Started, Violated, WriteJudged
+from sim.trace.records import (
+    AnomalyTotal,
+    Followed,
+    LastContact,
+    Led,
+    Record,
+    Served,
+    Started,
+    Violated,
+    WriteJudged,
+)
 from tests.support.handmade_runs import crash, crash_fault, elected, fault, recorded, run
 
 SERVICE: list[Record] = [Led(6, "a", 1), Served(10, "a", 1)]
@@ -186,7 +196,8 @@ def test_a_demanded_level_of_split_brain_covers_its_properties() -> None:
 
     assert verdict(*twin, violated("election_safety"), expect="same_term >= 1").status == EXPECTED
     assert verdict(*twin, violated("log_matching"), expect="same_term >= 1").status == "fail"
-    assert verdict(violated("log_matching"), expect="lost_writes >= 1").status == EXPECTED
+    lost = AnomalyTotal(50, "updates_lost", 1)
+    assert verdict(violated("log_matching"), lost, expect="lost_writes >= 1").status == EXPECTED
     assert (
         verdict(*later, violated("exclusive_leadership"), expect="stale_leader_time > 0").status == EXPECTED
     )

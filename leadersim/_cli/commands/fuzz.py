@@ -57,6 +57,7 @@ if TYPE_CHECKING:
 @click.option(
     "--ignore", metavar="NAME,NAME", callback=read_names, help="Do not report violations of these properties."
 )
+@click.option("--lose-state", is_flag=True, help="Also wipe the disk of one server, which must do no harm.")
 @click.option(
     "--out",
     "-o",
@@ -82,6 +83,7 @@ def fuzz(
     first: int | None,
     keep: tuple[str, ...],
     ignore: tuple[str, ...],
+    lose_state: bool,
     out: Path | None,
     as_json: bool,
     quiet: bool,
@@ -112,7 +114,7 @@ def fuzz(
     from sim.syntax.trust import find_modules
 
     find_modules_here(None if trust else find_modules([protocol]))
-    target = fuzz_target(protocol, keep, ignore)
+    target = fuzz_target(protocol, keep, ignore, lose_state)
     files = Corpus(protocol, keep, corpus, trusted=trust)
     campaign = FuzzCampaign(target, first_case(seed) if first is None else first, files, scenarios)
 

@@ -12,10 +12,9 @@ the protocol's own timeouts and its measured failover time (see `probe`). There 
   all roles. They find bugs that need these and the settings to work together. In the other cases that is a
   coincidence, and further faults keep the sides of a partition from electing anybody.
 
-Lost disks and nodes with different settings are not generated, because no shipped protocol claims to tolerate
-them. Both were tried in 200 cases on each of six correct protocols. One emptied disk raised 124 false alarms.
-Halving or doubling one timer on every other node reached no new kind of event, and found none of the seven
-harmful mutants that the fuzzer misses, in a minute each.
+Disks are wiped only on request, because no shipped protocol claims to tolerate that. Nodes with different
+settings are not generated. Halving or doubling one timer on every other node reached no new kind of event,
+and found none of the seven harmful mutants that the fuzzer misses, in a minute each.
 """
 
 from __future__ import annotations
@@ -44,11 +43,13 @@ from leadersim._fuzz.scenarios.targeted_faults import (
     recurring_split,
     targeted_faults,
 )
+from leadersim._run.loading import from_dict
 from protocols import registry
 from protocols.api import Assumptions, ProtocolSpec, fields_of_kind
 from protocols.lease.base import PPM
 from protocols.testing import group_of
 from sim.cluster.fault_model import find_common_assumptions, strictest_assumptions
+from sim.faults.process import has_disk
 from sim.rng.streams import Seed, Stream
 from sim.syntax.quantities import duration
 from sim.workloads.registry import keeps_log
@@ -119,9 +120,13 @@ class CaseGroup:
 class CaseGenerator:
     """Generates the test cases of one protocol."""
 
-    def __init__(self, name: str, keep: Collection[str] = ()) -> None:
-        """Prepare to generate cases for protocol `name`. Settings in `keep` stay at their defaults."""
+    def __init__(self, name: str, keep: Collection[str] = (), lose_state: bool = False) -> None:
+        """Prepare to generate cases for protocol `name`. Settings in `keep` stay at their defaults.
+
+        With `lose_state`, each case also wipes the disk of one server.
+        """
         self.name = name
+        self._lose_state = lose_state
         self.stream_name = f"hunt {name}"  # changing this name changes every test case
         self.spec = registry.get(name)
         self.sampler = ParameterSampler(self.spec, keep)
@@ -137,9 +142,26 @@ class CaseGenerator:
         """Return test case `number` as a scenario mapping. The number is also its seed."""
         rng = Seed(number).stream(self.stream_name)
         if number % CASES_PER_SEED // GROUP_SIZE % RANDOM_GROUP_PERIOD:
-            return self._targeted(rng, number, self._group(number // GROUP_SIZE))
-        is_opening = number % CASES_PER_SEED < len(OPENING_CASES)
-        return self._random_case(rng, number, is_opening, is_opening or rng.chance(QUIESCENT_FRACTION))
+            case = self._targeted(rng, number, self._group(number // GROUP_SIZE))
+        else:
+            is_opening = number % CASES_PER_SEED < len(OPENING_CASES)
+            case = self._random_case(rng, number, is_opening, is_opening or rng.chance(QUIESCENT_FRACTION))
+        return self._add_wipes(rng, case) if self._lose_state else case
+
+    def _add_wipes(self, rng: Stream, case: Fragment) -> Fragment:
+        """Return a case in which one server loses its disk again and again, which must do no harm."""
+        role = [role for role in self.spec.roles if has_disk(self.spec, role)][-1]
+        count = role.count(from_dict(case).protocol.parameters)
+        if count < min(3, role.count(self.sampler.default)):  # so few cannot replace what one has lost
+            return case
+        span_ns = duration(case["liveness"]["heal_at"] if "liveness" in case else case["duration"])
+        gap_ns = span_ns / log_uniform(rng, 2, 30)
+        wipes = {
+            "every": us(gap_ns),
+            "wipe": f"{role.prefix}{rng.randrange(0, count) + 1}",
+            "restart_after": us(gap_ns * log_uniform(rng, 0.001, 0.5)),
+        }
+        return case | {"faults": [*case["faults"], wipes], "must_tolerate": {"lost_state": True}}
 
     def split_case(self, number: int) -> dict[str, Any]:
         """Return split case `number`. These are numbered apart from the others, and need `max(STEPS)`."""

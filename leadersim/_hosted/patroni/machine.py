@@ -49,14 +49,15 @@ class Volume(FileSystem):
 
     @staticmethod
     def mount(node: Node, config: str) -> Volume:
-        """Return the volume of a node. A new one has Patroni's configuration and a standby's data."""
+        """Return the volume of a node. It has Patroni's configuration and, unless wiped, a standby's data."""
         volume = node.disk.image
         if not isinstance(volume, Volume):
             volume = node.disk.image = Volume(node)
             volume.put(CONFIG_FILE, config)
             volume.put(WATCHDOG, "")
-            for name, text in (FIRST_FILES | {"standby.signal": ""}).items():
-                volume.write(name, text)
+            if not node.incarnation:
+                for name, text in (FIRST_FILES | {"standby.signal": ""}).items():
+                    volume.write(name, text)
         volume._boots = node.boots
         return volume
 

@@ -24,6 +24,7 @@ from leadersim._hosted.stdlib.sockets import Data
 from protocols.api import SECOND, Entry, Group, Host, NodeId, Process, message
 from protocols.common.tcp import Connection
 from protocols.etcd import messages as api
+from protocols.etcd.bootstrap import Bootstrap
 from protocols.etcd.leases import NOT_PRIMARY, RETRY_INTERVAL
 from protocols.etcd.parameters import EtcdParameters
 from protocols.etcd.service import EtcdService
@@ -524,7 +525,7 @@ def _is_serializable(kind: str, fields: Fields) -> bool:
     return kind == "range" and bool(fields.get("serializable", bool))
 
 
-ROLE = server_role(EtcdMachine, Gateway, contend=False)
+ROLE = server_role(EtcdMachine, Gateway, contend=False, rejoin=Bootstrap)
 
 
 def serve(host: Host, servers: tuple[str, ...], storage: Any) -> Process:

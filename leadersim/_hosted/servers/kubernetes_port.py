@@ -9,7 +9,6 @@ from __future__ import annotations
 import asyncio
 import json
 import re
-import socket
 import uuid  # noqa: TID251  the hosted version, which draws from the seed
 from collections import defaultdict
 from datetime import UTC, datetime
@@ -21,8 +20,10 @@ from urllib.parse import parse_qsl, urlsplit
 import jsonpatch
 
 from leadersim._hosted.origins import origins_of
+from leadersim._hosted.scheduler import program
 from leadersim._hosted.servers.http_connection import HttpConnection, HttpRequest
 from leadersim._hosted.servers.refusal import refuse
+from leadersim._hosted.stdlib.files import FileSystem
 
 Object = dict[str, Any]
 PORTS = 443, 6443, 8080
@@ -308,13 +309,13 @@ class ObjectStore:
         return response
 
 
-_stores: dict[str, ObjectStore] = defaultdict(ObjectStore)
-"""The objects of each server in this run. They outlive its process, because the real ones are in etcd."""
+_stores: dict[FileSystem, ObjectStore] = defaultdict(ObjectStore)
+"""The objects of each server in this run, by its disk. They outlive its process, as those in etcd do."""
 
 
 class _ApiProtocol(asyncio.Protocol):
     def connection_made(self, transport: Any) -> None:
-        store = _stores[socket.gethostname()]
+        store = _stores[program().state[FileSystem]]
         origins = origins_of(transport.get_extra_info("socket").fileno())
 
         def handle(request: HttpRequest) -> None:

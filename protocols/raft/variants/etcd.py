@@ -8,8 +8,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from math import ceil
 
-from protocols.api import Host, NodeId, Timer
+from protocols.api import Host, NodeId, Timer, message
 from protocols.raft.membership import Configuration
+from protocols.raft.messages import FixedSize
 from protocols.raft.parameters import RaftParameters
 from protocols.raft.progress import Progress
 from protocols.raft.timers import ElectionTimer, Role
@@ -113,3 +114,15 @@ class CommitAnnouncements:
     def reset(self) -> None:
         """Forget what was announced."""
         self._announced = {}
+
+
+@message
+class LogExpected(FixedSize):
+    """A heartbeat with the commit index up to the follower's match index. A shorter log makes it panic.
+
+    Every real heartbeat has that index (`sendHeartbeat`, `commitTo`). It matters only if a log was lost.
+    """
+
+    commit: int
+
+    label = "heartbeat"

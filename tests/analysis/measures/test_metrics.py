@@ -7,6 +7,7 @@ import pytest
 from analysis.measures.metrics import METRICS, Metrics
 from sim.trace.client_stats import Costs, OperationTally
 from sim.trace.records import (
+    AnomalyTotal,
     Answered,
     Campaigned,
     ClientFailed,
@@ -45,6 +46,7 @@ EVENTS: list[Record] = [
     Followed(70, "a", 1, "higher term"),
     Violated(71, "log_matching", ("a", "b"), "entry 3", ""),
     Violated(72, "log_matching", ("a", "c"), "entry 3", "lying fsync"),
+    AnomalyTotal(72, "updates_lost", 2),
     Violated(73, "convergence", ("a",), "no leader", ""),
     # The only quorum that is left is b and c; without b there is none. No fault is known to crash it.
     *crash(90, "b", 3),
@@ -123,7 +125,7 @@ def test_all_names_of_the_catalogue_and_the_violated_properties_are_there() -> N
 def test_a_metric_has_the_type_of_its_unit() -> None:
     """Counts and bytes are int, never None (but damage is, without a store); others float or None."""
     for name, value in measured().items():
-        if name.startswith("detail.anomalies") or name in ("stale_writes", "stale_reads"):
+        if name.startswith("detail.anomalies.") or name in ("stale_writes", "stale_reads"):
             assert value is None
             continue
         unit = METRICS[name].unit if name in METRICS else "count"

@@ -207,7 +207,7 @@ def test_wall_clock_that_is_wrong() -> None:
 def test_lying_disk_breaks_only_the_assumption_of_stable_storage() -> None:
     lies = {"at": "3s", "disk": {"of": "all", "lying": True}}
 
-    assert judged(assuming(Assumptions(), lies), 9000)[0].startswith("stable storage")
+    assert judged(assuming(Assumptions(), lies), 9000)[0] == "n1's disk lied about its fsyncs"
     assert judged(assuming(Assumptions(stable_storage=False), lies), 9000) == ("", "")
 
 

@@ -413,7 +413,7 @@ def test_report_of_a_violation_names_the_assumption_that_was_broken() -> None:
     cluster = world()
     report: Report = cluster.report
     report("a property", ("n1",), "before")
-    cluster.break_assumption("stable storage")
+    cluster.lose_state(("n1",), "stable storage")
     report("a property", ("n1",), "after")
 
     assert [record.broken_assumption for record in of(cluster, Violated)] == ["", "stable storage"]

@@ -1,0 +1,207 @@
+"""A node restarts with an empty disk: what is lost, how each product rejoins, and who is blamed."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+import leadersim
+from leadersim._run.loading import from_dict
+from protocols import registry
+from protocols.api import SECOND
+from protocols.raft.autopilot import AUTOPILOT_INTERVAL, STABILIZATION_TIME
+from sim.errors import UserError
+from sim.trace.records import MembersChanged, Operation, Started, StateLost, Violated
+from tests.support.faults import at, of, scenario, times_ms, world
+
+WRITES = {"name": "database-primary", "rate": "5/s", "reads": "0%"}
+ALL_WIPED = [{"at": "3s", "wipe": "servers", "restart_after": "1s"}]
+# n1 and n2 commit without n3. Then n2 forgets that, and elects n3 while n1 is down.
+FORGOTTEN_COMMITS = [
+    {"at": "0s", "isolate": "n3", "for": "3s"},
+    {"at": "3s", "crash": "n1"},
+    {"at": "3s", "wipe": "n2", "restart_after": "100ms"},
+]
+
+
+def run(faults: list[dict[str, Any]], **parts: Any) -> leadersim.Result:
+    return leadersim.run(from_dict(scenario(faults, **parts)), seed=1, trace="summary")
+
+
+def codes(result: leadersim.Result) -> set[str]:
+    return {finding.code for finding in result.summary.findings}
+
+
+def test_the_process_ends_and_the_disk_is_empty() -> None:
+    cluster = world([{"at": "1s", "wipe": "n1", "restart_after": "500ms"}])
+
+    assert at(cluster, 999).durable_vote("n1") != (0, None)
+    assert at(cluster, 1001).durable_vote("n1") == (0, None)
+    assert not cluster.nodes["n1"].up
+    assert at(cluster, 1501).nodes["n1"].up
+    assert [record.nodes for record in of(cluster, StateLost)] == [("n1",)]
+
+
+def test_a_node_that_is_down_restarts_when_the_earlier_fault_says() -> None:
+    faults = [{"at": "1s", "stop": "n1", "restart_after": "2s"}, {"at": "2s", "wipe": "n1"}]
+
+    assert times_ms(at(world(faults), 3001), Started)[3:] == [3000]
+
+
+@pytest.mark.parametrize("target", ["leader", "n1", "a follower"])
+def test_nodes_that_store_nothing_are_refused(target: str) -> None:
+    with pytest.raises(UserError, match="store nothing"):
+        from_dict(scenario([{"at": "1s", "wipe": target}], protocol="lease"))
+
+
+def test_the_store_of_a_workload_is_refused() -> None:
+    with pytest.raises(UserError, match=r"store nothing|belongs to the workload"):
+        run([{"at": "1s", "wipe": "r1"}], workload="external-store")
+
+
+# Rejoining ------------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(
+    "name", ["raft", "hashicorp-raft", "nomad-cluster", "vault-cluster", "zookeeper-ensemble"]
+)
+def test_a_follower_gets_the_log_again_from_the_same_leader(name: str) -> None:
+    faults = [{"at": "20s", "wipe": "a follower", "restart_after": "100ms"}]
+    cluster = world(
+        faults, protocol={"name": name, "nodes": 3}, duration="40s", workload=WRITES | {"rate": "1/s"}
+    )
+    leader = at(cluster, 19_999).leader()
+    assert leader is not None
+    before = cluster.durable_log(leader)
+    assert before is not None
+    last_index = before.last_index
+
+    at(cluster, 35_000)
+    logs = [cluster.durable_log(node) for node in cluster.servers]
+
+    assert cluster.leader() == leader
+    assert all(log is not None and log.last_index >= last_index > 1 for log in logs)
+
+
+@pytest.mark.parametrize(
+    ("name", "wiped", "has_leader"),
+    [
+        ("hashicorp-raft", "followers", True),  # an empty server votes
+        ("hashicorp-raft", "servers", False),  # but does not campaign
+        ("consul-cluster", "servers", True),  # bootstrap_expect forms a new cluster
+        ("vault-cluster", "followers", False),  # a sealed server does not vote
+    ],
+)
+def test_empty_servers_of_hashicorp(name: str, wiped: str, has_leader: bool) -> None:
+    cluster = world([{"at": "20s", "wipe": wiped, "restart_after": "10s"}], protocol=name, duration="70s")
+
+    assert (at(cluster, 69_000).leader() is not None) == has_leader
+
+
+def test_an_empty_server_of_consul_has_no_vote_until_it_is_stable() -> None:
+    """It has a new ID. In Consul 1.7.3 it lost its vote after 0.6 s, and had it again after 14 s."""
+    faults = [{"at": "20s", "wipe": "a follower", "restart_after": "1s"}]
+
+    *_, demoted, promoted = of(
+        at(world(faults, protocol="consul-cluster", duration="1min"), 50_000), MembersChanged
+    )
+
+    assert (len(demoted.voters), len(promoted.voters)) == (2, 3)
+    assert STABILIZATION_TIME < promoted.at_ns - demoted.at_ns < STABILIZATION_TIME + 2 * AUTOPILOT_INTERVAL
+
+
+def test_a_new_leader_lets_an_empty_member_of_etcd_rejoin() -> None:
+    faults = [
+        {"at": "5s", "wipe": "a follower"},
+        {"at": "6s", "transfer": "leader"},
+        {"at": "8s", "restart": "all"},
+    ]
+    cluster = at(world(faults, protocol={"name": "etcd-cluster", "initial_cluster_state": "existing"}), 9999)
+
+    assert all((log := cluster.log(node)) is not None and log.last_index for node in cluster.servers)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", [name for name in registry.BUILT_IN if not registry.is_hosted(name)])
+@pytest.mark.parametrize("target", ["a server", "servers"])
+def test_no_protocol_is_blamed_or_raises(name: str, target: str) -> None:
+    result = run([{"at": "20s", "wipe": target, "restart_after": "2s"}], protocol=name, duration="60s")
+
+    later = [record for record in result.records if type(record) is Violated and record.at_ns > 20 * SECOND]
+    assert all(violation.broken_assumption for violation in later)
+    assert "recovery-overdue" not in codes(result)
+
+
+# Harm and blame -------------------------------------------------------------------------------------
+
+
+def test_one_wiped_follower_does_no_harm() -> None:
+    result = run([{"at": "3s", "wipe": "a follower", "restart_after": "1s"}], workload=WRITES)
+
+    assert (result.status, result.metrics["lost_writes"]) == ("pass", 0)
+    assert "state-lost" not in codes(result)
+
+
+def test_a_lost_commit_is_unsafe_but_no_bug() -> None:
+    result = run(FORGOTTEN_COMMITS, workload=WRITES)
+
+    assert result.status == "fail"
+    assert codes(result) >= {"lost-write", "lost-commit", "state-lost"}
+    assert "invariant-violated" not in codes(result)
+
+
+def test_a_scenario_can_demand_that_lost_state_does_no_harm() -> None:
+    result = run(FORGOTTEN_COMMITS, workload=WRITES, must_tolerate={"lost_state": True})
+
+    assert "invariant-violated" in codes(result)
+    assert not codes(result) & {"lost-commit", "state-lost"}
+
+
+@pytest.mark.parametrize("name", ["raft", "etcd-cluster", "zookeeper-ensemble"])
+def test_all_writes_that_were_acknowledged_before_all_disks_were_wiped_are_lost(name: str) -> None:
+    result = run(ALL_WIPED, protocol={"name": name, "nodes": 3}, workload=WRITES)
+
+    operations = [record for record in result.details if type(record) is Operation]
+    acknowledged = [each for each in operations if each.outcome == "ok" and each.completed_at_ns < 3 * SECOND]
+    assert result.metrics["lost_writes"] == len(acknowledged) > 0
+
+
+def test_a_leader_whose_term_has_started_again_serves() -> None:
+    faults = [{"at": "1s", "crash": "leader", "restart_after": "1s"}, *ALL_WIPED]
+
+    result = run(faults, workload=WRITES)
+
+    assert not result.metrics["not_recovered"]
+    assert (result.metrics["downtime"] or 0) < 1 + 2 * 0.6  # the second without servers, and two elections
+
+
+def test_the_loss_of_a_service_is_no_lost_write_of_its_clients() -> None:
+    result = run(ALL_WIPED, protocol={"name": "etcd", "nodes": 1}, workload="external-store")
+
+    assert "lost-commit" in codes(result)
+    assert not result.metrics["lost_writes"]
+
+
+def test_sentinel_loses_all_writes_with_the_volume_of_its_master() -> None:
+    """The master is back before the sentinels give it up, and its replica copies the empty data set."""
+    protocol = {"name": "redis-sentinel", "replicas": 1, "down_after_milliseconds": "20s"}
+    faults = [{"at": "5s", "wipe": "leader", "restart_after": "14s"}]
+
+    result = run(faults, protocol=protocol, duration="30s", workload=WRITES | {"clients": 1})
+
+    operations = [record for record in result.details if type(record) is Operation]
+    acknowledged = [each for each in operations if each.outcome == "ok" and each.completed_at_ns < 5 * SECOND]
+    assert result.metrics["lost_writes"] == len(acknowledged) > 0
+
+
+# The search -----------------------------------------------------------------------------------------
+
+
+@pytest.mark.slow
+def test_fuzz_loses_state_on_request() -> None:
+    result = leadersim.fuzz("lock-server", cases=200, lose_state=True)
+
+    assert any("wipe" in fault for fault in result.scenario["faults"])
+    assert "--lose-state" in result.command
+    assert "invariant-violated" in codes(leadersim.run(from_dict(result.scenario)))
