@@ -60,6 +60,7 @@ def test_other_peers_are_judged_like_the_clients_of_a_lock(name: str, claim: str
     ("name", "bug", "action", "is_promised"),
     [
         ("SPEC", "no_fsync", "power_off", True),
+        ("SPEC", "", "wipe", False),
         ("UNSYNCED", "no_fsync", "power_off", False),
         ("UNSYNCED", "no_files", "crash", True),
         ("IN_MEMORY", "no_files", "crash", False),

@@ -251,3 +251,13 @@ def test_a_finding_quotes_why_no_standby_was_promoted() -> None:
     reason = finding_of(result.summary, "failover-impossible").fields["reason"]
 
     assert reason.endswith('exceeds maximum replication lag".')
+
+
+def test_a_primary_without_its_disk_gives_up_the_key_and_returns_as_a_copy() -> None:
+    result = run(short({"at": "15s", "wipe": "leader", "restart_after": "1s"}, duration="45s"))
+    (_, old), (promoted_s, new) = primaries(result)
+
+    assert promoted_s < 15 + 20 - 5, "the key was released, and did not expire"
+    assert (old, new) in {
+        (record.node, record.leader) for record in result.records if type(record) is LeaderKnown
+    }

@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from leadersim import leading, node, servers, service
+from sim.trace.records import ProcessRaised
 from tests.leadersim.hosted.servers.support import run
 
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
@@ -56,3 +57,11 @@ def test_the_lease_survives_a_crash_of_the_api_server() -> None:
     result = run(f"{__name__}:SPEC", crash, {"at": "10s", "pause": "leader", "for": "3s"}, duration_s=25)
 
     assert result.leaderships["node"].nunique() == 1
+
+
+def test_the_lease_is_lost_with_the_disk_of_the_api_server() -> None:
+    wipe = {"at": "10s", "wipe": "s1", "restart_after": "100ms"}
+    result = run(f"{__name__}:SPEC", wipe, duration_s=15)
+
+    raised = {record.exception for record in result.records if type(record) is ProcessRaised}
+    assert "KeyError" in raised, "the answer to a GET is a Status, which has no resourceVersion"
