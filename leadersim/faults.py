@@ -21,7 +21,7 @@ Example:
 
 from __future__ import annotations
 
-from sim.faults.admin import Campaign, Members, Transfer
+from sim.faults.admin import Campaign, DeleteLock, Members, Transfer
 from sim.faults.base import ActiveFault, Fault
 from sim.faults.disk_and_clock import ClockFault, DiskFault
 from sim.faults.network import Bridge, Cut, Degrade, Flap, Heal, Isolate, Partition, ResetConnections, Ring
@@ -38,6 +38,7 @@ __all__ = [
     "Crash",
     "Cut",
     "Degrade",
+    "DeleteLock",
     "DiskFault",
     "Duration",
     "Fault",

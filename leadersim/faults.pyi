@@ -4,6 +4,7 @@ from typing import Any, Literal, NotRequired, TypeAlias, TypedDict
 
 from leadersim import config as _config
 from sim.faults.admin import Campaign as _Campaign
+from sim.faults.admin import DeleteLock as _DeleteLock
 from sim.faults.admin import Members as _Members
 from sim.faults.admin import Transfer as _Transfer
 from sim.faults.base import ActiveFault as ActiveFault
@@ -32,7 +33,7 @@ from sim.syntax.base import Duration as Duration
 from sim.syntax.base import PositiveDuration as PositiveDuration
 from sim.syntax.selectors import Targets as Targets
 
-__all__ = ["ActiveFault", "Bridge", "Campaign", "ClockFault", "Crash", "Cut", "Degrade", "DiskFault", "Duration", "Fault", "Flap", "Freeze", "Heal", "Isolate", "Lose", "Members", "Partition", "Pause", "PositiveDuration", "PowerOff", "ResetConnections", "Restart", "Ring", "Slow", "Stop", "Targets", "Transfer", "Wipe"]
+__all__ = ["ActiveFault", "Bridge", "Campaign", "ClockFault", "Crash", "Cut", "Degrade", "DeleteLock", "DiskFault", "Duration", "Fault", "Flap", "Freeze", "Heal", "Isolate", "Lose", "Members", "Partition", "Pause", "PositiveDuration", "PowerOff", "ResetConnections", "Restart", "Ring", "Slow", "Stop", "Targets", "Transfer", "Wipe"]
 
 _nodes: TypeAlias = Literal['leader', 'service leader', 'followers', 'a follower', 'another follower', 'others', 'all', 'a contender', 'a server', 'a client', 'each contender', 'each server', 'majority', 'majority with the leader', 'majority without the leader', 'minority', 'minority with the leader', 'minority without the leader', 'that node', 'contenders', 'servers', 'clients', 'resources'] | str | Sequence[Literal['leader', 'service leader', 'followers', 'a follower', 'another follower', 'others', 'all', 'a contender', 'a server', 'a client', 'each contender', 'each server', 'majority', 'majority with the leader', 'majority without the leader', 'minority', 'minority with the leader', 'minority without the leader', 'that node', 'contenders', 'servers', 'clients', 'resources'] | str]
 _duration: TypeAlias = str | Literal[0]
@@ -100,6 +101,28 @@ class Campaign(_Campaign):
             times: with `when`: the maximum number of occurrences (default 1)
             stream: the number of its random stream (default: its index in the list)
             description: your own name for the fault, which results then use
+        """
+
+class DeleteLock(_DeleteLock):
+    def __init__(self, delete_lock: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, key: str | None = None) -> None:
+        r"""Delete the lock of a contender from its store: the znode, the key, the row or the Lease. Where waiting contenders have a znode or key of their own, this deletes their place in the queue. A lock that all share is deleted if it names one of the targets.
+
+        Args:
+            delete_lock: contenders whose lock, or place in the queue, is deleted
+            at: once, at this time; with a range such as 20s..25s, each run draws the time
+            every: periodically, with this period
+            first: with `every`: the time of the first occurrence (default: one period)
+            jitter: with `every` or `when`: the maximum random delay of each occurrence
+            rate: at random, at this mean rate (a Poisson process)
+            seen: at random, at an observed rate, such as 4 in 18 months
+            from_: with `rate` or `seen`: the earliest time (default 0s)
+            until: with `every`, `rate` or `seen`: no occurrence from this time on
+            when: when an event occurs
+            delay: with `when`: the time from the event to the fault
+            times: with `when`: the maximum number of occurrences (default 1)
+            stream: the number of its random stream (default: its index in the list)
+            description: your own name for the fault, which results then use
+            key: for a service of your own that has several keys: how the name of its lock begins
         """
 
 class Members(_Members):

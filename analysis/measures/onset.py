@@ -3,7 +3,7 @@
 The first of these rules that applies decides:
 
 1. A fault impaired the leader, as a crash, a pause or a partition does. The onset is when it did so.
-2. The leader was asked to leave, as by a leadership transfer. The onset is the request.
+2. The leader was asked to leave, as by a transfer, or its lock was deleted. The onset is the request.
 3. The liveness check crashed the leader, without any fault. The onset is the crash.
 4. Nothing marks the failure, as under packet loss. The onset is the leader's last contact with the servers
    that it needs, or the start of the fault if that is later.
@@ -20,7 +20,7 @@ from analysis.measures.fault_effects import Impairment
 from analysis.measures.fault_history import FaultHistory, FaultSpan
 from analysis.measures.succession import Leader, Replacement
 from analysis.measures.timeline import Timeline
-from sim.trace.records import FaultStarted, LastContact, Record, Stalled, get_start
+from sim.trace.records import FaultStarted, LastContact, LockDeleted, Record, Stalled, get_start
 
 
 class Onset(NamedTuple):
@@ -45,6 +45,7 @@ class Onsets:
         self._start, self._timeline, self._history = get_start(records), timeline, history
         contacts = (record for record in records if type(record) is LastContact)
         self._contacts = {(contact.at_ns, contact.node): contact for contact in contacts}
+        self._deletions = [record for record in records if type(record) is LockDeleted]
         # Only a stall of the protocol's own log shows that the leader has lost touch with its quorum.
         uses_log = not (self._start.resources or self._start.replication)
         self._stalls = [record for record in records if type(record) is Stalled] if uses_log else []
@@ -79,7 +80,7 @@ class Onsets:
     def _apply_rules(self, replacement: Replacement) -> Onset:
         old, new, lost_ns = replacement
         impairment = self._timeline.impairments.latest(old.node, lost_ns)
-        request = self._find_request_to_leave(old, lost_ns)
+        request = self._find_deletion(old, lost_ns) or self._find_request_to_leave(old, lost_ns)
         if impairment and impairment.fault and self._explains_loss(impairment, replacement, request):
             onset = Onset(max(impairment.from_ns, old.since_ns), impairment.fault)
             elected_ns = new.since_ns if new else self._timeline.to_ns
@@ -130,6 +131,23 @@ class Onsets:
         recent_ns = max(leader.since_ns, lost_ns - self._start.recovery_bound_ns)
         recent = self._history.select_started(recent_ns, lost_ns)
         return next((span.start for span in reversed(recent) if _asks_to_leave(span.start, leader)), None)
+
+    def _find_deletion(self, leader: Leader, lost_ns: int) -> FaultStarted | None:
+        """Return the fault that deleted a leader's lock, unless the leader has taken it again.
+
+        No record shows that. It is assumed once the recovery bound has passed, or if a fault that can
+        silence the leader has struck more than the protocol's longest timer after the deletion.
+        """
+        recent_ns = max(leader.since_ns, lost_ns - self._start.recovery_bound_ns)
+        for deletion in reversed(self._deletions):
+            if deletion.node != leader.node or not recent_ns <= deletion.at_ns <= lost_ns:
+                continue
+            later = self._history.select_started(deletion.at_ns + self._start.timer_ns, lost_ns)
+            if any(span.can_silence for span in later):
+                return None
+            spans = self._history.select_started(deletion.asked_ns, deletion.asked_ns)
+            return next(span.start for span in spans if span.start.fault == deletion.fault)
+        return None
 
     def _find_silence_ns(self, replacement: Replacement) -> int:
         """Return since when the old leader had been out of contact, or had committed nothing in time."""

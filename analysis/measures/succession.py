@@ -82,6 +82,8 @@ class Succession:
         is_impaired = self._cluster.is_impaired
         if self._stepped_down_ns is not None or is_impaired(old.node):
             return False
+        if old.node in self._cluster.lost_lock:  # the terms may have started again with the new lock
+            return False
         return new.term <= old.term or is_impaired(new.node)
 
     def _has_won_too(self, new: Leader, old: Leader) -> bool:

@@ -14,8 +14,17 @@ from operator import attrgetter
 from analysis.formatting import format_duration
 from analysis.measures.facts import Facts
 from analysis.measures.interruptions import Interruption
-from sim.trace.records import Crashed, FaultContinued, FaultStarted, LinksCut, LinksHealed, Paused, Started
-from sim.trace.wording import join_words, name_nodes, were, with_article
+from sim.trace.records import (
+    Crashed,
+    FaultContinued,
+    FaultStarted,
+    LinksCut,
+    LinksHealed,
+    LockDeleted,
+    Paused,
+    Started,
+)
+from sim.trace.wording import join_words, name_nodes, name_parts, were, with_article
 
 _ENDS = {
     "power off": "lost power",
@@ -31,9 +40,13 @@ def describe_fault(fault: FaultStarted, facts: Facts) -> str:
     """Return a clause for one occurrence of a fault, without its duration."""
     if fault.missed or fault.generic or not fault.targets:
         return fault.event
+    if owners := _list_deleted_locks(fault, facts):
+        return f"{name_parts(owners, 'lock')} {'was' if len(owners) == 1 else 'were'} deleted"
     targeted = were(fault.targets, f"targeted by {with_article(fault.noun)}")
     if fault.category in ("crash", "pause") and not is_told_by(fault, facts.interruptions_by(fault)):
         return targeted + _describe_earlier_interruptions(fault, facts)
+    if fault.action == "delete_lock":
+        return f"{fault.event}, and deleted nothing"
     if fault.category in ("slow", "admin") and (states := _describe_earlier_interruptions(fault, facts)):
         return targeted + states
     if fault.category == "restart":
@@ -46,6 +59,14 @@ def describe_fault(fault: FaultStarted, facts: Facts) -> str:
             nodes = tuple(node for node in fault.targets if node in started)
             return f"{targeted}, which started {name_nodes(nodes)}"
     return fault.event
+
+
+def _list_deleted_locks(fault: FaultStarted, facts: Facts) -> list[str]:
+    """Return the contenders whose locks this occurrence of a fault has deleted."""
+    deletions = facts.of(LockDeleted)
+    return sorted(
+        each.node for each in deletions if (each.fault, each.asked_ns) == (fault.fault, fault.at_ns)
+    )
 
 
 def describe_interruption(start: Crashed | Paused) -> str:

@@ -210,6 +210,7 @@ def service(
         hosting=fork_server.run_service,
         tolerates=tolerated,
         peers=peers,
+        lock_servers=placement.lock_servers(listed),
     )
 
 
@@ -261,6 +262,11 @@ class _Placement:
         return sum(server.nodes if isinstance(server, Ensemble) else 1 for server in self.programs.values())
 
     @property
+    def nodes(self) -> dict[str, tuple[str, ...]]:
+        """The nodes of each server, by its name."""
+        return self.of(tuple(f"s{number}" for number in range(1, self.count + 1)))
+
+    @property
     def api_server(self) -> str | None:
         """The host name of the Kubernetes API server, if there is one."""
         return next((name for name, server in self.programs.items() if kind_of(server) == "kubernetes"), None)
@@ -284,7 +290,7 @@ class _Placement:
 
     def workload(self, writes: tuple[str, ...]) -> WorkloadSpec:
         """Return the workload that checks the functions and servers in `writes`."""
-        nodes = self.of(tuple(f"s{number}" for number in range(1, self.count + 1)))
+        nodes = self.nodes
         hosts = [name for name in writes if ":" not in name]
         for name in hosts:
             if name not in nodes:
@@ -297,6 +303,13 @@ class _Placement:
         if "postgres" in kinds:  # an advisory lock ends with its connection
             return ()
         return ("reset", "restart") if kinds <= {"ensemble", "kubernetes"} else ("reset",)
+
+    def lock_servers(self, writes: tuple[str, ...]) -> tuple[str, ...]:
+        """Return the nodes of the servers that are not in `writes`, if their kind shows who owns a key."""
+        kinds = {name: kind_of(server) for name, server in self.programs.items() if name not in writes}
+        if set(kinds.values()) not in ({"ensemble"}, {"kubernetes"}, {"redis"}):
+            return ()
+        return tuple(node for name in kinds for node in self.nodes[name])
 
     def storage(self) -> Any:
         """Return a disk image that works for every server: only an `Ensemble` saves records."""

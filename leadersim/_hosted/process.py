@@ -27,7 +27,7 @@ from leadersim._hosted.stdlib.files import Files, FileSystem
 from leadersim._hosted.stdlib.patches import WALL_OFFSET_NS, own, running
 from leadersim._hosted.stdlib.system_files import SERVICE_ACCOUNT, describe_machine
 from leadersim._hosted.writes import count_calls
-from protocols.api import MS, RELEASED, SECOND, Handler, Stop
+from protocols.api import MS, RELEASED, SECOND, DeleteLock, Handler, Stop
 from sim.errors import NotSimulated, UserError
 from sim.trace.records import GAVE_UP, ProcessWaiting, get_start
 from sim.workloads.application import Calls
@@ -87,6 +87,7 @@ class HostedProcess:
             files.provide(SERVICE_ACCOUNT, program.wall())
         self._namespace = isolation.Namespace(environment)
         program.enter, program.leave = self._namespace.activate, self._after_turn
+        self.delete_lock: Callable[[DeleteLock], object] = lambda command: None  # a server replaces it
         self._conditions: Conditions | None = None
         self.term: int | None = None
         self._last_term = NEVER_LED
@@ -115,7 +116,8 @@ class HostedProcess:
     def handlers(self) -> dict[type, Handler]:
         """The handlers of messages. `Stop` is among them only if SIGTERM does not simply kill the process."""
         survives = not self._started or signals.is_handled(self.program, signal.SIGTERM)
-        return {**self.program.stack.handlers, **({Stop: self._on_stop} if survives else {})}
+        handlers = {**self.program.stack.handlers, DeleteLock: self._on_delete_lock}
+        return {**handlers, **({Stop: self._on_stop} if survives else {})}
 
     @contextmanager
     def _inside(self) -> Iterator[None]:
@@ -215,6 +217,9 @@ class HostedProcess:
 
     def _on_stop(self, source: str, stop: Stop) -> None:
         self.program.turn(lambda: signals.deliver(signal.SIGTERM))
+
+    def _on_delete_lock(self, source: str, command: DeleteLock) -> None:
+        self.program.turn(lambda: self.delete_lock(command))
 
     def _record_waiting(self, _: str) -> None:
         """Record where the program waits at the end of a run, unless one running program leads."""

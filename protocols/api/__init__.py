@@ -34,6 +34,7 @@ from protocols.api.host import (
 )
 from protocols.api.messages import (
     ChangeMembers,
+    DeleteLock,
     Entry,
     NodeId,
     Outcome,
@@ -93,6 +94,7 @@ __all__ = [
     "ChangeMembers",
     "Daemon",
     "DaemonAction",
+    "DeleteLock",
     "EmptyStorage",
     "Entry",
     "Environment",

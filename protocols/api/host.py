@@ -39,7 +39,7 @@ class Process(Protocol):
     - `reads_alone()` (`LeaseReader`): answer reads under a lease.
     - `unsynced()` (`UsesPageCache`): write to files without waiting for the disk.
     - `control(daemon, action)` (`RunsDaemons`): let a fault hit one of several programs.
-    - Handlers for `Request`, `Refused`, `Stop`, `TransferLeadership` and `ChangeMembers`.
+    - Handlers for `Request`, `Refused`, `Stop`, `TransferLeadership`, `ChangeMembers` and `DeleteLock`.
     """
 
     @property
@@ -257,6 +257,7 @@ NOTES: dict[str, tuple[str, ...]] = {
     "session_expired": ("session",),  # the leader found it expired, and will close it
     # By this process's clock, that node's lease now ends `length` ns from now, or is gone if that is 0.
     "lease_observed": ("holder", "length"),
+    "lock_deleted": ("serial", "owner"),  # the `DeleteLock` with that serial has removed that node's lock
     # These two end the guarantee of one of `Assumptions.properties`. `reason` is a clause that follows the
     # node's name. `round_trip` is how long the reply took, in ns, which `must_tolerate` may have to cover.
     "reply_late": ("property", "round_trip"),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, ClassVar, Literal, TypeVar, dataclass_transform
 
@@ -191,6 +191,44 @@ class ChangeMembers:
     removed: tuple[NodeId, ...] = ()
 
     label = "change members"
+
+
+@message
+class DeleteLock:
+    """Admin command to delete the locks of some contenders, or their places in the queue for the lock.
+
+    Every server that is up receives it. The one that may change the data deletes them as it would for an
+    operator, and tells the owners nothing that the real server would not. For each owner whose lock is then
+    gone, it reports `host.note("lock_deleted", command.serial, owner)`. Repeated notes are ignored.
+
+    Attributes:
+        serial: The number of this command in the run.
+        owners: The contenders that lose their lock or place.
+        sessions: The client of each session that a server has reported with the note "session_granted".
+        prefix: If a store has many keys, how those of the lock begin.
+
+    Example:
+        >>> from leadersim.protocol import DeleteLock
+        >>> DeleteLock(1, owners=("n2",)).select({"/lock/a": "n1", "/lock/b": "n2"})
+        {'/lock/b': 'n2'}
+    """
+
+    serial: int
+    owners: tuple[NodeId, ...]
+    sessions: Mapping[int, NodeId] = field(default_factory=dict)
+    prefix: str = ""
+
+    label = "delete lock"
+
+    def select(self, keys: Mapping[str, NodeId]) -> dict[str, NodeId]:
+        """Return the keys to delete, each with its owner.
+
+        Args:
+            keys: The owner of each key that is a lock or a place in its queue.
+        """
+        return {
+            key: owner for key, owner in keys.items() if owner in self.owners and key.startswith(self.prefix)
+        }
 
 
 @message

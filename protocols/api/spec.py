@@ -175,6 +175,7 @@ class ProtocolSpec:
         files: The files other than Python modules on which its runs depend, such as the adapter of a
             `library`. A sweep is not resumed after one has changed, and a cluster must have the same.
         peers: For a service whose copies elect among themselves, what it declares about them. Otherwise None.
+        lock_servers: For a service, the server nodes on which the fault `delete_lock` can find its lock.
         notices: A function from the parameters to what the user should know about them: one line for each
             value that the real program derives, rounds or caps. A line that holds for the defaults too should
             be a `Remark`.
@@ -218,6 +219,7 @@ class ProtocolSpec:
     tolerates: tuple[str, ...] = ()
     files: tuple[PurePath, ...] = ()
     peers: Peers | None = None
+    lock_servers: tuple[NodeId, ...] = ()
 
     def __post_init__(self) -> None:
         for declared in fields(self.parameters):

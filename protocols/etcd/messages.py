@@ -98,6 +98,17 @@ class Delete:
 
 
 @message
+class DeleteLockKeys:
+    """An operator's deletion of keys in one revision, for the `DeleteLock` with this serial.
+
+    Its response is the owners of the keys that still existed.
+    """
+
+    serial: int
+    owners: tuple[tuple[str, str], ...]  # each key, and the contender that it belongs to
+
+
+@message
 class Txn:
     """Do `success` if all of `compare` hold, else `failure`. All changes have one revision."""
 

@@ -22,6 +22,7 @@ from protocols.etcd.messages import (
     Compact,
     Compare,
     Delete,
+    DeleteLockKeys,
     DeleteResponse,
     Done,
     Failed,
@@ -218,6 +219,7 @@ class EtcdMachine:
             Get: self.store.get,
             Put: self._put,
             Delete: self.store.delete,
+            DeleteLockKeys: self._delete_lock_keys,
             Txn: self._txn,
             LeaseGrant: self._grant,
             LeaseRevoke: self._revoke,
@@ -259,6 +261,9 @@ class EtcdMachine:
 
     def _put(self, put: Put) -> Response:
         return Failed("lease_not_found") if self._lacks_lease(put) else self.store.put(put)
+
+    def _delete_lock_keys(self, asked: DeleteLockKeys) -> tuple[str, ...]:
+        return tuple(owner for key, owner in asked.owners if self.store.delete(Delete(key)).deleted)
 
     def _txn(self, txn: Txn) -> Response:
         # All conditions, even nested ones, are evaluated before the first change (`compareToPath`).

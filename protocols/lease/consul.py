@@ -17,6 +17,7 @@ from typing import Any, NamedTuple
 
 from protocols.api import (
     SECOND,
+    DeleteLock,
     Entry,
     Group,
     Handler,
@@ -196,7 +197,10 @@ class Session(NamedTuple):
 
 @message
 class Write:
-    """A command for the log. The operation is create or destroy (the session), or acquire or release."""
+    """A command for the log. The operation is create or destroy (the session), or acquire or release.
+
+    An operator's delete frees the lock as a release does: it starts no lock-delay, and the session lives on.
+    """
 
     request: RequestId
     operation: str
@@ -298,7 +302,7 @@ class Store:
         self.index = 0
 
     def apply(self, asked: Write) -> Done | Failed:
-        """Execute a command. For release and destroy, `ok` tells whether it freed the lock."""
+        """Execute a command. For release, delete and destroy, `ok` tells whether it freed the lock."""
         session, holder = asked.session, self.holder
         if asked.operation == "create":
             self.sessions[session] = None
@@ -340,6 +344,7 @@ class Endpoints(Service):
         self.handlers: dict[type, Handler] = {
             IndirectProbe: lambda source, asked: self._probe(asked.node),
             Alive: self._on_alive,
+            DeleteLock: self._on_delete_lock,
         }
         self._is_ready = False  # it leads, and has applied all that earlier leaders committed
         self._renewed_at: dict[Session, int] = {}
@@ -387,9 +392,18 @@ class Endpoints(Service):
                 self._renew(asked.session)
             elif asked.operation == "destroy" and isinstance(result, Done) and result.ok:
                 self._delayed_until = self.host.now() + min(self.parameters.lock_delay, LOCK_DELAY_MAX)
+            elif asked.operation == "delete" and isinstance(result, Done) and result.ok:
+                _, serial = asked.request
+                self.host.note("lock_deleted", serial, asked.session.node)
             if asked.operation == "destroy" and self._is_ready:
                 self._note_if_last(asked.session)
             self.on_restore(index)
+
+    def _on_delete_lock(self, source: NodeId, command: DeleteLock) -> None:
+        """As the leader, delete the key if one of the owners holds it, as `consul kv delete` does."""
+        holder = self.store.holder
+        if self._is_ready and holder is not None and holder.node in command.owners:
+            self.member.propose(Write((0, command.serial), "delete", holder))
 
     def _note_if_last(self, destroyed: Session) -> None:
         if all(session.node != destroyed.node for session in self.store.sessions):
@@ -603,7 +617,7 @@ class Lock(Contender):
             if type(key) is Key:
                 if key.holder != self.session:
                     self.host.narrate("found that its session no longer held the lock")
-                    return "session ended"
+                    return "lock lost"
                 index, retries = key.index, self.parameters.monitor_retries
             elif not self.is_tenure_over():
                 if not retries:

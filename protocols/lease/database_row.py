@@ -1,6 +1,6 @@
 """A lease stored in a database row, acquired with UPDATE ... WHERE expires_at < now.
 
-The row's term is the fencing token.
+The row's term is the fencing token. If the row is missing, a claim inserts it, and the terms start again.
 
 Source for the database: PostgreSQL documentation, "Transaction Isolation" (Read Committed), "Date/Time
 Functions: Current Date/Time" and "High Availability: Log-Shipping Standby Servers".
@@ -9,7 +9,7 @@ Functions: Current Date/Time" and "High Availability: Log-Shipping Standby Serve
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from functools import partial
 
@@ -17,6 +17,7 @@ from protocols.api import (
     MS,
     SECOND,
     Assumptions,
+    DeleteLock,
     Group,
     Host,
     NodeId,
@@ -418,7 +419,7 @@ class Database(TcpServer):
         self.connected = self.primary  # whether commits wait for the standby
         self.complete = False  # whether the standby has caught up
         self._locked = False  # true until the current commit is durable
-        self._waiting: deque[tuple[NodeId, Statement, int]] = deque()  # lock queue, with start times
+        self._waiting: deque[Callable[[], None]] = deque()  # the statements that wait for the row lock
         self._unacknowledged: deque[tuple[int, NodeId, RowReply]] = deque()  # replies awaiting WalAck
         self._unshipped: deque[tuple[int, Row]] = deque()  # (time to send, commit)
         self._ship = host.timer("ship", self._on_ship)
@@ -426,6 +427,7 @@ class Database(TcpServer):
         self._silence = host.timer("silence", self._promote)
         self.handlers = {
             Committed: self.on_committed,
+            DeleteLock: self.on_delete_lock,
             Wal: self.on_wal,
             WalAck: self.on_wal_ack,
             KeepAlive: self.on_keep_alive,
@@ -449,7 +451,7 @@ class Database(TcpServer):
             return
         began = self.host.wall()
         if self._locked and not isinstance(statement, Select):
-            self._waiting.append((source, statement, began))
+            self._waiting.append(partial(self._execute, source, statement, began))
         else:
             self._execute(source, statement, began)
 
@@ -462,6 +464,14 @@ class Database(TcpServer):
             self._commit(row)
         changed = self.row.is_free(now) if isinstance(statement, Select) else row is not None
         self._answer(source, RowReply(statement.request, changed, self.row), row is not None)
+
+    def on_delete_lock(self, source: NodeId, command: DeleteLock) -> None:
+        """DELETE the row if it names one of the owners. Its term is lost with it."""
+        if self._locked:
+            self._waiting.append(partial(self.on_delete_lock, source, command))
+        elif self.primary and self.row.owner in command.owners:
+            self.host.note("lock_deleted", command.serial, self.row.owner)
+            self._commit(self.row.build_successor(EMPTY.owner, EMPTY.term, EMPTY.expires_at))
 
     def _narrate_row(self, now: int, clock: NodeId) -> None:
         """Tell what a contender's statement finds in a row that has an owner, by the clock of a node."""
@@ -499,9 +509,9 @@ class Database(TcpServer):
         if self.standby is not None and self.primary:
             self._ship_later()
         while self._waiting and not self._locked:
-            source, statement, began = self._waiting.popleft()
+            execute = self._waiting.popleft()
             if self.primary:
-                self._execute(source, statement, began)
+                execute()
 
     def _answer(self, source: NodeId, reply: RowReply, written: bool) -> None:
         waits_for_standby = self.parameters.synchronous and self.standby is not None and self.connected

@@ -17,6 +17,7 @@ from protocols.api import (
     SECOND,
     Assumptions,
     BrokenRule,
+    DeleteLock,
     Environment,
     Group,
     Host,
@@ -337,6 +338,13 @@ class StoredLease:
     resource_version: int
 
 
+@record
+class DeletedLease:
+    """Records a deletion. It has a version too, so that a new Lease never repeats one of the old."""
+
+    resource_version: int
+
+
 @message
 class GetLease:
     """Read the Lease."""
@@ -426,7 +434,13 @@ class ApiServer(TcpServer):
                 Ping: self.on_ping,
             },
         )
+        self.handlers = {DeleteLock: self.on_delete_lock}
+        self._identities = {node: parameters.identity(number) for number, node in enumerate(group.contenders)}
         self.lease = image.last(StoredLease)
+        self._version = self.lease.resource_version if self.lease else 0
+        deleted = image.last(DeletedLease)
+        if deleted is not None and deleted.resource_version > self._version:
+            self.lease, self._version = None, deleted.resource_version
 
     def on_get(self, source: NodeId, asked: GetLease) -> None:
         """Answer with the Lease."""
@@ -438,7 +452,7 @@ class ApiServer(TcpServer):
         self.reply(source, WriteReply(asked.request, written))
 
     def on_update(self, source: NodeId, asked: UpdateLease) -> None:
-        """Replace the Lease, or report a version conflict."""
+        """Replace the Lease, or report a conflict: its version has changed, or none has its UID any more."""
         lease = self.lease
         current = lease is not None and asked.resource_version in (None, lease.resource_version)
         self.reply(source, WriteReply(asked.request, self._write(asked.record) if current else None))
@@ -447,9 +461,25 @@ class ApiServer(TcpServer):
         """Echo the ping."""
         self.reply(source, ping)
 
+    def on_delete_lock(self, source: NodeId, command: DeleteLock) -> None:
+        """Delete the Lease if it names one of the owners, as `kubectl delete lease` does."""
+        holders = [node for node in command.owners if self._is_held_by(node)]
+        if holders:
+            self.lease = None
+            self._version += 1
+            self.host.save(DeletedLease(self._version))
+        for holder in holders:
+            self.host.note("lock_deleted", command.serial, holder)
+
+    def _is_held_by(self, node: NodeId) -> bool:
+        if self.lease is None:
+            return False
+        holder = self.lease.record.holder_identity
+        return holder == self._identities[node] if self._identities[node] else holder.startswith(f"{node}_")
+
     def _write(self, record: LeaderElectionRecord) -> StoredLease:
-        version = self.lease.resource_version + 1 if self.lease else 1
-        self.lease = StoredLease(record, version)
+        self._version += 1
+        self.lease = StoredLease(record, self._version)
         self.host.save(self.lease)
         return self.lease
 
@@ -559,6 +589,8 @@ class LeaderElector(TcpContender):
             self.host.narrate("failed to read the Lease from {server}", server=self.server)
             return False
         if reply.lease is None:
+            if self.observed is not None:
+                self.host.narrate("found that the Lease no longer existed, and tried to create it")
             return (
                 yield from self._write(
                     CreateLease(self.next_request(), self._record(wall, wall, 0)), deadline

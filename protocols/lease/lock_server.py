@@ -13,6 +13,7 @@ from functools import partial
 from protocols.api import (
     SECOND,
     Assumptions,
+    DeleteLock,
     Group,
     Host,
     NodeId,
@@ -356,6 +357,7 @@ class LockServer(TcpServer):
             {Acquire: self.on_acquire, Renew: self.on_renew, Release: self.on_release, Watch: self.on_watch},
         )
         self.parameters = parameters
+        self.handlers = {DeleteLock: self.on_delete_lock}
         self.clock = clock_of(host, parameters.server_clock)
         self.table = LockTable()
         self._waiters: dict[NodeId, RequestId] = {}  # their last requests, the longest waiting first
@@ -436,11 +438,21 @@ class LockServer(TcpServer):
 
     def on_release(self, source: NodeId, asked: Release) -> None:
         """Free the lock if it is held with this token, and persist that before the reply."""
-        if self.table.release(asked.token):
-            self._save(Freed(asked.token))
-            self.host.note("lease_observed", source, 0)
-            self._notify_next()
+        self._free(source, asked.token)
         self.reply(source, Released(asked.request))
+
+    def on_delete_lock(self, source: NodeId, command: DeleteLock) -> None:
+        """Free the lock if one of the owners holds it. The tokens keep increasing."""
+        held = self.table.holder(self.clock())
+        if held is not None and held.owner in command.owners:
+            self.host.note("lock_deleted", command.serial, held.owner)
+            self._free(held.owner, held.token)
+
+    def _free(self, holder: NodeId, token: int) -> None:
+        if self.table.release(token):
+            self._save(Freed(token))
+            self.host.note("lease_observed", holder, 0)
+            self._notify_next()
 
     def on_watch(self, source: NodeId, asked: Watch) -> None:
         """Queue the contender or let it keep its place, and notify the longest waiter if the lock is free."""

@@ -16,7 +16,9 @@ from protocols.api import (
     MS,
     SECOND,
     Assumptions,
+    DeleteLock,
     Group,
+    Handler,
     Host,
     NodeId,
     ProtocolSpec,
@@ -290,10 +292,11 @@ class Flushed:
 
 @record
 class Key:
-    """The key's value (None if the key is absent) and its expiry on the node's wall clock."""
+    """The key's value (None if the key is absent), its expiry on the node's wall clock, and who set it."""
 
     value: int | None
     expires_at: int
+    owner: NodeId | None = None
 
 
 # One Redis node -----------------------------------------------------------------------------------
@@ -320,8 +323,9 @@ class RedisNode(TcpServer):
         self._silent_until = 0
         self._fsync = host.timer("fsync", self._on_fsync)
         self._dirty = False
+        self.handlers: dict[type, Handler] = {DeleteLock: self.on_delete_lock}
         if parameters.persistence in ("snapshot", "everysec"):
-            self.handlers = {
+            self.handlers |= {
                 Stop: self.on_stop,
                 Flushed: lambda source, _: host.exit("stopped"),
             }
@@ -355,28 +359,39 @@ class RedisNode(TcpServer):
             self.host.narrate(
                 "refused the lock, whose key had {left_ns} left", left_ns=self.key.expires_at - now
             )
-        self._answer(source, asked.request, self._value(now) is None, Key(asked.value, now + asked.ttl))
+        self._answer(
+            source, asked.request, self._value(now) is None, Key(asked.value, now + asked.ttl, source)
+        )
 
     def on_extend_if_equal(self, source: NodeId, asked: ExtendIfEqual) -> None:
         """Extend the key's expiry if it has the given value."""
         now = self.host.wall()
         self._answer(
-            source, asked.request, self._value(now) == asked.value, Key(asked.value, now + asked.ttl)
+            source, asked.request, self._value(now) == asked.value, Key(asked.value, now + asked.ttl, source)
         )
 
     def on_delete_if_equal(self, source: NodeId, asked: DeleteIfEqual) -> None:
         """Delete the key if it has that value."""
         self._answer(source, asked.request, self._value(self.host.wall()) == asked.value, NO_KEY)
 
+    def on_delete_lock(self, source: NodeId, command: DeleteLock) -> None:
+        """DEL the key if one of the owners has set it."""
+        if self._value(self.host.wall()) is not None and self.key.owner in command.owners:
+            self.host.note("lock_deleted", command.serial, self.key.owner)
+            self._write(NO_KEY)
+
     def _answer(self, source: NodeId, request: RequestId, ok: bool, key: Key) -> None:
         if self.host.now() < self._silent_until:
             return
         if ok:
-            self.key = key
-            self._dirty = True
-            if self.parameters.persistence == "always":
-                self.host.save(key)
+            self._write(key)
         self.reply(source, Done(request, ok))
+
+    def _write(self, key: Key) -> None:
+        self.key = key
+        self._dirty = True
+        if self.parameters.persistence == "always":
+            self.host.save(key)
 
     def _value(self, now: int) -> int | None:
         return self.key.value if now < self.key.expires_at else None

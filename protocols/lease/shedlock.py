@@ -6,20 +6,22 @@ it cannot. A node leads while it runs the job. Nothing stops the job when its lo
 Unless it is given a duration, the job works until just before the next run, as one that polls a queue does.
 There is then nearly always a leader, so that the lock can be compared with a leader election.
 
-Sources: lukas-krecan/ShedLock, `LockConfiguration.java`, `SqlStatementsSource.java` and
-`InternalRedisLockProvider.java`.
+Sources: lukas-krecan/ShedLock, `LockConfiguration.java`, `SqlStatementsSource.java`,
+`StorageBasedLockProvider.java` and `InternalRedisLockProvider.java`.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
+from typing import Literal
 
 from protocols.api import (
     MS,
     SECOND,
     Assumptions,
     BrokenRule,
+    DeleteLock,
     Environment,
     Group,
     Host,
@@ -105,6 +107,13 @@ class ShedLockParameters:
         kind="safeguard",
         mitigation=("own", "nothing"),
     )
+    remembers_row: bool = parameter(
+        True,
+        "flag",
+        "Each process tries to insert the row only once, and afterwards only updates it, as ShedLock does "
+        "with a database. If the row is lost, no job runs until a process restarts.",
+        internal=True,
+    )
     request_timeout: int = parameter(
         5 * SECOND, "duration", "How long a node waits for the store before it skips the run.", 1
     )
@@ -153,9 +162,15 @@ def notices(parameters: ShedLockParameters) -> Iterator[str]:
         )
 
 
+Statement = Literal["insert or update", "update"]
+
+
 @record
 class Row:
-    """The stored lock. `run` counts the acquisitions; the real row has no such number."""
+    """The stored lock. `run` counts the acquisitions; the real row has no such number.
+
+    An empty `locked_by` means that there is no row.
+    """
 
     locked_by: NodeId
     locked_at: int
@@ -169,6 +184,7 @@ class TryLock:
 
     request: RequestId
     now: int
+    statement: Statement = "insert or update"
 
     label = "try lock"
 
@@ -204,13 +220,17 @@ class LockDatabase(TcpServer):
     def __init__(self, host: Host, group: Group, parameters: ShedLockParameters, image: Image) -> None:
         super().__init__(host, dict.fromkeys((TryLock, Unlock), self.on_statement))
         self.parameters = parameters
+        self.handlers = {DeleteLock: self.on_delete_lock}
         self.row = image.last(Row) or Row("", 0, 0, 0)
 
     def on_statement(self, source: NodeId, asked: TryLock | Unlock) -> None:
         """Update the row if the statement's condition holds."""
         parameters, row = self.parameters, self.row
         now = asked.now if parameters.time == "client" else self.host.wall()
-        if isinstance(asked, TryLock):
+        if not row.locked_by and (isinstance(asked, Unlock) or asked.statement == "update"):
+            self.host.narrate("found no row to update")
+            ok = False
+        elif isinstance(asked, TryLock):
             ok = row.lock_until <= now
             if not ok:
                 self.host.narrate(
@@ -227,6 +247,13 @@ class LockDatabase(TcpServer):
             self.host.save(row)
         self.reply(source, Updated(asked.request, ok, self.row))
 
+    def on_delete_lock(self, source: NodeId, command: DeleteLock) -> None:
+        """Delete the row if one of the owners was the last to lock it, even if its job has ended."""
+        if self.row.locked_by in command.owners:
+            self.host.note("lock_deleted", command.serial, self.row.locked_by)
+            self.row = Row("", 0, 0, self.row.run)
+            self.host.save(self.row)
+
 
 class Scheduler(TcpContender):
     """An instance of the application. Its term is the number of the run."""
@@ -236,6 +263,7 @@ class Scheduler(TcpContender):
         self.parameters = parameters
         self.server = group.servers[0]
         self.locked_at = 0
+        self._knows_row = False  # LockRecordRegistry
 
     def run(self) -> Script:
         """Run the job at each scheduled time at which the lock is free."""
@@ -245,7 +273,7 @@ class Scheduler(TcpContender):
             due = max(due + 1, self.host.wall())
             due += (SCHEDULE_START - due) % parameters.interval
             yield Sleep(max(due - self.host.wall(), 0))
-            reply = yield from self._ask(TryLock(self.next_request(), self.host.wall()))
+            reply = yield from self._try_lock()
             if reply is None:
                 self.host.narrate("skipped a run, because the store did not answer")
             elif reply.ok:
@@ -257,8 +285,16 @@ class Scheduler(TcpContender):
                     yield from self.rest(parameters.lock_at_most_for)
                 self.lose("released")
                 yield from self.release(reply.row.run)
-            else:
+            elif reply.row.locked_by:
                 self.learn(reply.row.locked_by, reply.row.run)
+
+    def _try_lock(self) -> Script:
+        """Try to take the lock, and return the reply or None (StorageBasedLockProvider.doLock)."""
+        statement: Statement = "update" if self._knows_row else "insert or update"
+        reply = yield from self._ask(TryLock(self.next_request(), self.host.wall(), statement))
+        if reply is not None:
+            self._knows_row = self.parameters.remembers_row
+        return reply
 
     def _time_left(self, due: int) -> int:
         """Return how long a job without a duration may run, if it was due at that wall-clock time."""
@@ -281,6 +317,7 @@ PRESETS = (
         {
             "time": Setting("database", f"{_REDIS}: the key expires in Redis"),
             "unlock": Setting("any", f"{_REDIS}: deleteLock does not compare the value"),
+            "remembers_row": Setting(False, f"{_REDIS}: each attempt is a SET NX"),
         },
     ),
 )

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Literal
 
-from protocols.api import NodeId, Reply, Request
+from protocols.api import DeleteLock, NodeId, Reply, Request
 from protocols.common.client_sessions import NEW, STALE
 from protocols.common.tcp import Connection
 from protocols.zookeeper.messages import (
@@ -83,6 +83,7 @@ class ClientService(Service):
 
     def __init__(self, peer: QuorumPeer) -> None:
         super().__init__(peer)
+        self.handlers[DeleteLock] = self._on_delete_lock
         self.tracker = SessionTracker(self.host, peer.parameters.tick_time, self._expire)
         assert isinstance(peer.parameters, ZooKeeperParameters)
         self._granted = peer.parameters.grant_timeout
@@ -283,6 +284,9 @@ class ClientService(Service):
             self.tracker.close(txn.session)
             if client is not None:
                 self._dismiss(client)
+        elif txn.operation[0] == "delete_lock":
+            for owner in outcome.value:
+                self.host.note("lock_deleted", txn.xid, owner)
         elif client is not None and outcome.error == "session_moved":
             self._dismiss(client)  # otherwise all its writes would fail, until it reconnects (ZOOKEEPER-710)
         elif client is not None:
@@ -292,7 +296,20 @@ class ClientService(Service):
         if event == "created" and self.peer.history.tree.nodes[path].owner:
             self.host.note("znode_created", path, txn.session)
         elif event == "deleted":
-            self.host.note("znode_removed", path, txn.session, txn.operation[0] == "delete")
+            self.host.note("znode_removed", path, txn.session, txn.operation[0] != "close_session")
+
+    # The operator -------------------------------------------------------------------------------
+
+    def _on_delete_lock(self, source: NodeId, command: DeleteLock) -> None:
+        """As the leader, delete the znodes of the owners in one transaction. Their sessions live on."""
+        leader = self.peer.leading
+        if leader is not None and (paths := command.select(self._list_lock_znodes(command))):
+            leader.propose(0, command.serial, ("delete_lock", tuple(paths.items())))
+
+    def _list_lock_znodes(self, command: DeleteLock) -> dict[str, NodeId]:
+        """Return the paths of the ephemeral znodes, each with the client of its session."""
+        clients, nodes = command.sessions, self.peer.history.tree.nodes
+        return {path: clients[node.owner] for path, node in nodes.items() if node.owner in clients}
 
     # Watches ------------------------------------------------------------------------------------
 

@@ -68,6 +68,7 @@ class DataTree:
         self._operations: dict[str, Callable[..., Outcome]] = {
             "create": self._create,
             "delete": self._delete,
+            "delete_lock": self._delete_lock,
             "set_data": self._set_data,
             "create_session": self._create_session,
             "close_session": self._close_session,
@@ -79,7 +80,7 @@ class DataTree:
         operation = txn.operation
         if type(operation) is Request:
             return Outcome(value=self.values.apply(operation))
-        if txn.session not in self.sessions and operation[0] != "create_session":
+        if txn.session not in self.sessions and operation[0] not in ("create_session", "delete_lock"):
             return Outcome("session_expired")
         return self._operations[operation[0]](txn, *operation[1:])
 
@@ -116,6 +117,12 @@ class DataTree:
     def _delete(self, txn: Txn, path: str, version: int) -> Outcome:
         error = self._refusal(path, version) or ("not_empty" if self.children[path] else "")
         return Outcome(error) if error else Outcome(events=self._remove(path, txn.zxid))
+
+    def _delete_lock(self, txn: Txn, owners: tuple[tuple[str, str], ...]) -> Outcome:
+        """Remove ephemeral znodes for an operator, and return the owners of those that still existed."""
+        found = {path: owner for path, owner in owners if path in self.nodes}
+        events = tuple(event for path in found for event in self._remove(path, txn.zxid))
+        return Outcome(value=tuple(found.values()), events=events)
 
     def _set_data(self, txn: Txn, path: str, data: object, version: int) -> Outcome:
         error = self._refusal(path, version)

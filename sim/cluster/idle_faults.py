@@ -9,11 +9,12 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence, Set
 
 from sim.engine.world import World
+from sim.faults.admin import DeleteLock
 from sim.faults.base import Fault
 from sim.faults.network import Bridge, Cut, Degrade, Flap, Partition, Ring
 from sim.faults.process import Restart
 from sim.syntax.selectors import resolve_static
-from sim.trace.records import FaultStarted, LinksCut, LinksHealed, Record, Started
+from sim.trace.records import FaultStarted, LinksCut, LinksHealed, LockDeleted, Record, Started
 
 _EMPTY_WITH_FEW_SERVERS = {"minority", "minority without the leader"}
 
@@ -42,6 +43,8 @@ def _explain_idleness(world: World, fault: Fault, occurrences: Sequence[FaultSta
         return ""
     targets = {node for hit in hits for node in hit.targets}
     match fault:
+        case DeleteLock() if not any(type(r) is LockDeleted and r.fault == hits[0].fault for r in records):
+            return "It deleted nothing: its targets owned no lock then, or the store could not be changed."
         case Ring() | Bridge() if not _is_any_link_cut(records, times_ns):
             return "There are too few servers for a partition of this shape."
         case Partition() | Cut() | Flap() if not _is_any_link_cut(records, times_ns):

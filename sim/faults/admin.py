@@ -1,4 +1,4 @@
-"""Admin commands as faults: campaign, transfer leadership, change the membership.
+"""Admin commands as faults: campaign, transfer leadership, change the membership, delete the lock.
 
 A transfer or membership change is a message from the node to itself, so a paused process receives it late.
 """
@@ -19,7 +19,7 @@ from sim.faults.wording import describe_selector
 from sim.syntax.base import Model, validation_error
 from sim.syntax.selectors import Nodes, Targets
 from sim.trace.records import FaultStarted
-from sim.trace.wording import join_words, name_nodes, were
+from sim.trace.wording import join_words, name_nodes, name_parts, were
 
 
 class Campaign(Fault):
@@ -154,6 +154,40 @@ class Members(Fault):
         return [
             () if part is None else next(groups) for part in (change.voters, change.learners, change.remove)
         ]
+
+
+class DeleteLock(Fault):
+    """Delete the lock of a contender from its store: the znode, the key, the row or the Lease.
+
+    Where waiting contenders have a znode or key of their own, this deletes their place in the queue. A
+    lock that all share is deleted if it names one of the targets.
+    """
+
+    example = "{at: 10s, delete_lock: leader}"
+    noun = "lock deletion"
+    category = "admin"
+    at_once = loses_state = True
+    delete_lock: Targets = Field(description="contenders whose lock, or place in the queue, is deleted")
+    key: str = Field(
+        "", description="for a service of your own that has several keys: how the name of its lock begins"
+    )
+
+    @classmethod
+    def describe(cls, entry: Mapping[str, Any]) -> str:
+        """Return a phrase such as "deletion of the lock of the leader"."""
+        return f"deletion of the lock of {describe_selector(entry['delete_lock'])}"
+
+    def describe_event(self, on: ActiveFault) -> str:
+        """Return a clause such as "an operator tried to delete n1's lock". `LockDeleted` has the outcome."""
+        return f"an operator tried to delete {name_parts(self._list_owners(on) or on.targets, 'lock')}"
+
+    def begin(self, on: ActiveFault) -> None:
+        """Send the command to the servers."""
+        if owners := self._list_owners(on):
+            on.world.delete_locks(on.index, owners, self.key)
+
+    def _list_owners(self, on: ActiveFault) -> Nodes:
+        return tuple(node for node in on.targets if node in on.world.contenders)
 
 
 def _send(on: ActiveFault, command: object) -> None:

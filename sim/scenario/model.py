@@ -331,6 +331,7 @@ class Scenario(Model):
             validation.check_admin_commands(value, protocol, info.context)
             validation.check_connection_resets(value, protocol)
             validation.check_wipes(value, protocol, info.context)
+            validation.check_lock_deletions(value, protocol, info.context)
             validation.check_requests(value, protocol)
             validation.check_daemons(value, protocol, info.context)
             class_names: dict[tuple[str | int, ...], str] = {

@@ -11,9 +11,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from dataclasses import is_dataclass
 
+from protocols import api
 from protocols import registry as protocols
 from protocols.api import ProtocolSpec
-from sim.faults.admin import supports
+from sim.faults.admin import DeleteLock, supports
 from sim.faults.base import Fault
 from sim.faults.daemons import ProcessFault
 from sim.faults.network import ResetConnections
@@ -156,6 +157,47 @@ def check_wipes(faults: tuple[Fault, ...], protocol: ProtocolBlock, context: Con
                     raise ValueError(
                         f"these nodes store nothing for {protocol.name}{advice if with_disk else ''}"
                     )
+
+
+def check_lock_deletions(faults: tuple[Fault, ...], protocol: ProtocolBlock, context: Context) -> None:
+    """Reject a `delete_lock` if the protocol has no lock that can be deleted, or the targets own none.
+
+    Raises:
+        ValidationError: With the path of each such fault.
+    """
+    with collect_errors() as at:
+        for index, fault in enumerate(faults):
+            if not isinstance(fault, DeleteLock) or context.names is None:
+                continue
+            group, targets = context.names.group, _list_possible_targets(fault.delete_lock, context)
+            with at(index), at("delete_lock"):
+                _require_deletable_lock(protocol, group)
+                if targets and set(targets).isdisjoint(group.contenders):
+                    raise ValueError(
+                        "only contenders own a lock; select `leader`, `a follower` or `contenders`"
+                    )
+            with at(index), at("key"):
+                if fault.key and not protocol.spec.is_service:
+                    raise ValueError(f"{protocol.name} has only one lock; leave this key out")
+
+
+def _require_deletable_lock(protocol: ProtocolBlock, group: api.Group) -> None:
+    from protocols.testing import samples
+
+    spec, name = protocol.spec, protocol.name
+    if spec.is_service and not spec.peers:
+        if not spec.lock_servers:
+            raise ValueError(
+                f"the lock of {name} can be found only if its servers outside `writes` are of one kind: "
+                "etcd, ZooKeeper, Kubernetes or Redis"
+            )
+        return
+    servers = () if spec.is_service else samples(spec, protocol.parameters, group.servers)
+    if any(supports(process, api.DeleteLock) for _, _, process in servers):
+        return
+    if name in protocols.BUILT_IN or spec.is_service:
+        raise ValueError(f"{name} has no lock to delete, because its nodes elect their leader themselves")
+    raise ValueError(f"the servers of {name} have no handler for the message DeleteLock")
 
 
 def check_requests(faults: tuple[Fault, ...], protocol: ProtocolBlock) -> None:

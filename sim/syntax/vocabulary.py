@@ -19,6 +19,7 @@ _SYNONYMS = {
     "partition": "split netsplit network_partition",
     "isolate": "disconnect blackhole",
     "transfer": "move_leader transfer_leadership",
+    "delete_lock": "delete del deleteall delete_key delete_lease delete_znode delete_row remove_lock unlock",
     "degrade": "latency delay network_delay loss packet_loss drop duplicate reorder bandwidth network netem",
     "disk": "slow_disk disk_slow disk_latency disk_stall slow_fsync io_delay",
     "clock": "skew drift clock_skew clock_drift clock_jump clock_offset time_offset",

@@ -28,6 +28,7 @@ from sim.trace.records import (
     Led,
     LinksCut,
     LinksHealed,
+    LockDeleted,
     MembersChanged,
     NodeAssessed,
     Paused,
@@ -70,6 +71,7 @@ class State:
         }
         self.election = ElectionAssessed(0, blocked=None, explanation="")
         self.has_lost_state = False  # if so, a higher term no longer means a later leader
+        self.lost_lock: set[str] = set()  # the nodes whose lock was deleted since they last began to lead
         self._elected_ns: dict[str, int] = {}
         self._ready: set[tuple[str, int]] = set()  # the leaders that have been ready, and in which term
         self._fence = -1  # the lowest term whose writes a fenced store accepts
@@ -87,10 +89,13 @@ class State:
             case Led():
                 self.leader_terms[record.node] = record.term
                 self._elected_ns[record.node] = record.at_ns
+                self.lost_lock.discard(record.node)
             case Served():
                 self._ready.add((record.node, record.term))
             case Followed():
                 self.leader_terms.pop(record.node, None)
+            case LockDeleted():
+                self.lost_lock.add(record.node)
             case StateLost():
                 self.has_lost_state = True
             case _:

@@ -27,6 +27,9 @@ HOME = "/simulated"
 DATA, CONFIG_FILE, WATCHDOG = f"{HOME}/data", f"{HOME}/patroni.yml", f"{HOME}/watchdog"
 API_PORT = 8008
 _STORES = {"etcd3": "etcd", "etcd": "etcd", "zookeeper": "zookeeper"}
+SCOPE = "simulated"
+LEADER_KEY = f"/service/{SCOPE}/leader"
+"""The lock of the primary, in Patroni's default namespace."""
 _REQUIRED = ("scope", "restapi.listen", "postgresql.listen", "postgresql.data_dir")
 _SECONDS_MAX = 86_400
 _PRIORITIES = {"nofailover": "failover_priority", "nosync": "sync_priority"}
@@ -352,7 +355,7 @@ def member_config(parameters: PatroniParameters, name: str, group: Group) -> dic
     store, port = ("zookeeper", 2181) if parameters.store == "zookeeper" else ("etcd3", 2379)
     mode = "required" if _at(used, "watchdog.mode") == "required" else "automatic"
     return {
-        "scope": "simulated",
+        "scope": SCOPE,
         "name": name,
         store: {"hosts": [f"{server}:{port}" for server in group.servers]},
         "restapi": {"listen": f"0.0.0.0:{API_PORT}", "connect_address": f"{name}:{API_PORT}"},

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 from importlib.util import find_spec
 from types import SimpleNamespace
 from typing import Any, TypeVar
 
 from leadersim._hosted import fork_server, servers
-from leadersim._hosted.patroni.config import read_config
+from leadersim._hosted.patroni.config import LEADER_KEY, read_config
 from leadersim._hosted.patroni.parameters import (
     PatroniParameters,
     check,
@@ -17,7 +18,17 @@ from leadersim._hosted.patroni.parameters import (
     quorum_rules,
     rules,
 )
-from protocols.api import SECOND, Daemon, EmptyStorage, Group, ProtocolSpec, Role, Stop, TransferLeadership
+from protocols.api import (
+    SECOND,
+    Daemon,
+    DeleteLock,
+    EmptyStorage,
+    Group,
+    ProtocolSpec,
+    Role,
+    Stop,
+    TransferLeadership,
+)
 from sim.errors import UserError, install_command
 
 T = TypeVar("T")
@@ -59,12 +70,16 @@ def _member(host: Any, group: Group, parameters: PatroniParameters, image: Any) 
 
 def _server(host: Any, group: Group, parameters: PatroniParameters, image: Any) -> Any:
     if not fork_server.inside:
-        return SimpleNamespace(handlers={}, start=lambda: None)
+        return SimpleNamespace(handlers={DeleteLock: None}, start=lambda: None)
     store = servers.zookeeper if parameters.store == "zookeeper" else servers.etcd
     if isinstance(image, EmptyStorage):  # a role's storage cannot depend on the parameters
         host._node.disk.image = store.storage()
         image = store.storage()
-    return store.create(host, group.servers, image)
+    server: Any = store.create(host, group.servers, image)
+    # The key of a member has the same lease or session as the leader key.
+    delete = server.handlers[DeleteLock]
+    server.handlers[DeleteLock] = lambda source, command: delete(source, replace(command, prefix=LEADER_KEY))
+    return server
 
 
 SPEC = ProtocolSpec(

@@ -18,10 +18,11 @@ from typing import Any
 
 from leadersim._hosted.origins import PROPOSALS
 from leadersim._hosted.servers.http_connection import HttpConnection, HttpRequest
+from leadersim._hosted.servers.locks import refuse_ambiguous_lock
 from leadersim._hosted.servers.refusal import refuse
 from leadersim._hosted.stdlib import patches
 from leadersim._hosted.stdlib.sockets import Data
-from protocols.api import SECOND, Entry, Group, Host, NodeId, Process, message
+from protocols.api import SECOND, DeleteLock, Entry, Group, Host, NodeId, Process, message
 from protocols.common.tcp import Connection
 from protocols.etcd import messages as api
 from protocols.etcd.bootstrap import Bootstrap
@@ -408,6 +409,11 @@ class Gateway(EtcdService):
         if type(entry.command) is Proposal:
             PROPOSALS.applied(self._host.id, entry.command.command, _has_changed_keys(result))
         super().on_apply(index, entry, result)
+
+    def _list_lock_keys(self, command: DeleteLock) -> dict[str, NodeId]:
+        owners = super()._list_lock_keys(command)
+        refuse_ambiguous_lock(command, owners)
+        return owners
 
     def _grant(self, client: GatewayClient, fields: Fields) -> None:
         if fields.number("ttl") > MAX_TTL_S:

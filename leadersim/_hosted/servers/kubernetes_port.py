@@ -22,8 +22,10 @@ import jsonpatch
 from leadersim._hosted.origins import origins_of
 from leadersim._hosted.scheduler import program
 from leadersim._hosted.servers.http_connection import HttpConnection, HttpRequest
+from leadersim._hosted.servers.locks import find_client, serve_deletions
 from leadersim._hosted.servers.refusal import refuse
 from leadersim._hosted.stdlib.files import FileSystem
+from protocols.api import NodeId
 
 Object = dict[str, Any]
 PORTS = 443, 6443, 8080
@@ -263,9 +265,13 @@ class Collection:
                 raise self._conflict(
                     name, f"the {field} in the precondition ({value}) does not match the record"
                 )
-        del self._objects[name]
+        self.remove(name)
         details = {"name": name, "group": self._group, "kind": self._plural, "uid": metadata["uid"]}
         return 200, _status("Success", details={key: value for key, value in details.items() if value})
+
+    def remove(self, name: str) -> None:
+        """Delete an object that exists."""
+        del self._objects[name]
 
 
 def _status(outcome: str, **fields: Any) -> Object:
@@ -278,8 +284,15 @@ class ObjectStore:
 
     def __init__(self) -> None:
         self._collection = cache(partial(Collection, versions=count(1)))  # all share one counter
+        self.writers: dict[str, NodeId] = {}  # who wrote each object last, by "name/kind/namespace"
 
-    def handle(self, request: HttpRequest) -> tuple[int, Object]:
+    def delete(self, key: str) -> None:
+        """Delete an object of `writers`, as `kubectl delete` does."""
+        name, plural, space = key.split("/")
+        self._collection(plural, space).remove(name)
+        del self.writers[key]
+
+    def handle(self, request: HttpRequest, client: NodeId = "") -> tuple[int, Object]:
         """Execute a request, and return the status code and the body of the response."""
         url, method = urlsplit(request.target), request.method
         for option, value in parse_qsl(url.query):
@@ -306,6 +319,12 @@ class ObjectStore:
         except (StatusError, ValueError) as error:
             reason, message = error.args if isinstance(error, StatusError) else ("BadRequest", str(error))
             return _CODES[reason], _status("Failure", message=message, reason=reason, code=_CODES[reason])
+        if method != "GET":
+            name = match["name"] or response[1]["metadata"]["name"]
+            key = f"{name}/{match['plural']}/{match['space']}"
+            self.writers[key] = client
+            if method == "DELETE":
+                del self.writers[key]
         return response
 
 
@@ -317,9 +336,10 @@ class _ApiProtocol(asyncio.Protocol):
     def connection_made(self, transport: Any) -> None:
         store = _stores[program().state[FileSystem]]
         origins = origins_of(transport.get_extra_info("socket").fileno())
+        client = find_client(transport)
 
         def handle(request: HttpRequest) -> None:
-            status, body = store.handle(request)
+            status, body = store.handle(request, client)
             if request.method != "GET" and status < 300:
                 origins.changed()
             http.respond(status, body)
@@ -330,6 +350,7 @@ class _ApiProtocol(asyncio.Protocol):
 
 async def serve() -> None:
     """Serve until killed."""
-    loop = asyncio.get_running_loop()
+    loop, store = asyncio.get_running_loop(), _stores[program().state[FileSystem]]
+    serve_deletions(lambda command: store.writers, store.delete)
     listeners = [await loop.create_server(_ApiProtocol, port=port) for port in PORTS]
     await asyncio.gather(*(listener.serve_forever() for listener in listeners))

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import sys
+import time  # noqa: TID251  the hosted version, which is the clock of the node
 from collections.abc import Callable
 from functools import partial
 from importlib import import_module
@@ -16,8 +17,9 @@ from typing import Any
 
 from leadersim._hosted.origins import Origins, origins_of
 from leadersim._hosted.scheduler import program
+from leadersim._hosted.servers.locks import find_client, serve_deletions
 from leadersim._hosted.servers.refusal import refuse
-from protocols.api import SECOND
+from protocols.api import SECOND, DeleteLock, NodeId
 
 VERSION = (7, 4)
 SENTINEL_PORT = 26379
@@ -118,10 +120,12 @@ class _Changes:
     """Counts the changes of data. They are the occasions on which fakeredis would tell WATCH of one."""
 
     count = 0
+    client: NodeId = ""  # whose request is being executed
 
 
 def _notify_watch(database: Any, key: bytes, notify: Any = _core.Database.notify_watch) -> None:
     _Changes.count += 1
+    vars(database).setdefault("writers", {})[key] = _Changes.client
     notify(database, key)
 
 
@@ -139,6 +143,7 @@ class _Connection(_socket.AsyncFakeSocket):  # type: ignore[misc, name-defined]
 
     transport: asyncio.Transport
     origins: Origins
+    client: NodeId = ""
     _command = ""
     _waiting: asyncio.Task[Any] | None = None  # runs the last command that blocked
 
@@ -200,7 +205,7 @@ class _Connection(_socket.AsyncFakeSocket):  # type: ignore[misc, name-defined]
 
     def _judged(self, execute: Callable[..., Any], *arguments: Any) -> Any:
         """Execute a request, and report it as a write if it changed a key or published a message."""
-        before = _Changes.count
+        before, _Changes.client = _Changes.count, self.client
         result = execute(*arguments)
         if _Changes.count != before:
             _Changes.count = before  # a blocking command's first attempt is nested in its request
@@ -242,6 +247,7 @@ class _RespProtocol(asyncio.Protocol):
         self._connection = _Connection(self._server, 0, client_class=object, lua_modules=set())
         self._connection.transport = transport
         self._connection.origins = origins_of(transport.get_extra_info("socket").fileno())
+        self._connection.client = find_client(transport)
         self._connection._client_info["addr"] = "{}:{}".format(*transport.get_extra_info("peername"))
         self.data_received = self._connection.sendall  # type: ignore[method-assign]
 
@@ -249,9 +255,32 @@ class _RespProtocol(asyncio.Protocol):
         self._connection.close()
 
 
+def _list_owners(server: Any, command: DeleteLock) -> dict[str, NodeId]:
+    """Return who wrote each key last. Unless the command names the lock, only keys that expire can be it."""
+    owners = {}
+    for database in server.dbs.values():
+        database.time = time.time()
+        for key, writer in getattr(database, "writers", {}).items():
+            item = database.get(key)
+            if item is not None and (item.expireat is not None or command.prefix):
+                owners[key.decode("latin-1")] = writer
+    return owners
+
+
+def _delete(server: Any, key: str) -> None:
+    """Execute DEL in each database, on a connection of the operator's own."""
+    for number in list(server.dbs):
+        operator = _Connection(server, number, client_class=object, lua_modules=set())
+        operator.origins = Origins()
+        operator.put_response = lambda reply: None  # type: ignore[method-assign]
+        operator._process_command([b"del", key.encode("latin-1")])
+        operator.close()
+
+
 async def serve(port: int = 6379) -> None:
     """Serve until killed."""
     server, loop = _core.FakeServer(version=VERSION), asyncio.get_running_loop()
+    serve_deletions(partial(_list_owners, server), partial(_delete, server))
     # A closed port would look to redis-py like a Sentinel that is down, and it would try forever.
     await loop.create_server(
         lambda: refuse("redis", "Sentinel", f"connect directly to port {port} in this test"),

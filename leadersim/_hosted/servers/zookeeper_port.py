@@ -12,10 +12,11 @@ from io import BytesIO
 from typing import Any
 
 from leadersim._hosted.origins import PROPOSALS
+from leadersim._hosted.servers.locks import refuse_ambiguous_lock
 from leadersim._hosted.servers.refusal import refuse
 from leadersim._hosted.stdlib import patches
 from leadersim._hosted.stdlib.sockets import Data
-from protocols.api import MS, Group, Host
+from protocols.api import MS, DeleteLock, Group, Host, NodeId
 from protocols.common.tcp import Connection
 from protocols.zookeeper.history import ZooKeeperStorage
 from protocols.zookeeper.messages import (
@@ -196,6 +197,11 @@ class PortService(ClientService):
     def _dismiss(self, client: Any) -> None:
         self.peer.connections.close(client.connection.real)
         self.on_closed(client.connection)
+
+    def _list_lock_znodes(self, command: DeleteLock) -> dict[str, NodeId]:
+        owners = super()._list_lock_znodes(command)
+        refuse_ambiguous_lock(command, owners)
+        return owners
 
     def on_apply(self, txn: Txn, outcome: Outcome) -> None:
         """Reply to a closeSession request if its client is connected here, then proceed as usual."""

@@ -1,0 +1,37 @@
+"""Sends the commands of the fault `delete_lock` to the servers, and records what they have deleted."""
+
+from __future__ import annotations
+
+from protocols.api import DeleteLock
+from sim.engine.world import World
+from sim.trace.records import LockDeleted
+
+
+class LockDeletions:
+    """The deletions of one run. A replicated store executes them later than they were asked for, or never."""
+
+    def __init__(self, world: World) -> None:
+        self._world = world
+        self._sessions: dict[int, str] = {}  # the client of each
+        self._asked: list[tuple[int, int]] = []  # by serial: the index of the fault, and the time
+        self._done: set[tuple[int, str]] = set()  # each replica reports them, also after a restart
+        world.trace.listen("session_granted", self._on_session_granted)
+        world.trace.listen("lock_deleted", self._on_lock_deleted)
+
+    def request(self, fault: int, owners: tuple[str, ...], prefix: str) -> None:
+        """Send a command to the servers that are up, for the entry of `faults:` with the index `fault`."""
+        world = self._world
+        command = DeleteLock(len(self._asked), owners, dict(self._sessions), prefix)
+        self._asked.append((fault, world.now))
+        for name in world.protocol.lock_servers or world.servers:
+            if world.nodes[name].up:
+                world.nodes[name].receive(name, command)
+
+    def _on_session_granted(self, server: str, session: int, client: str) -> None:
+        self._sessions[session] = client
+
+    def _on_lock_deleted(self, server: str, serial: int, owner: str) -> None:
+        if (serial, owner) not in self._done:
+            self._done.add((serial, owner))
+            self._world.trace.add_event(LockDeleted(self._world.now, owner, *self._asked[serial]))
+            self._world.lose_state((owner,), f"{owner}'s lock was deleted")

@@ -1,0 +1,183 @@
+"""The fault `delete_lock`. tests/validation/test_deleted_lock.py compares it with real servers."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any
+
+import pytest
+
+import leadersim
+from analysis.result import Result
+from leadersim.errors import ScenarioError
+from leadersim.examples import lease
+from leadersim.protocol import SECOND, DeleteLock, NodeId
+from sim.trace.records import Followed, Led, LockDeleted, Violated
+
+DELETE = {"at": "10s", "delete_lock": "leader"}
+
+
+def run(protocol: object, *faults: dict[str, Any], seed: int = 1, **keys: object) -> Result:
+    return leadersim.run({"duration": "25s", "protocol": protocol, "faults": [*faults], **keys}, seed=seed)
+
+
+def list_records(result: Result, kind: type) -> list[Any]:
+    return [record for record in result.records if type(record) is kind]
+
+
+def list_codes(result: Result) -> set[str]:
+    return {finding.code for finding in result.summary.findings}
+
+
+@pytest.mark.parametrize(
+    ("protocol", "successor_s", "noticed_s"),
+    [
+        ("lease", 1, 10),  # the next poll, and the next renewal
+        ("lock-server", 1, 10),
+        ("redlock", 0.4, 10),  # a failed extension is retried until the lock would have expired
+        ("consul-lock", 0, 0),  # all block on the key, and a deletion starts no lock-delay
+        ({"name": "zookeeper", "recipe": "herd"}, 0, 0),  # the leader watches the children too
+        ("zookeeper", 0, None),
+        ("zk-create-watch", 0, None),
+    ],
+)
+def test_a_successor_leads_before_the_holder_has_noticed(
+    protocol: object, successor_s: float, noticed_s: float | None
+) -> None:
+    result = run(protocol, DELETE)
+    (change,) = result.metrics.facts.leader_changes
+    stopped_s = [record.at_ns / SECOND - 10 for record in list_records(result, Followed)]
+
+    assert (change.cause, change.onset_ns, change.planned) == ("delete_lock", 10 * SECOND, False)
+    assert change.election.value < successor_s + 0.05
+    assert all(violation.broken_assumption for violation in list_records(result, Violated))
+    if noticed_s is None:
+        assert not stopped_s
+        assert result.metrics["split_brain_time"] == pytest.approx(15, abs=0.05)
+    else:
+        assert 0 < stopped_s[0] < noticed_s + 0.05
+
+
+def test_the_first_to_ask_creates_a_deleted_kubernetes_lease_without_transitions() -> None:
+    """The leader asks every 2 s. If a standby was first, it goes on for its renew deadline of 10 s."""
+    outcomes = set()
+    for seed in range(8):
+        result = run("kubernetes", {"at": "8s..10s", "delete_lock": "leader"}, seed=seed)
+        _, *successors = list_records(result, Led)
+        outcomes.add(len(successors))
+        if successors:
+            (incident,) = result.metrics.facts.split_brain
+            assert (successors[0].term, incident.cause) == (1, "delete_lock")
+            assert 10 <= incident.duration_ns / SECOND <= 12.05
+            assert result.metrics["leader_changes"] == 1
+        else:
+            assert not list_records(result, Followed)
+
+    assert outcomes == {0, 1}
+
+
+def test_a_deletion_that_the_leader_survived_is_not_the_cause_of_a_later_change() -> None:
+    loss = {"at": "40s", "degrade": {"from": "leader", "loss": "99%"}, "for": "20s"}
+    result = run({"name": "kubernetes", "nodes": 1}, DELETE, loss, duration="80s")
+
+    assert result.metrics.facts.leader_changes[0].cause == "degrade"
+
+
+def test_a_fenced_store_rejects_the_tokens_of_a_new_row() -> None:
+    """The second holder has the token 2. Its successor inserts a new row, and so has 1."""
+    store = {"name": "external-store", "rate": "2/s", "fenced": True}
+    result = run("lease", {"at": "5s", "stop": "leader"}, DELETE, workload=store, duration="40s")
+
+    assert [led.term for led in list_records(result, Led)] == [1, 2, 1]
+    assert "not-recovered" in list_codes(result)
+
+
+@pytest.mark.parametrize(
+    ("settings", "restart", "starts_s"),
+    [
+        ({}, [], [0, 4, 8]),
+        ({}, [{"at": "17s", "crash": "a follower", "restart_after": "1s"}], [0, 4, 8, 20, 24]),
+        ({"preset": "redis"}, [], [0, 4, 8, 12, 16, 20, 24]),
+    ],
+)
+def test_shedlock_inserts_a_deleted_row_again_only_after_a_restart(
+    settings: dict[str, str], restart: list[dict[str, Any]], starts_s: list[int]
+) -> None:
+    """ShedLock's issue 27. The row outlasts the job, and Redis has no such cache."""
+    protocol = {"name": "shedlock", "interval": "4s", "job_duration": "1s", "lock_at_most_for": "5s"}
+    result = run(protocol | settings, {"at": "10s", "delete_lock": "contenders"}, *restart)
+
+    assert [led.at_ns // SECOND for led in list_records(result, Led)] == starts_s
+
+
+@pytest.mark.parametrize(
+    "protocol", ["lease", "kubernetes", "lock-server", "consul-lock", "zookeeper", "etcd"]
+)
+def test_a_deletion_survives_a_restart_of_the_servers_and_counts_once(protocol: str) -> None:
+    """The only contender is paused, so that nobody takes the lock again."""
+    result = run(
+        {"name": protocol, "nodes": 1},
+        {"at": "9s", "pause": "n1", "for": "12s"},
+        DELETE,
+        {"at": "11s", "crash": "servers", "restart_after": "1s"},
+        {"at": "20s", "delete_lock": "n1"},
+    )
+
+    assert [record.fault for record in list_records(result, LockDeleted)] == [1]
+
+
+@pytest.mark.parametrize(
+    ("protocol", "faults"),
+    [
+        ("lease", [{"at": "10s", "delete_lock": "a follower"}]),
+        ("etcd", [{"at": "9900ms", "crash": "majority without the leader"}, DELETE]),
+    ],
+)
+def test_a_fault_that_deleted_nothing_is_reported_and_excuses_nothing(
+    protocol: str, faults: list[dict[str, Any]]
+) -> None:
+    result = run(protocol, *faults)
+
+    assert "fault-without-effect" in list_codes(result)
+    assert "state-lost" not in list_codes(result)
+
+
+@pytest.mark.parametrize(
+    ("protocol", "fault", "place"),
+    [
+        *((name, DELETE, "delete_lock") for name in ("raft", "etcd-cluster", "bully", "redis-sentinel")),
+        ("leadersim.examples.lease:SPEC", DELETE, "delete_lock"),
+        ("etcd", DELETE | {"delete_lock": "a server"}, "delete_lock"),
+        ("etcd", DELETE | {"key": "/lock"}, "key"),
+    ],
+)
+def test_it_is_refused_where_there_is_no_such_lock(protocol: str, fault: dict[str, Any], place: str) -> None:
+    with pytest.raises(ScenarioError, match=rf"faults\.{place}:"):
+        run(protocol, fault)
+
+
+class DeletingServer(lease.Server):
+    def __init__(self, *arguments: Any) -> None:
+        super().__init__(*arguments)
+        self.handlers[DeleteLock] = self.on_delete_lock
+
+    def on_delete_lock(self, source: NodeId, command: DeleteLock) -> None:
+        if self.lease.holder in command.owners:
+            self.expires_at = self.host.now()
+            self.host.note("lock_deleted", command.serial, self.lease.holder)
+
+
+DELETING = replace(
+    lease.SPEC,
+    roles=tuple(
+        replace(role, create=DeletingServer) if role.name == "server" else role for role in lease.SPEC.roles
+    ),
+)
+
+
+def test_a_protocol_supports_it_by_handling_one_message() -> None:
+    result = run(f"{__name__}:DELETING", DELETE)
+    first, second, *_ = list_records(result, Led)
+
+    assert [record.node for record in list_records(result, LockDeleted)] == [first.node]
+    assert second.at_ns > 10 * SECOND
