@@ -154,8 +154,10 @@ protocols:
   etcd:
     compared_with: [real processes]
     agreement: With the mutex recipe, the median failover time after a kill is within 3 % of etcd 3.4.23, and the
-      mean overlap of a holder that is cut off with its successor is within 0.05 s, except in a new session. Neither
-      the default recipe (`election`) nor other faults were measured.
+      mean overlap of a holder that is cut off with its successor is within 0.05 s, except in a new session. After
+      a deleted key, the same clients lead as with `etcdctl lock` and `elect`, within half a second, and the holder does
+      not notice. A waiting `etcdctl lock` whose key is gone exits, whereas the model tries again. Other faults were not
+      measured.
     deviations:
       - &etcd-members
         text: The members of etcd have the deviations of `etcd-cluster`, and always exchange datagrams among
@@ -421,7 +423,9 @@ protocols:
     compared_with: [real processes]
     agreement: With the kazoo recipe, the median failover time after a kill is within 2 % of kazoo 2.11.0. With the
       default recipe, the mean overlap of a leader that is cut off with its successor is within 0.1 s of ZooKeeper
-      3.8.0 and its Java client, with a clock that is true or up to 50 % slow. Other recipes and faults were not measured.
+      3.8.0 and its Java client, with a clock that is true or up to 50 % slow. After a deleted znode, the same clients
+      lead as with kazoo and Curator 5.9.0, within half a second, and the holder does not notice. Other recipes and faults
+      were not measured.
     deviations:
       - &zookeeper-servers
         text: The servers have the deviations of `zookeeper-ensemble`.
