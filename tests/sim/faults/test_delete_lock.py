@@ -9,6 +9,7 @@ import pytest
 
 import leadersim
 from analysis.result import Result
+from leadersim._run.loading import loads
 from leadersim.errors import ScenarioError
 from leadersim.examples import lease
 from leadersim.protocol import SECOND, DeleteLock, NodeId
@@ -154,6 +155,13 @@ def test_a_fault_that_deleted_nothing_is_reported_and_excuses_nothing(
 def test_it_is_refused_where_there_is_no_such_lock(protocol: str, fault: dict[str, Any], place: str) -> None:
     with pytest.raises(ScenarioError, match=rf"faults\.{place}:"):
         run(protocol, fault)
+
+
+def test_a_guessed_name_gets_the_corrected_line() -> None:
+    with pytest.raises(ScenarioError) as error:
+        loads("duration: 20s\nprotocol: lease\nfaults:\n- {at: 2s, delete_key: leader}")
+
+    assert [problem.corrected_line for problem in error.value.problems] == ["- {at: 2s, delete_lock: leader}"]
 
 
 class DeletingServer(lease.Server):
