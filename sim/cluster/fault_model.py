@@ -23,9 +23,9 @@ from typing import TYPE_CHECKING
 
 from protocols.api import SECOND, Assumptions, ProtocolSpec
 from sim.cluster.lost_renewals import watch_lost_renewals
-from sim.invariants.registry import OF_CONSENSUS, OF_LIVENESS
+from sim.invariants.registry import OF_LIVENESS
 from sim.syntax.quantities import write_duration
-from sim.trace.records import BoundMeasured
+from sim.trace.records import LOST_COMMIT, BoundMeasured
 from sim.trace.wording import join_words
 
 if TYPE_CHECKING:
@@ -36,6 +36,8 @@ if TYPE_CHECKING:
 PPB_PER_PPM = 1000
 Measured = tuple[int, str]
 """The worst value so far, and its node or link ("n1>n2"). The name may be empty if the value is 0."""
+OF_CONSENSUS = LOST_COMMIT | {"election_safety"}
+"""The properties that rest on no timing: one leader in each term, and that no commit is lost."""
 _OF_HARM = (*OF_CONSENSUS, "exclusive_leadership", "stale_write", "linearizability")
 """The properties that a scenario demands if it must tolerate lost state."""
 _MEANINGS = {

@@ -57,8 +57,6 @@ class LeaderEvents:
         self._unconfirmed: dict[str, tuple[int, deque[_Request]]] = {}
         # For each leader without a quorum of followers: its term, and since when.
         self._deserted: dict[str, tuple[int, int]] = {}
-        self._has_ordered_terms = True
-        trace.listen("state_lost", self.on_state_lost)
         trace.listen("followed_by_quorum", self.on_followed_by_quorum)
         trace.listen("campaigned", self.on_campaigned)
         trace.listen("leader_known", self.on_leader_known)
@@ -67,10 +65,6 @@ class LeaderEvents:
         trace.listen("store_requested", self.on_store_requested)
         trace.listen("store_requested_once", self.on_store_requested_once)
         trace.listen("store_confirmed", self.on_store_confirmed)
-
-    def on_state_lost(self, _: str) -> None:
-        """Take the latest leader for the newest from now on, since the terms may start again."""
-        self._has_ordered_terms = False
 
     def on_campaigned(self, node: str, term: int) -> None:
         """Record that a contender became a candidate."""
@@ -102,7 +96,7 @@ class LeaderEvents:
             self._unconfirmed[node] = term, deque()
         if not hasattr(self._nodes[node].process, "log"):
             self._serve(node, term)
-        elif term > self._leader[1] or not self._has_ordered_terms:
+        elif term > self._leader[1] or self._terms.may_start_again:
             old, old_term = self._leader
             waits_since = self._unwatch()
             if waits_since is not None:

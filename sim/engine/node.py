@@ -238,6 +238,7 @@ class Node:
             token = self.terms.invent_token()
         self.token = token
         self.leading_term = term = self.terms.begin(token)
+        self.terms.note_leader(self.name, term)
         if self.contends:
             self.trace.announce(Led(self.now, self.name, term, self.has_own_token), term)
         else:

@@ -14,6 +14,9 @@ class Terms:
         self._ordered = ordered
         self._numbers: dict[int, int] = {}
         self.invented = 0
+        self.may_start_again = False  # whether stored state was lost
+        self.newest_rank = 0
+        self._ranks: dict[tuple[str, int], int] = {}  # of the leaderships since then, by node and term
 
     def invent_token(self) -> int:
         """Return a new token for a leader that has given none."""
@@ -31,3 +34,17 @@ class Terms:
     def of(self, token: int) -> int:
         """Return the term of a token, or the one that it would get next, without assigning it."""
         return token if self._ordered else self._numbers.get(token, len(self._numbers) + 1)
+
+    def note_leader(self, node: str, term: int) -> None:
+        """Give a leadership that begins its `rank`."""
+        if self.may_start_again:
+            self._ranks[node, term] = max(term, self.newest_rank + 1)
+        self.newest_rank = max(self.newest_rank, self._ranks.get((node, term), term))
+
+    def rank(self, node: str, token: int) -> int:
+        """Return a number that is higher for a later leadership, by which writes are judged to be stale.
+
+        That is the term, unless the terms have started again after state was lost.
+        """
+        term = self.of(token)
+        return self._ranks.get((node, term), term)

@@ -12,7 +12,6 @@ from protocols.api import ProtocolSpec
 from sim.errors import UserError
 from sim.invariants import leadership, log, programs, sessions
 from sim.invariants.base import FILTERED_KINDS, Handler, History, Invariant, Report, View, list_handled_kinds
-from sim.trace.records import LOST_COMMIT
 
 Listen = Callable[[str, Handler], None]
 
@@ -79,8 +78,6 @@ OF_LOGS = (
     "unfinished_change",
 )
 """The properties that are about a replicated log, apart from those in `OPT_IN`."""
-OF_CONSENSUS = LOST_COMMIT | {"election_safety"}
-"""The properties that rest on no timing: one leader in each term, and that no commit is lost."""
 PROPERTIES = {
     cls.name: (cls.__doc__ or "").partition("\n")[0] for cls in (*GENERIC, *OPT_IN)
 } | CHECKED_ELSEWHERE

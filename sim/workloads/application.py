@@ -260,4 +260,4 @@ class Applications:
                 image = world.nodes[resource].disk.image
                 assert isinstance(image, ResourceImage)
                 if image.is_changed_by(name, write):
-                    report_pending_write(world, resource, name, node.terms.of(write.term))
+                    report_pending_write(world, resource, name, node.terms.rank(name, write.term))

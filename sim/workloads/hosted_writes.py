@@ -51,14 +51,18 @@ class WriteChecker(AnomalyChecker):
         self.fenced = world.scenario.is_fenced
         self.before_leading: dict[NodeId, Origin] = {}  # the last write to a server under `NEVER_LED`
         self._has_functions = has_functions
-        self._highest: dict[str, int] = {}  # by store
-        self._led_at_ns: dict[int, int] = {}  # by term
+        self._highest: dict[str, int] = {}  # by store: the rank of the newest writer
+        self._fences: dict[str, int] = {}  # by store: the highest token
+        self._led_at_ns: dict[int, int] = {}  # by rank
         self._first_write_ns: dict[tuple[NodeId, int, str], int] = {}  # by process and line
         self._reported: set[tuple[str, tuple[NodeId, ...]]] = set()
         world.trace.listen("led", self._on_led)
 
     def _on_led(self, node: NodeId, term: int) -> None:
-        self._led_at_ns.setdefault(term, self.world.now)
+        self._led_at_ns.setdefault(self.world.nodes[node].terms.rank(node, term), self.world.now)
+
+    def _rank(self, origin: Origin) -> int:
+        return self.world.nodes[origin.node].terms.rank(origin.node, origin.term)
 
     def begin_wait(self, node: NodeId, since_ns: int) -> None:
         """Note that a node waits for a server, unless the calls of functions decide the availability.
@@ -87,7 +91,9 @@ class WriteChecker(AnomalyChecker):
         """
         if origin.term == NEVER_LED:
             self.before_leading[origin.node] = origin
-        is_outdated = origin.term < self._highest.get(origin.store, NEVER_LED)
+        is_outdated = origin.term < self._fences.get(origin.store, NEVER_LED)
+        if not is_outdated:
+            self._fences[origin.store] = origin.term
         self._judge(server, origin, accepted=is_certain or not (self.fenced and is_outdated))
 
     def on_call_arrived(self, origin: Origin, accepted: bool) -> None:
@@ -97,7 +103,9 @@ class WriteChecker(AnomalyChecker):
         was answered within the client timeout is therefore not stale, even if a successor's overtook it.
         """
         highest = self._highest.get(RESOURCE, NEVER_LED)
-        was_overtaken = NEVER_LED < origin.term < highest and origin.sent_at_ns <= self._led_at_ns[highest]
+        was_overtaken = (
+            NEVER_LED < self._rank(origin) < highest and origin.sent_at_ns <= self._led_at_ns[highest]
+        )
         if was_overtaken and self.world.now - origin.sent_at_ns <= self.world.scenario.client_timeout_ns:
             self.world.writes_accepted += 1
         else:
@@ -120,12 +128,13 @@ class WriteChecker(AnomalyChecker):
                     payload.action[0] if type(payload) is StoreWrite else getattr(payload, "origin", None)
                 )
                 if origin is not None and origin.term != NEVER_LED:
-                    report_pending_write(world, server, node, origin.term)
+                    report_pending_write(world, server, node, self._rank(origin))
 
     def _judge(self, server: NodeId, origin: Origin, accepted: bool) -> None:
-        world, node, term = self.world, origin.node, origin.term
+        world, node, term = self.world, origin.node, self._rank(origin)
         highest = self._highest.get(origin.store, NEVER_LED)
-        self._highest[origin.store] = max(highest, term)
+        if accepted:
+            self._highest[origin.store] = max(highest, term)
         world.writes_accepted += accepted
         world.checks["leader_writes"] = True
         if self._has_functions:
@@ -148,7 +157,7 @@ class WriteChecker(AnomalyChecker):
         """Return whether a later leadership had begun when a request was sent."""
         for term, led_at_ns in reversed(self._led_at_ns.items()):
             if led_at_ns < origin.sent_at_ns:
-                return term > origin.term
+                return term > self._rank(origin)
         return False
 
     def _is_recurring(self, origin: Origin) -> bool:

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Self
 
 from protocols.api import Handler, Host, NodeId, message, record
 from protocols.common.tcp import Connection, Connections
-from sim.trace.records import AnomalyDetected, AnomalyTotal, Led, WriteJudged, WritePending, get_start
+from sim.trace.records import AnomalyDetected, AnomalyTotal, WriteJudged, WritePending, get_start
 from sim.workloads.fencing import NONE_ADMITTED, Admitted, OwnerQuery, OwnerReply, choose_fence
 from sim.workloads.registry import ExtraNode
 
@@ -211,10 +211,9 @@ def report_write(world: World, write: WriteJudged, fenced: bool) -> None:
 
 def report_pending_write(world: World, resource: NodeId, node: NodeId, term: int) -> None:
     """At the end of a run, record a write that is still on its way, if it would arrive as a stale write."""
-    events = world.trace.events
-    start = get_start(events)
+    start = get_start(world.trace.events)
     is_rejected = start.fenced and resource not in world.group.servers  # a hosted server may ignore tokens
-    if not is_rejected and any(type(event) is Led and event.term > term for event in events):
+    if not is_rejected and world.nodes[node].terms.newest_rank > term:
         world.trace.add_event(WritePending(world.now, resource, node, term))
 
 
@@ -291,7 +290,7 @@ class Resource:
         """Report a durable request to the checker, and reply. Requests complete in order of arrival."""
         request = durable.request
         if isinstance(request, StoreWrite):
-            term = self.checker.world.nodes[durable.source].terms.of(request.term)
+            term = self.checker.world.nodes[durable.source].terms.rank(durable.source, request.term)
             is_late = durable.accepted and term < self._highest_term
             if is_late and not durable.changes_data:  # such as a retry, which is not a stale write
                 self.checker.on_write(self.host.id, durable.source, term, request.action, durable.result)
@@ -306,15 +305,16 @@ class Resource:
 
     def _record_read(self, node: NodeId, read: StoreRead) -> None:
         """Record a read. The leader will act on it, so any later write from an older term is stale."""
-        term = self.checker.world.nodes[node].terms.of(read.term)
+        term = self.checker.world.nodes[node].terms.rank(node, read.term)
         self._highest_term = max(self._highest_term, term)
         self.checker.world.trace.emit("answered_leader", self.host.id, node, term)
         self.checker.on_read(term)
 
     def _record_write(self, node: NodeId, write: StoreWrite, accepted: bool, result: object) -> None:
         world, resource, highest = self.checker.world, self.host.id, self._highest_term
-        term = world.nodes[node].terms.of(write.term)
-        self._highest_term = max(highest, term)
+        term = world.nodes[node].terms.rank(node, write.term)
+        if accepted:
+            self._highest_term = max(highest, term)
         world.writes_accepted += accepted
         report_write(
             world, WriteJudged(world.now, resource, node, term, accepted, highest), self.fence.fenced

@@ -176,6 +176,23 @@ def test_a_leader_whose_term_has_started_again_serves() -> None:
     assert (result.metrics["downtime"] or 0) < 1 + 2 * 0.6  # the second without servers, and two elections
 
 
+@pytest.mark.parametrize("fenced", [False, True])
+def test_a_new_leader_with_a_lower_token_is_not_stale(fenced: bool) -> None:
+    """Only a store that has seen the old tokens minds: it rejects the rightful leader."""
+    faults = [
+        {"at": "1s", "crash": "leader", "restart_after": "20s"},
+        {"at": "30s", "crash": "contenders", "restart_after": "2s"},
+        {"at": "30s", "wipe": "servers", "restart_after": "1s"},
+    ]
+    workload = {"name": "external-store", "fenced": fenced, "rate": "2/s"}
+
+    result = run(faults, protocol="lease", duration="40s", workload=workload)
+
+    assert list(result.leaderships["term"])[:3] == [1, 2, 1]
+    assert result.metrics["stale_writes"] == 0
+    assert bool(result.metrics["detail.writes.refused"]) == fenced
+
+
 def test_the_loss_of_a_service_is_no_lost_write_of_its_clients() -> None:
     result = run(ALL_WIPED, protocol={"name": "etcd", "nodes": 1}, workload="external-store")
 
