@@ -108,11 +108,12 @@ protocols:
         no_warning: It takes a latency of about 5 s to time out a stream, which is far beyond usual election timeouts.
       - &etcd-wiped-pair
         text: Two members that start at once with empty disks and `--initial-cluster-state=existing` wait 10 s for each
-          other. Those of etcd 3.4.23 waited without limit in 4 of 5 trials.
+          other, and then rejoin. Real ones race. Those of etcd 3.4.23 and 3.5.37 were still waiting after 45 s in five
+          of six trials, and those of 3.6.18 rejoined in both trials.
         name: wiped-pair
-        when: {fault: [wipe], of: server, run: [no quorum], settings: {preset: [etcd-3.4], initial_cluster_state: [existing]}}
-        warning: The outage may never end. Two empty members of etcd 3.4 that start together can wait for each other
-          until one of them is restarted.
+        when: {fault: [wipe], of: server, run: [no quorum], settings: {initial_cluster_state: [existing]}}
+        warning: The outage may never end. Two empty members of etcd that start together can wait for each other without
+          limit, so start them one by one.
       - text: A starting member does not advance its election ticks, so the first election is up to one timeout late.
         name: late-first-election
         when: {fault: [crash, power_off, stop, restart], election: [after]}

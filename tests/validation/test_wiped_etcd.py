@@ -17,15 +17,14 @@ WIPED_AT_S = 5
 END_MS = 40_000
 
 
-def can_hang(row: dict[str, str]) -> bool:
-    """Return whether two starting members of 3.4 may wait for each other, which `accuracy.yaml` reports."""
+def is_race(row: dict[str, str]) -> bool:
+    """Return whether two members join at once, with the varying outcome that `accuracy.yaml` reports."""
     wiped, killed, _ = measure_etcd_wipe.EXPERIMENTS[row["wiped"]]
-    is_joining = row["initial_cluster_state"] == "existing" and len(wiped) == 2 and not killed
-    return is_joining and row["version"].startswith("3.4") and row["rejoined"] == "0"
+    return row["initial_cluster_state"] == "existing" and len(wiped) == 2 and not killed
 
 
 @pytest.mark.parametrize(
-    "row", [row for row in ROWS if not can_hang(row)], ids=lambda row: " ".join(row.values())
+    "row", [row for row in ROWS if not is_race(row)], ids=lambda row: " ".join(row.values())
 )
 def test_the_same_members_exit_and_rejoin(row: dict[str, str]) -> None:
     protocol = {
