@@ -23,13 +23,14 @@ from analysis.measures.metrics import Metrics, anomaly_metric
 from analysis.measures.outage_reasons import OutageReason
 from analysis.render.finding import CODE_OF_ANOMALY, MODEL_LIMIT, Finding, violation_code
 from protocols.api import SECOND
-from sim.accuracy import IGNORED_FAULT, NOTABLE_DRIFT_PPB
+from sim.accuracy import NOTABLE_DRIFT_PPB
 from sim.trace.expectation import PERCENTILES, VIOLATION_PREFIX
 from sim.trace.records import (
     BoundMeasured,
     ErrorLogged,
     FaultStarted,
     Logged,
+    MetDeviation,
     Overloaded,
     Paused,
     ProcessRaised,
@@ -377,12 +378,9 @@ def _caveats(facts: Facts) -> Iterator[Finding]:
         yield Finding("only-leadership-measured", {"causes": list(dict.fromkeys(causes))})
 
 
-def model_limit(deviation: tuple[str, str]) -> Finding:
-    """Return the finding for one of `RunEnded.deviations`."""
-    name, warning = deviation
-    return Finding(
-        "fault-not-simulated" if name == IGNORED_FAULT else MODEL_LIMIT, {"name": name, "notice": warning}
-    )
+def model_limit(deviation: MetDeviation) -> Finding:
+    """Return the warning of one of `RunEnded.deviations`."""
+    return Finding(MODEL_LIMIT, {"name": deviation.name, "notice": deviation.warning})
 
 
 def report_unmet(outcome: ConditionOutcome) -> Finding:

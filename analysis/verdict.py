@@ -7,21 +7,23 @@ never the default: `decide` is that rule, for every command.
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from itertools import chain
 from typing import Literal, Protocol, cast
 
-from analysis.findings import findings_of
+from analysis.findings import findings_of, model_limit
 from analysis.measures.expectations import ConditionOutcome, outcome_in
 from analysis.measures.metrics import Metrics
 from analysis.render import Finding, Severity, rank_of
-from analysis.render.finding import violation_code
+from analysis.render.finding import HARM_NOT_SIMULATED, violation_code
 from sim.trace.expectation import VIOLATION_PREFIX, Condition
-from sim.trace.records import LOST_COMMIT, Violated
+from sim.trace.records import LOST_COMMIT, Harm, RunEnded, Violated
 
 Status = Literal["pass", "unsafe_as_expected", "fail", "inconclusive"]
 ACCEPTED = ("pass", "unsafe_as_expected")
 """The verdicts with which a command exits with 0, and a test passes."""
+_VIOLATIONS = "detail.violations"
 BEYOND_ASSUMPTIONS = VIOLATION_PREFIX + "assumptions_broken"
 _WITHOUT_LEADER = ("no-leader", "not-recovered")
 """The errors that leave a run inconclusive, since the faults may have made an election impossible."""
@@ -68,6 +70,8 @@ _IMPLIED_BY = {
     "liveness-not-checked": ("not_recovered",),  # `liveness:` may be there to show that there is no recovery
 }
 """Further metrics that allow a finding, if a condition demands that they are above zero."""
+_ALWAYS_JUDGED = frozenset(chain(*_REVEALED_BY.values(), *_NAMED_BY.values(), ["lost_write_period"]))
+"""The metrics of what every verdict is about. A limit on one of them asks for nothing more."""
 
 
 def decide(parts: Iterable[str | bool | None]) -> str:
@@ -132,6 +136,7 @@ class Verdict(Judged):
     timer, or the deadline of `liveness:`. Otherwise it is inconclusive if a fault that is not random never
     hit a node, if it ends during an outage (`not_recovered`), if the invariants or its `liveness:` were not
     checked, if a precondition does not hold, or if an expectation depends on something that was not measured.
+    Nor does a run pass if a known deviation of the model could hide harm, unless `accept:` names it.
 
     Attributes:
         status: "pass", "unsafe_as_expected", "fail" or "inconclusive".
@@ -186,11 +191,46 @@ def judge(
     violations = tuple(metrics.facts.of(Violated))
     unexpected = _find_unexpected(stated, violations)
     verdicts = [(_verdict_on(finding, stated, unexpected), finding) for finding in findings]
+    # A run that shows the harm which its scenario expects does not claim to be safe.
+    if all(verdict != "unsafe_as_expected" for verdict, _ in verdicts):
+        for warning, doubt in _find_hidden_harm(metrics.facts.end, stated):
+            verdicts[findings.index(warning)] = doubt.verdict, doubt
     verdicts.sort(key=lambda pair: rank_of(pair[0]))
     status = decide(verdict for verdict, _ in verdicts) if verdicts else "pass"
     reasons = dict.fromkeys(finding.code for verdict, finding in verdicts if verdict not in ACCEPTED)
     ordered = tuple(finding for _, finding in verdicts)
     return Verdict(cast(Status, status), expected, reached, violations, unexpected, tuple(reasons), ordered)
+
+
+def would_matter(harm: Harm | None, limited: Iterable[str]) -> bool:
+    """Return whether harm that a model omits could turn a pass into a failure.
+
+    What is unsafe always could. A longer outage fails only a limit on what it changes, and since that is
+    nearly every figure, any limit counts that is not about safety.
+
+    Args:
+        harm: What a deviation hides, or None.
+        limited: The metrics on which the user has set a limit.
+
+    >>> would_matter("stale reads", []), would_matter("outages", []), would_matter("outages", ["downtime"])
+    (True, False, True)
+    """
+    if harm == "a slow handover":
+        return "handover_time" in limited
+    if harm == "outages":
+        return any(name not in _ALWAYS_JUDGED and not name.startswith(_VIOLATIONS) for name in limited)
+    return harm is not None
+
+
+def _find_hidden_harm(end: RunEnded, stated: Sequence[Condition]) -> Iterator[tuple[Finding, Finding]]:
+    """Yield the warning of each deviation that keeps a run from passing, and the finding that replaces it."""
+    limited = [condition.metric for condition in stated if condition.is_limit]
+    hiding = [deviation for deviation in end.deviations if would_matter(deviation.hides, limited)]
+    accept = ", ".join((*end.accepted, *(deviation.name for deviation in hiding)))
+    for deviation in hiding:
+        warning = model_limit(deviation)
+        fields = {**warning.fields, "hides": deviation.hides, "accept": accept}
+        yield warning, Finding(HARM_NOT_SIMULATED, fields)
 
 
 def _verdict_on(finding: Finding, stated: Sequence[Condition], unexpected: Sequence[str]) -> str:
@@ -232,7 +272,7 @@ def _find_unexpected(stated: Sequence[Condition], violations: Sequence[Violated]
 def _allows(stated: Sequence[Condition], violation: Violated) -> bool:
     """Return whether a condition demands a violation, or allows it by its name."""
     own = VIOLATION_PREFIX + violation.property
-    counted_by = BEYOND_ASSUMPTIONS if violation.broken_assumption else "detail.violations"
+    counted_by = BEYOND_ASSUMPTIONS if violation.broken_assumption else _VIOLATIONS
     revealing = (own, counted_by, *_REVEALED_BY.get(violation.property, ()))
     names = (own, "stale_writes") if violation.property == "stale_write" else (own,)
     for condition in stated:

@@ -36,7 +36,7 @@ SCENARIO_KEYS = frozenset((
     "schema", "name", "description", "warm_up", "duration", "seed", "protocol", "workload",
     "network", "clocks", "disk",
     "initial", "nodes", "liveness", "faults", "stop_when", "stop_after_faults", "client_timeout", "tie_break",
-    "title", "start", "names", "machines", "must_tolerate",
+    "title", "start", "names", "machines", "must_tolerate", "accept",
     "preconditions", "expect",
 ))  # fmt: skip
 """The top-level keys of a scenario. They are repeated here so that collection need not import pydantic."""

@@ -13,6 +13,8 @@ from typing import Any, Literal
 
 import yaml
 
+from sim.trace.records import Harm
+
 Kind = Literal[
     "crash", "power_off", "wipe", "stop", "restart", "pause", "freeze", "reset_connections", "clock",
     "disk", "partition", "slow disk", "heavy loss", "long latency",
@@ -26,18 +28,18 @@ Trait = Literal[
     "clients",
     "reads",
     "fenced",
+    "rejected writes",
     "hosted",
     "datagrams",
     "no quorum",
     "two leaders",
     "no leader",
     "stepped down",
+    "shared machine reset",
 ]
 """What a run had. "clients" write to the cluster itself, and "no leader" is about the end of the run."""
 NOTABLE_DRIFT_PPB = 1_000_000
 """Twice the most that NTP corrects, and far more than a sound oscillator has."""
-IGNORED_FAULT = "ignored-fault"
-"""The name of a deviation by which a fault has no effect. A run that meets it is inconclusive."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,19 +61,24 @@ class Deviation:
     """One way in which a model differs from the real system.
 
     It has either a `name`, a condition `when` and a `warning`, or in `no_warning` the reason why it has none.
+    If the real system could do harm that the model omits, `hides` names that harm.
     """
 
     text: str
     name: str = ""
     when: Condition | None = None
     warning: str = ""
+    hides: Harm | None = None
     no_warning: str = ""
 
     def __str__(self) -> str:
         """Return the paragraph that `leadersim show` prints."""
         if self.when is None:
             return f"{self.text} No warning: {self.no_warning}"
-        return f"{self.text} Warning, if a run meets it: {self.warning}"
+        paragraph = f"{self.text} Warning, if a run meets it: {self.warning}"
+        if self.hides:
+            return f"{paragraph} It can hide {self.hides}; `accept: [{self.name}]` accepts that."
+        return paragraph
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,6 +132,18 @@ def _load_document() -> Any:
 def load_protocols() -> Mapping[str, Accuracy]:
     """Return the accuracy of each built-in protocol, by its name."""
     return _read_entries(_load_document()["protocols"])
+
+
+def list_deviations(protocol: str) -> tuple[Deviation, ...]:
+    """Return the deviations that apply to a protocol: its own if it is built in, and the general ones."""
+    own = load_protocols().get(protocol)
+    return *(own.deviations if own else ()), *load_general_deviations()
+
+
+def list_names(*protocols: str) -> list[str]:
+    """Return the names of the deviations that any of these protocols has, in alphabetical order."""
+    deviations = (deviation for protocol in protocols for deviation in list_deviations(protocol))
+    return sorted({deviation.name for deviation in deviations if deviation.name})
 
 
 @cache

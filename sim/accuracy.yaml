@@ -8,10 +8,15 @@
 #
 # A deviation has a `text`, and either says in `no_warning` why it needs no warning, or has:
 #
-#   name     identifies it in the finding `model-limit`; of several with one name, a run reports the first that it meets.
-#            The name `ignored-fault` makes the run inconclusive
+#   name     identifies it in findings and in a scenario's `accept:`; of several with one name, a run reports the first
+#            that it meets
 #   warning  which figure is off, in which direction, and by how much if that is known
 #   when     the condition under which a run gets that warning
+#   hides    the harm that the real system could do and the model omits; left out if a figure is only too pessimistic.
+#            A run that would pass is then inconclusive, unless its scenario accepts the deviation. For "any harm",
+#            "split brain", "stale writes", "stale reads" and "a lasting outage" that is always so. "outages", which
+#            include lost leaderships, count only if `expect:` limits a figure that is not about safety, and "a slow
+#            handover" only if it limits `handover_time`
 #
 # All parts of a condition must hold. sim/accuracy.py lists their values.
 #
@@ -30,6 +35,7 @@ general:
   - text: Hosted programs use the simulated TCP too, which has neither fast retransmission nor congestion control.
     name: packet-loss
     when: {fault: [heavy loss], run: [hosted]}
+    hides: outages
     warning: Under heavy packet loss these figures may be too optimistic. The simulated TCP has no congestion control,
       and at 20% loss it gave etcd only a third to a half of its real elections.
   - text: A `crash` loses the unsynced writes of a model, which a real page cache keeps.
@@ -66,6 +72,7 @@ protocols:
           drain its reconcilers before it releases the Lease, and has no liveness probe.
         name: instant-stop
         when: {fault: [stop], of: leader, settings: {release_on_cancel: [true]}}
+        hides: a slow handover
         warning: The handover time is too short by the time that your controller takes to finish its work. The
           simulated one releases the Lease at once.
       - text: Coordinated leader election is not modelled, nor is the recovery mode of client-go 0.38.
@@ -80,6 +87,7 @@ protocols:
           loss may be too optimistic.
         name: packet-loss
         when: {fault: [heavy loss]}
+        hides: outages
         warning: Under heavy packet loss these figures may be too optimistic. The simulated TCP has no congestion
           control, and at 20% loss it gave etcd only a third to a half of its real elections.
     presets:
@@ -100,6 +108,7 @@ protocols:
           is Linux's default, and 2, 3 and 5 with BBR. In ten runs the model had 1 to 6, and 2.3 on average.
         name: packet-loss
         when: {fault: [heavy loss], of: server}
+        hides: outages
         warning: Under heavy packet loss the number of elections, and the downtime from them, are too optimistic. With
           20% loss, real etcd had two to three times as many elections.
       - text: The members use TCP only in scenarios with packet loss, resets, freezes, pauses of over 3.3 s, or
@@ -112,6 +121,7 @@ protocols:
           of six trials, and those of 3.6.18 rejoined in both trials.
         name: wiped-pair
         when: {fault: [wipe], of: server, run: [no quorum], settings: {initial_cluster_state: [existing]}}
+        hides: a lasting outage
         warning: The outage may never end. Two empty members of etcd that start together can wait for each other without
           limit, so start them one by one.
       - text: A starting member does not advance its election ticks, so the first election is up to one timeout late.
@@ -123,6 +133,7 @@ protocols:
           model transfers its leadership at once.
         name: instant-stop
         when: {fault: [stop], of: leader}
+        hides: a slow handover
         warning: The handover time is too short if clients are connected. Real etcd first drains their connections,
           which can take 5 s and two election timeouts.
       - &etcd-disk
@@ -130,6 +141,7 @@ protocols:
           defragmentation. A leader's timers keep running during a slow fsync; in etcd they wait.
         name: slow-disk
         when: {fault: [slow disk], of: server}
+        hides: outages
         warning: What a slow disk costs can be off in either direction. A real etcd member also waits for its backend,
           and its timers stop during an fsync; neither is simulated.
       - text: The workload's clients repeat a write until it is acknowledged. etcd's Go client does not, and a write
@@ -165,6 +177,7 @@ protocols:
           themselves. Under heavy packet loss they keep their leader more often than real ones.
         name: packet-loss
         when: {fault: [heavy loss], of: server}
+        hides: outages
         warning: Under heavy packet loss the downtime is too optimistic. The simulated servers exchange datagrams, and
           keep their own leader more often than real ones over TCP.
       - *etcd-disk
@@ -193,7 +206,7 @@ protocols:
       - text: On SIGTERM a contender revokes its lease. For a program without a signal handler, use the `crash` fault.
         no_warning: The scenario chooses between the two faults.
       - text: A contender whose session ends competes again in the same process, whereas etcdctl exits.
-        no_warning: Only the time to restart it is missing, in which the others can take over.
+        no_warning: The figures are those of a program that competes again, or that a supervisor restarts at once.
     presets:
       etcd-3.4:
         compared_with: [real processes]
@@ -222,6 +235,7 @@ protocols:
           optimistic too.
         name: packet-loss
         when: {fault: [heavy loss], of: server}
+        hides: outages
         warning: Under heavy packet loss the number of elections, and the downtime from them, are probably too
           optimistic. At 20% loss, the same simulated TCP gave etcd only a third to a half of its real elections.
       - &hashicorp-back-off
@@ -230,6 +244,7 @@ protocols:
           follower that restarts catches up as much as 10 s sooner.
         name: no-back-off
         when: {fault: [crash, power_off, stop], of: follower, followed_within: 10s, run: [clients, datagrams]}
+        hides: outages
         warning: The downtime may be up to 10 s too short. A fault struck soon after a follower had restarted, and a
           real leader can take that long to send it the log again.
       - text: Every call times out after 10 s, whereas the library allows more for a large snapshot.
@@ -239,6 +254,7 @@ protocols:
           stalled still runs its timers, whereas the library's main loop blocks.
         name: slow-disk
         when: {fault: [slow disk], of: server}
+        hides: outages
         warning: What a slow disk costs may be too optimistic. A real leader writes its log before its followers do,
           and its main loop waits for the disk.
 
@@ -273,6 +289,7 @@ protocols:
           time.
         name: packet-loss
         when: {fault: [heavy loss], of: server}
+        hides: outages
         warning: Under heavy packet loss the downtime is too optimistic. The simulated servers exchange datagrams, and
           keep their own leader more often than real ones over TCP.
       - *hashicorp-disk
@@ -293,16 +310,29 @@ protocols:
           run: [stepped down]}
         warning: The holder may have lost its lock too easily. When the servers fail, a real one keeps trying for
           about a third longer, and with agents after Consul 1.7 for longer still.
-      - text: The holder stops at once when it learns of its loss. `consul lock` gives its child 5 s, and Vault first
-          drains its requests.
+      - text: A holder that learns of its loss works on for `grace_period`. The default is the 5 s after which
+          `consul lock` kills its child. The measured child ended at once.
+        no_warning: It is a setting of the scenario, and its default is the worst case.
+      - text: Vault finishes the requests that are in flight when it learns of its loss, and cancels them only after
+          90 s. Its preset stops at once, unless `grace_period` is set.
+        name: vault-drain
+        when: {fault: [pause, freeze, partition], of: leader, election: [during, after],
+          settings: {preset: [vault], grace_period: [0]}}
+        hides: split brain
+        warning: The simulated Vault stops as soon as it learns of its loss, whereas a real one finishes its requests,
+          for up to 90 s. Set grace_period to the time that yours take.
+      - text: On SIGTERM the holder releases the lock at once. `consul lock` first waits up to 5 s for its child, and
+          Vault for its requests.
         name: instant-stop
-        when: {fault: [pause, freeze, partition], of: leader, election: [during, after]}
-        warning: Split brain may be too short, or missing. The simulated holder stops as soon as it learns of its
-          loss, whereas `consul lock` gives its child 5 s more, and Vault drains its requests.
+        when: {fault: [stop], of: leader, settings: {release_on_stop: [true]}}
+        hides: a slow handover
+        warning: The handover time is too short by the time that your holder takes to finish its work. The simulated
+          one releases the lock at once.
       - text: Vault's setup as the active node takes no time, and its storage is not modelled.
         name: vault-setup
         when: {fault: [crash, power_off, stop, pause, freeze, partition], of: leader, election: [during, after],
           settings: {preset: [vault]}}
+        hides: outages
         warning: The failover time is too short by the time that Vault takes to become the active node, which can be
           several seconds.
     presets:
@@ -316,25 +346,28 @@ protocols:
   shedlock:
     agreement: It follows the source code of ShedLock's JDBC and Redis providers. Neither was measured.
     deviations:
-      - text: The store is one durable process, so a Redis that loses the key in a restart or failover is not
-          modelled.
-        name: durable-store
-        when: {fault: [crash, power_off, stop], of: server, settings: {preset: [redis]}}
-        warning: Overlapping jobs may be missing. The simulated store keeps the lock when it restarts, whereas a real
-          Redis can lose it.
+      - text: The store is one process, which keeps the lock in every restart or in none, as `durable` says. Redis
+          saves a snapshot on SIGTERM, and so keeps it then.
+        name: no-snapshot
+        when: {fault: [stop], of: server, run: [two leaders], settings: {durable: [false]}}
+        warning: The overlap of the jobs may be too pessimistic. The simulated store loses the lock in a graceful
+          restart too, whereas Redis saves it unless snapshots are turned off.
+      - text: The store has no replicas.
+        no_warning: A failover that loses the lock is a restart with `durable` set to false.
       - text: Runs are due at fixed wall-clock times. `fixedDelay`, `KeepAliveLockProvider` and extending a lock are
           not modelled; for a lock that is renewed, use `lease` or `redlock`.
         no_warning: No scenario can ask for these.
-      - text: A run that another node repeats after it has ended is not counted as an anomaly.
-        name: repeated-run
-        when: {fault: [clock], settings: {time: [client]}}
-        warning: Duplicate jobs may be missing. A node whose clock is behind can repeat a run that has ended, which is
-          not counted. A lock_at_least_for above the clock error prevents that.
       - text: Each run has a number that can serve as a fencing token. The real lock has none.
         name: no-fencing-token
         when: {run: [fenced, two leaders]}
-        warning: The protection by fencing is too optimistic. The real lock has no fencing token, so your job must get
-          one elsewhere.
+        hides: stale writes
+        warning: &no-token The protection by fencing is too optimistic. The real lock has no fencing token, so your job
+          must get one elsewhere.
+      - text: That number also keeps out a delayed write of a run that has ended.
+        name: no-fencing-token
+        when: {run: [fenced, rejected writes]}
+        hides: stale writes
+        warning: *no-token
       - *tcp
     presets:
       redis:
@@ -368,6 +401,7 @@ protocols:
       - text: The work of a new leader before it serves is not modelled, and can take seconds.
         name: vault-setup
         when: {fault: [crash, power_off, stop, pause, freeze, partition], of: leader, election: [during, after]}
+        hides: outages
         warning: The failover time is too short by the time that Vault takes to become the active node, which can be
           several seconds.
       - text: Unsealing and the longer first election timeout are not modelled.
@@ -380,6 +414,12 @@ protocols:
       within 5 %, except for timeout ranges of 5 ms or less, where it is up to about a fifth faster. Of the real
       programs, only PySyncObj was compared with it, by its preset.
     deviations:
+      - text: PySyncObj uses TCP, and its preset does not.
+        name: packet-loss
+        when: {fault: [heavy loss], of: server, settings: {preset: [pysyncobj-0.3]}}
+        hides: outages
+        warning: Under heavy packet loss these figures are too optimistic. The simulated servers exchange datagrams, and
+          lose their leader less often than PySyncObj does over TCP.
       - text: Servers exchange datagrams, as in the paper. The real programs use TCP, and lose their leader more often
           under heavy packet loss. For etcd, use `etcd-cluster`; for the Go library, `hashicorp-raft`.
         name: packet-loss
@@ -390,6 +430,7 @@ protocols:
           has only a few polls, the failover time can be off by a factor of two.
         name: polled-timers
         when: {settings: {preset: [pysyncobj-0.3]}, narrower_than: {election_timeout: 200ms}}
+        hides: outages
         warning: The failover time can be off by a factor of two. PySyncObj polls its timers, and this range of
           election timeouts has only a few polls.
     presets:
@@ -412,6 +453,7 @@ protocols:
           its own copy, which can be stale.
         name: linearizable-reads
         when: {run: [reads]}
+        hides: stale reads
         warning: Stale reads are missing, and reads are too slow. The simulated ones go through the leader's log,
           whereas a real server answers from its own copy.
       - text: There are no observers, no reconfiguration and no local sessions.
@@ -438,6 +480,7 @@ protocols:
         name: session-given-up
         when: {fault: [crash, power_off, stop, pause, freeze, partition], of: server, longer_than: session_timeout,
           run: [no quorum], settings: {recipe: [sequential, herd, curator]}}
+        hides: outages
         warning: The outage may be too short, by up to a session_timeout. The simulated clients keep their sessions
           while the servers are away, whereas Curator and recent clients give them up.
     presets:
@@ -456,7 +499,7 @@ protocols:
       database was not measured.
     deviations:
       - text: Replication uses datagrams instead of TCP, which overstates the effect of packet loss.
-        name: packet-loss
+        name: datagram-replication
         when: {fault: [heavy loss], of: server, settings: {synchronous: [true]}}
         warning: Under heavy packet loss the downtime is too pessimistic. The simulated databases replicate by
           datagrams, so a synchronous commit waits for longer than over TCP.
@@ -518,31 +561,41 @@ protocols:
           the times to promote, stop, recover and rewind, are settings.
         no_warning: The scenario sets these times, and the figures hold for them.
       - text: Faults of PostgreSQL's disk have no effect.
-        name: ignored-fault
+        name: postgres-disk
         when: {fault: [disk, slow disk], of: contender}
+        hides: any harm
         warning: The figures are too optimistic, because a faulty disk has no effect on the simulated PostgreSQL. To
           let a member hang, use `pause` or `freeze`.
-      - text: The DCS runs with default settings and without TLS. A watchdog resets only its member, even if `machines`
-          lists a server of the DCS with it. Patroni on ZooKeeper was not measured.
-        no_warning: A scenario can fail a member together with a server of the DCS.
+      - text: The DCS runs with default settings and without TLS. Patroni on ZooKeeper was not measured.
+        no_warning: No scenario can ask for other settings.
+      - text: A watchdog resets only its member, even if `machines` lists a server of the DCS with it.
+        name: watchdog-shared-machine
+        when: {run: [shared machine reset]}
+        hides: outages
+        warning: The outage may be too short. A real watchdog also resets the server of the DCS on its machine, which
+          can cost the DCS its leader or its quorum.
       - text: Consul as the DCS is refused, unless `store` puts another in its place. `check` uses etcd.
         name: other-dcs
         when: {settings: {configured_store: [consul]}}
+        hides: any harm
         warning: Patroni on Consul is not simulated, so your settings ran on another DCS. Failover times, outages and
           the writes lost in a partition may differ in either direction.
       - text: The Kubernetes API as the DCS is refused in the same way.
         name: other-dcs
         when: {settings: {configured_store: [kubernetes]}}
+        hides: any harm
         warning: Patroni on the Kubernetes API is not simulated, so your settings ran on another DCS. Failover times,
           outages and the writes lost in a partition may differ in either direction.
       - text: Patroni's own Raft and Exhibitor are refused in the same way.
         name: other-dcs
         when: {settings: {configured_store: [raft, exhibitor]}}
+        hides: any harm
         warning: Patroni on its own Raft or on Exhibitor is not simulated, so your settings ran on another DCS.
           Failover times, outages and the writes lost in a partition may differ in either direction.
       - text: The section `etcd`, which selects etcd's API v2, is simulated as `etcd3`.
         name: other-dcs
         when: {settings: {configured_store: [etcd]}}
+        hides: any harm
         warning: Patroni on etcd's API v2 is not simulated, so your settings ran on another DCS. Failover times,
           outages and the writes lost in a partition may differ in either direction.
       - text: Callbacks, scripts, WAL archives, logical slots and cascading standbys are left out. Citus and standby

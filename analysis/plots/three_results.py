@@ -51,7 +51,7 @@ from analysis.plots.style import (
     truncate,
 )
 from analysis.render import Finding
-from analysis.render.finding import MODEL_LIMIT
+from analysis.render.finding import HARM_NOT_SIMULATED, MODEL_LIMIT
 from analysis.summary.findings import is_lack_of_evidence
 from analysis.summary.layout import describe_period, on_blocked_elections, on_slow_requests
 from analysis.summary.summary import Summary
@@ -517,7 +517,7 @@ def _model_limits(summaries: Sequence[Summary], where: Callable[[Sequence[Summar
     by_limit: dict[str, list[Summary]] = {}
     for summary in summaries:
         for finding in summary.findings:
-            if finding.code == MODEL_LIMIT:
+            if finding.code in (MODEL_LIMIT, HARM_NOT_SIMULATED):
                 by_limit.setdefault(str(finding.fields["notice"]), []).append(summary)
     yield from (f"Limit of the model for {where(some)}: {limit}" for limit, some in by_limit.items())
 

@@ -249,12 +249,20 @@ leader-still-paused:
   title: limits on a leader that is still paused
   one: Whether {name} is {expected} cannot be decided, because a leader was still paused when the run ended.
   about: A paused leader does its harm when it resumes. Let the run go on until after the pause.
-fault-not-simulated:
+harm-not-simulated:
   severity: inconclusive
-  title: a fault that the model ignores
-  one: "{notice}"
-  many: "In {runs:,} of {total:,} runs: {notice}"
-  about: A fault struck something that the model leaves out, so the run does not show what the real system would do.
+  title: harm that the model could hide
+  one: >-
+    The model's deviation {name} could hide {hides}. {notice} To judge the run by the model alone, add
+    `accept: [{accept}]` to the scenario.
+  many: >-
+    In {runs:,} of {total:,} runs, the model's deviation {name} could hide {hides}. {notice} To judge the runs
+    by the model alone, add `accept: [{accept}]` to the scenario.
+  about: >-
+    The run met a condition under which the real system can do harm that its model omits, so a pass could be
+    false. What is unsafe always matters. Outages matter only if `expect:` limits a figure such as downtime or
+    the number of elections. If you have ruled the harm out, or will test it on the real system, name the
+    deviation under `accept:`, or pass `--set accept=NAME`. It is then the warning `model-limit`.
 needs-workload:
   severity: inconclusive
   title: limits that need a workload
@@ -602,7 +610,8 @@ model-limit:
   about: >-
     The run met a condition under which the model is known to differ from the real system, and the warning says
     which figure is off. It changes neither the verdict nor a ranking, so confirm that figure on the real system
-    before you rely on it. `leadersim show PROTOCOL -v` lists the deviations.
+    before you rely on it. A deviation that could make a pass false is `harm-not-simulated` instead, unless the
+    scenario accepts it. `leadersim show PROTOCOL -v` lists the deviations.
 outage-outlasts-duration:
   severity: warning
   title: outages beyond the duration
@@ -1240,6 +1249,15 @@ requirement-undecided:
     The figure depends on a part of the system that is not simulated, or needs more runs than are
     affordable. Require another figure. If the number of members is a guess
     with which there is no failover, give the real one with --members.
+requirement-beyond-model:
+  severity: inconclusive
+  title: requirements that only the model is known to meet
+  one: >-
+    The model meets the requirement {requirement}, but its deviation {name} could hide {hides}. To judge by the
+    model alone, pass {accept}.
+  about: >-
+    The runs behind the figure met a condition under which the real system can do worse than its model. The
+    warning `model-limit` says how. Accept the deviation if the requirement leaves room for that.
 requirement-not-checked:
   severity: inconclusive
   title: requirements on what was not simulated

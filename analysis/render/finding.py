@@ -12,6 +12,8 @@ from sim.trace.records import LOST_COMMIT, Violated
 
 MODEL_LIMIT = "model-limit"
 """The one warning that is about the model, and so never counts against the system that is simulated."""
+HARM_NOT_SIMULATED = "harm-not-simulated"
+"""The finding that takes the place of that warning if the model could hide what the verdict denies."""
 CODE_OF_ANOMALY = {
     "updates_lost": "lost-write",
     "stale_writes": "stale-write",

@@ -37,7 +37,7 @@ from analysis.render import (
     rank_of,
 )
 from analysis.render.catalogue import catalogue
-from analysis.render.finding import MODEL_LIMIT
+from analysis.render.finding import HARM_NOT_SIMULATED, MODEL_LIMIT
 from analysis.summary.details import of_many_runs
 from analysis.summary.findings import (
     UNSAFE_SETTINGS,
@@ -339,7 +339,7 @@ class Summary(Runs, Judged, Displayed):
         if status != "pass":
             may_be_unsafe = any(
                 finding.severity is Severity.UNSAFE
-                or finding.code in ("invariants-not-checked", "simulation-failed")
+                or finding.code in ("invariants-not-checked", "simulation-failed", HARM_NOT_SIMULATED)
                 for finding in self.findings
             )
             is_safe = self.runs and not may_be_unsafe and not any(run["error"] for run in self.rows("runs"))

@@ -9,9 +9,10 @@ from typing import Literal
 
 from analysis.findings import model_limit
 from analysis.render.finding import MODEL_LIMIT
+from analysis.verdict import would_matter
 from leadersim._check import rules
 from leadersim._check.deployment import Deployment, deployments_of
-from leadersim._check.election import ConfiguredElection, FileFinding, Options, ParsedFiles
+from leadersim._check.election import ACCEPT, ConfiguredElection, FileFinding, Options, ParsedFiles
 from leadersim._check.measurements import LimitKey, Measurement, measure
 from leadersim._check.requirements import Requirement, figures_of, recommend
 from leadersim._check.runner import ExperimentRunner
@@ -26,6 +27,7 @@ from leadersim._check.systems.base import (
 )
 from leadersim._check.systems.coordination import ConsensusSystem, LeaseSystem
 from protocols.api import SECOND
+from sim import accuracy
 from sim.errors import UserError
 from sim.interface import Argument
 from sim.syntax.base import nearest
@@ -40,6 +42,13 @@ _USERS_OF_OPTIONS = {
     "session_timeout": ({"zookeeper"}, "ZooKeeper"),
     "health_check": ({"patroni", "sentinel"}, "Patroni and Redis Sentinel"),
 }
+_METRICS = {
+    "graceful_stop": "handover_time",
+    "no_split_brain": "split_brain_time",
+    "lost_writes": "lost_writes",
+    "lost_write_period": "lost_write_period",
+}
+"""The metric of a run that a group of figures is about. All other groups are about downtime."""
 
 
 @dataclass
@@ -116,6 +125,10 @@ def _refuse_unused(files: ParsedFiles, given: Options) -> None:
     for name, value in (("rtt", given.rtt), ("fsync", given.fsync)):
         if value and not 1000 <= value <= LATENCY_MAX_NS:
             raise UserError(f"{name}: found {value / SECOND:g}s, expected 1us to 10s")
+    for name in given.accepted:
+        if name not in (known := accuracy.list_names(*accuracy.load_protocols())):
+            origin = Argument.SETTINGS.given(ACCEPT + name)
+            raise UserError(f"{origin}: no model has this deviation{nearest(name, known)}")
     systems = {election.system for election in files.elections}
     if files.metrics and "etcd" not in systems and not files.findings:
         raise UserError(f"{files.metrics[0].location}: these are metrics of etcd; pass its configuration too")
@@ -258,12 +271,32 @@ def _measure(runner: ExperimentRunner, found: Assessment, deployment: Deployment
     ]
     # Each battery meets some limit of the model, which its screen lists. Those behind a verdict are findings.
     decisive = {name: () for name in system.failover_figures if name in wanted} | required
-    for deviation in measure(runner, system, decisive).deviations.items():
+    for deviation in measure(runner, system, decisive).deviations:
         found.election.findings.append(deployment.finding(MODEL_LIMIT, **model_limit(deviation).fields))
+    for requirement in dict.fromkeys(found.pending):
+        if found.verdicts[requirement]:
+            _doubt(runner, found, deployment, requirement)
     found.alternatives = {
         other.name: measure(runner, other.system, dict.fromkeys(other.figures, ()), like=system)
         for other in _alternatives(deployment, found.detail)
     }
+
+
+def _doubt(runner: ExperimentRunner, found: Assessment, deployment: Deployment, met: Requirement) -> None:
+    """Leave a requirement undecided if the model could hide that the real system does not meet it."""
+    limited = [_METRICS.get(met.figure.group, "downtime")]
+    for deviation in measure(runner, deployment.system, figures_of([met])).deviations:
+        if would_matter(deviation.hides, limited) and deviation.name not in found.election.options.accepted:
+            found.verdicts[met] = None
+            found.election.findings.append(
+                deployment.finding(
+                    "requirement-beyond-model",
+                    requirement=str(met),
+                    name=deviation.name,
+                    hides=deviation.hides,
+                    accept=Argument.SETTINGS.given(ACCEPT + deviation.name),
+                )
+            )
 
 
 def _advise(

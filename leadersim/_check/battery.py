@@ -23,7 +23,7 @@ from leadersim._run.loading import from_dict
 from sim.errors import UserError
 from sim.run import simulate
 from sim.scenario import Scenario
-from sim.trace.records import FaultStarted
+from sim.trace.records import FaultStarted, MetDeviation
 
 SEEDS_MAX = 10_000
 DRIFT_MAX = 60
@@ -177,14 +177,14 @@ class LimitSearch:
     def run(self) -> Limit:
         """Return the limit. Raise UserError if hardly any run has a leader for the fault to hit."""
         sizes, used = self._sizes(), dict[int, int]()
-        met: dict[str, str] = {}
+        met: list[MetDeviation] = []
 
         def crosses(level: int, seed: int) -> bool:
             # A run whose fault met no leader proves nothing, so another seed takes its place.
             for other in range(used.get(seed, seed), SEEDS_MAX, SEEDS_MAX // 20):
                 if is_valid(metrics := trial(self.system, FaultCase(self.fault, sizes[level]), other)):
                     used[seed] = other
-                    met.update(metrics.facts.end.deviations)
+                    met.extend(metrics.facts.end.deviations)
                     return self._is_crossed(metrics)
             raise UserError(f"{self.system.title} has no stable leader for {self.fault}; raise the timeouts")
 
@@ -194,8 +194,8 @@ class LimitSearch:
             spread = ((top - int(n * 0.618 % 1 * top * 0.75), seed) for n, seed in enumerate(self.seeds))
             first = next((level for level, seed in spread if crosses(level, seed)), None)
             if first is None:
-                return Limit(sizes[top], sizes[top], None, tuple(met.items()))
+                return Limit(sizes[top], sizes[top], None, tuple(dict.fromkeys(met)))
             top = first
         level, witness = highest_passed(crosses, top, self.seeds)
         number = None if witness is None else used[witness]
-        return Limit(sizes[level], sizes[min(level + 1, top)], number, tuple(met.items()))
+        return Limit(sizes[level], sizes[min(level + 1, top)], number, tuple(dict.fromkeys(met)))

@@ -112,6 +112,10 @@ class FileFinding(Finding):
         return super().as_dict() | where
 
 
+ACCEPT = "accept="
+"""The start of a setting that is about the model, as `accept:` in a scenario, and not about an election."""
+
+
 @dataclass(frozen=True, slots=True)
 class Options:
     """What the user states beside the files; see `leadersim.check`. Durations are nanoseconds."""
@@ -122,6 +126,12 @@ class Options:
     session_timeout: int | None = None
     health_check: int | None = None
     require: tuple[str, ...] = ()
+
+    @property
+    def accepted(self) -> list[str]:
+        """The known deviations of the model despite which a requirement may be met."""
+        lists = (text.removeprefix(ACCEPT) for text in self.settings if text.startswith(ACCEPT))
+        return [name.strip() for names in lists for name in names.strip("[]").split(",")]
 
 
 @dataclass(frozen=True, slots=True)

@@ -136,7 +136,7 @@ class _Runs:
     def __init__(self, system: System, seed: int) -> None:
         self._system, self._seed = system, seed
         self._outcomes: dict[Failures, Outcome] = {}
-        self._deviations: dict[str, str] = {}
+        self._deviations: Deviations = ()
         self._leader = self._simulate(Failures(())).facts.leaderships[-1].node
 
     def tolerance(self) -> Tolerance:
@@ -148,7 +148,7 @@ class _Runs:
             returned = self._outcome(failures._replace(returning=returning))
             if not (returned.has_leader or returned.can_elect):
                 outcomes["despite_return"] = returned
-        return Tolerance(outcomes, self._seed, tuple(self._deviations.items()))
+        return Tolerance(outcomes, self._seed, tuple(dict.fromkeys(self._deviations)))
 
     def _shortest(self, is_at_once: bool) -> Outcome:
         def not_survived(count: int) -> Outcome | None:
@@ -185,5 +185,5 @@ class _Runs:
         if failures.nodes:  # a run without a leader would otherwise go on for ten of the longest timeouts
             values["stop_after_faults"] = write_duration(self._system.rest_ns)
         metrics = Metrics(simulate(from_dict(values), self._seed, "off"))
-        self._deviations.update(metrics.facts.end.deviations)
+        self._deviations += metrics.facts.end.deviations
         return metrics

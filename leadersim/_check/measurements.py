@@ -16,6 +16,7 @@ from leadersim._check.systems.base import (
     LIMITS,
     MACHINE_FAILURES,
     TIMES,
+    Deviations,
     FaultCase,
     FigureName,
     LimitKind,
@@ -99,11 +100,11 @@ class Measurement:
     is_stable: bool = True
 
     @property
-    def deviations(self) -> dict[str, str]:
-        """The warnings of the known deviations of the model that any of its runs met, by name."""
+    def deviations(self) -> Deviations:
+        """The known deviations of the model that any of its runs met."""
         of_cases = (outcome.deviations for sample in self.samples.values() for outcome in sample.outcomes)
         searches = filter(None, (*self.limits.values(), self.tolerance))
-        return dict(chain(*of_cases, *(search.deviations for search in searches)))
+        return tuple(dict.fromkeys(chain(*of_cases, *(search.deviations for search in searches))))
 
 
 def measure(

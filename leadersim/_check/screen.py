@@ -364,7 +364,7 @@ def _notes(group: Sequence[Deployment], found: Assessment) -> Table:
         reported = [
             finding.fields["name"] for finding in found.election.findings if finding.code == MODEL_LIMIT
         ]
-        parts["Limits"] = [text for name, text in found.measured.deviations.items() if name not in reported]
+        parts["Limits"] = [each.warning for each in found.measured.deviations if each.name not in reported]
         parts["Assumed"] = ["; ".join(_attributed(group, [deployment.assumed for deployment in group]))]
     rows = [["" if n else label, line] for label, lines in parts.items() for n, line in enumerate(lines)]
     return Table([Column(), Column()], rows)

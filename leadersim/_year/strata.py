@@ -15,6 +15,7 @@ from analysis.measures.availability import measure_downtime_ns
 from analysis.measures.columns import AT_LEAST, Row, Rows
 from analysis.measures.metrics import HEADLINE_ANOMALIES, METRICS, Metrics, anomaly_metric
 from analysis.render import Finding, Severity
+from analysis.render.finding import HARM_NOT_SIMULATED
 from analysis.summary.findings import UNTESTED
 from analysis.summary.rows import rows_of
 from analysis.summary.runs import TABLES
@@ -58,7 +59,7 @@ _ABOUT_ONE_RUN = (*UNTESTED, "safety-not-guaranteed", "reads-not-guaranteed")
 """Warnings about what one run shows. The estimates over all incidents take their place."""
 _NOTES = ("fault-effect", "worst-case-drift")
 """The notes that say what was simulated, and so apply to the estimates too."""
-_SPOILING = ("fault-not-simulated", "workload-overloaded", "guarantee-not-checked")
+_SPOILING = (HARM_NOT_SIMULATED, "workload-overloaded", "guarantee-not-checked")
 """The inconclusive findings that no other incident can settle, because they make the figures wrong."""
 VIOLATIONS = (
     "invariant-violated",

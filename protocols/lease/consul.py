@@ -2,6 +2,7 @@
 
 The servers end a session when it is not renewed for twice its TTL, or when the agent on its machine fails.
 The holder has no deadline of its own: it leads until its query of the key shows another holder, or fails.
+Its work goes on for a grace period after that.
 
 Sources: Consul 1.21, `api/lock.go`, `api/session.go`, `command/lock/lock.go`, and `session_ttl.go`,
 `kvs_endpoint.go` and `rpc.go` in `agent/consul`; hashicorp/memberlist, `state.go`; Vault,
@@ -58,6 +59,7 @@ QUERY_TIME_MAX = 600 * SECOND  # max_query_time
 HOLD_TIMEOUT = 7 * SECOND  # rpc_hold_timeout
 JITTER_FRACTION = 16  # structs.JitterFraction
 CLIENT_TIMEOUT = 60 * SECOND  # rpc_client_timeout
+KILL_GRACE_PERIOD = 5 * SECOND  # command/lock/lock.go: lockKillGracePeriod
 PROBE_INTERVAL = SECOND  # gossip_lan.probe_interval
 ISOLATED_SUSPICIONS = 8
 """After this many suspicion timeouts, a partitioned agent has declared all servers failed.
@@ -108,6 +110,13 @@ class ConsulLockParameters:
         3, "count", "How often the holder repeats a failed query of the lock before it steps down.", 0
     )
     monitor_retry_time: int = parameter(SECOND, "duration", "The delay before each of those retries.", 1)
+    grace_period: int = parameter(
+        KILL_GRACE_PERIOD,
+        "duration",
+        "How long the holder works on after it has learnt that the lock is lost. `consul lock` sends its "
+        "child SIGTERM, and kills it after 5s. Set 0 for a child that ends at once.",
+        0,
+    )
     lock_wait_time: int = parameter(
         15 * SECOND,
         "duration",
@@ -576,7 +585,9 @@ class Lock(Contender):
                 yield from self._acquire()
                 term = self.term
                 if term is not None:
-                    self.lose((yield from self._monitor()))
+                    reason = yield from self._monitor()
+                    yield from self._finish_work()
+                    self.lose(reason)
                 yield from self.release(term)
                 if term is not None:
                     continue
@@ -626,6 +637,13 @@ class Lock(Contender):
                 yield Sleep(self.parameters.monitor_retry_time)
                 index, retries = None, retries - 1
         return "released"
+
+    def _finish_work(self) -> Script:
+        """Work on for the grace period, unless the work has ended by itself (killChild)."""
+        grace_ns = self.parameters.grace_period
+        if grace_ns and not self.is_tenure_over():
+            self.host.narrate("gave its work {lasts_ns} to end", lasts_ns=grace_ns)
+            yield from self.rest(grace_ns)
 
     def release(self, term: int | None) -> Script:
         """Release the lock, which starts no lock-delay, and end the session (Lock.Unlock)."""
@@ -689,6 +707,7 @@ PRESETS = (
         {
             "monitor_retries": Setting(5, f"{_VAULT}: MonitorRetries"),
             "monitor_retry_time": _RETRY_TIME,
+            "grace_period": Setting(0, "Vault vault/ha.go: waitForLeadership awaits only requests in flight"),
             "retry_interval": Setting(10 * SECOND, "Vault vault/ha.go: lockRetryInterval"),
         },
     ),

@@ -107,6 +107,14 @@ class ShedLockParameters:
         kind="safeguard",
         mitigation=("own", "nothing"),
     )
+    durable: bool = parameter(
+        True,
+        "flag",
+        "The store keeps the lock when it restarts, as a database does. Redis loses it in a crash unless it "
+        "has an append-only file, and in a failover if the replica lags.",
+        kind="safeguard",
+        mitigation=(True, "each lock waits for the disk"),
+    )
     remembers_row: bool = parameter(
         True,
         "flag",
@@ -158,7 +166,7 @@ def notices(parameters: ShedLockParameters) -> Iterator[str]:
     elif parameters.job_duration and held < 5 * SECOND:
         yield (
             f"the lock is free again after {seconds(held)}, so a node whose clock is further behind repeats "
-            "the run, which is not counted as an anomaly; a longer lock_at_least_for prevents it"
+            "the run; a longer lock_at_least_for prevents it"
         )
 
 
@@ -215,13 +223,15 @@ class Updated:
 
 
 class LockDatabase(TcpServer):
-    """A database with one durable row."""
+    """A database with one row."""
 
     def __init__(self, host: Host, group: Group, parameters: ShedLockParameters, image: Image) -> None:
         super().__init__(host, dict.fromkeys((TryLock, Unlock), self.on_statement))
         self.parameters = parameters
         self.handlers = {DeleteLock: self.on_delete_lock}
         self.row = image.last(Row) or Row("", 0, 0, 0)
+        if not parameters.durable:  # the count of runs is the simulation's own, and goes on
+            self.row = Row("", 0, 0, self.row.run)
 
     def on_statement(self, source: NodeId, asked: TryLock | Unlock) -> None:
         """Update the row if the statement's condition holds."""
@@ -280,6 +290,7 @@ class Scheduler(TcpContender):
                 self.host.narrate("found the lock free when a run was due")
                 self.locked_at = reply.row.locked_at
                 self.lead(reply.row.run)
+                self.host.note("job_begun", reply.row.run, due)
                 self.begin_tenure(parameters.job_duration or self._time_left(due))
                 while not self.is_tenure_over():
                     yield from self.rest(parameters.lock_at_most_for)
@@ -293,7 +304,7 @@ class Scheduler(TcpContender):
         statement: Statement = "update" if self._knows_row else "insert or update"
         reply = yield from self._ask(TryLock(self.next_request(), self.host.wall(), statement))
         if reply is not None:
-            self._knows_row = self.parameters.remembers_row
+            self._knows_row = self.parameters.remembers_row and self.parameters.durable
         return reply
 
     def _time_left(self, due: int) -> int:
@@ -316,6 +327,7 @@ PRESETS = (
         "SET NX EX and DEL in Redis, which is also ShedLock's Redis provider without safeUpdate",
         {
             "time": Setting("database", f"{_REDIS}: the key expires in Redis"),
+            "durable": Setting(False, "Redis redis.conf: appendonly is off by default"),
             "unlock": Setting("any", f"{_REDIS}: deleteLock does not compare the value"),
             "remembers_row": Setting(False, f"{_REDIS}: each attempt is a SET NX"),
         },

@@ -9,4 +9,5 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # The successor leads after about 21 s. The holder has no deadline, and waits for its queries to fail.
-  split_brain_time: [10s, 55s]
+  # Its child then has another 5 s.
+  split_brain_time: [15s, 60s]

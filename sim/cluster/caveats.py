@@ -30,12 +30,14 @@ from sim.rng.sampling import quantiles
 from sim.syntax.quantities import duration
 from sim.syntax.selectors import list_candidates
 from sim.trace.records import (
+    Crashed,
     ElectionAssessed,
     FaultEnded,
     FaultStarted,
     Followed,
     Led,
     LinksHealed,
+    MetDeviation,
     NodeAssessed,
     Record,
     RunEnded,
@@ -73,11 +75,11 @@ def add_caveats(cluster: Cluster) -> list[Record]:
     if not records or type(records[-1]) is not RunEnded:  # an exception has ended it
         return records
     run, scenario = _History(topology, records), topology.scenario
-    own = accuracy.load_protocols().get(scenario.protocol.name)
-    met: dict[str, str] = {}
-    for deviation in (*(own.deviations if own else ()), *accuracy.load_general_deviations()):
+    met: dict[str, MetDeviation] = {}
+    for deviation in accuracy.list_deviations(scenario.protocol.name):
         if deviation.when is not None and run.meets(deviation.when):
-            met.setdefault(deviation.name, deviation.warning)
+            hides = None if deviation.name in scenario.accept else deviation.hides
+            met.setdefault(deviation.name, MetDeviation(deviation.name, deviation.warning, hides))
     judged = records if topology.group.resources else ()  # only a store judges writes
     has_stale_writes = any(type(record) is WriteJudged and record.is_stale for record in judged)
     notes = (
@@ -90,7 +92,8 @@ def add_caveats(cluster: Cluster) -> list[Record]:
     )
     ended = replace(
         records[-1],
-        deviations=tuple(met.items()),
+        deviations=tuple(met.values()),
+        accepted=scenario.accept,
         notes=tuple(dict.fromkeys(notes)),
         idle_faults=tuple(find_idle_faults(cluster, scenario.faults)),
     )
@@ -111,6 +114,7 @@ class _History:
         self._open: dict[object, list[_Disturbance]] = {}
         for record in records:
             self._apply(record)
+            self._note_trait(record)
         del self._elections_ns[:1]  # the first election replaces no leader
         if self._reasons_to_follow - {"crashed"}:
             self._traits.add("stepped down")
@@ -137,8 +141,15 @@ class _History:
                 self._strike(record)
             case FaultEnded():
                 self._end((record.fault, record.targets), record.at_ns)
+
+    def _note_trait(self, record: Record) -> None:
+        match record:
             case ElectionAssessed(blocked="no quorum" | "no server") if self._elections_ns:
                 self._traits.add("no quorum")
+            case WriteJudged(accepted=False):
+                self._traits.add("rejected writes")
+            case Crashed(cause="watchdog") if len(self._topology.scenario.machines.get(record.node, ())) > 1:
+                self._traits.add("shared machine reset")
 
     def _strike(self, record: FaultStarted) -> None:
         self._faults_ns.append(record.at_ns)

@@ -20,6 +20,7 @@ from sim.syntax.quantities import Syntax, describe
 from sim.syntax.vocabulary import find_meant
 from sim.trace.expectation import (
     DETAIL,
+    HIGHER_IS_BETTER,
     PERCENTILES,
     VIOLATION_PREFIX,
     Condition,
@@ -32,7 +33,6 @@ _OPERATOR = re.compile(r"\s*(==|!=|<=|>=|<|>)\s*(.*?)\s*")
 _LINE = re.compile(r"\s*([A-Za-z0-9_.-]+)\s*((?:==|!=|<=|>=|<|>).*)")
 _VIOLATION = re.escape(VIOLATION_PREFIX) + f"({'|'.join(PROPERTIES)})"
 _ANOMALY = f"{DETAIL}anomalies."
-_HIGHER_IS_BETTER = ("availability", "one_leader_share")
 
 SAFETY = "safety"
 """`expect: safety` requires only the protocol's own guarantees."""
@@ -114,7 +114,7 @@ def _read_conditions(
     for operator, value, text in _read_comparisons(written, unit):
         is_extreme = value == 0 or (unit == "fraction" and value == 1)
         if operator == "==" and not text.startswith("==") and unit != "count" and not is_extreme:
-            limit = f">= {text}" if metric in _HIGHER_IS_BETTER else f"< {text}"
+            limit = f">= {text}" if metric in HIGHER_IS_BETTER else f"< {text}"
             raise suggest_value(f"found {text} without an operator", written, limit)
         yield Condition(metric, operator, value, text, line, percentile)
 

@@ -14,6 +14,7 @@ from protocols.api import find_main_timer, read_timeout_ns
 from sim.faults import Fault, FaultField, check_occurrences, conflicts
 from sim.faults.triggers import Trigger
 from sim.scenario import validation
+from sim.scenario.accepted import Accepted
 from sim.scenario.common_settings import derives_timers
 from sim.scenario.components import Protocol, Workload, WorkloadBlock
 from sim.scenario.expectations import Expect, Preconditions, build_expect_schema
@@ -142,6 +143,7 @@ class Scenario(Model):
         client_timeout_ns: How long a write may wait before the cluster counts as unavailable.
         tie_break: The order of simultaneous events, "fifo" or "seeded".
         must_tolerate: Limits on clock error, pauses and delays within which the protocol must be safe.
+        accept: The names of the known deviations of the model despite which a run may pass.
         preconditions: Conditions on metrics. If one does not hold, the run is inconclusive.
         expect: Conditions on metrics. If one does not hold, the run fails.
 
@@ -229,6 +231,9 @@ class Scenario(Model):
     )
     must_tolerate: MustTolerate = Field(
         {}, validate_default=True, description="limits within which the protocol must be safe"
+    )
+    accept: Accepted = Field(
+        (), description="known deviations of the model despite which a run may pass, such as [packet-loss]"
     )
     preconditions: Preconditions = Field(
         (), validate_default=True, description="conditions that must hold, or the run is inconclusive"

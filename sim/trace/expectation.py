@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import math
 import operator
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
@@ -16,6 +17,9 @@ VIOLATION_PREFIX = "detail.violations."
 """The metric `detail.violations.<property>` counts the violations of any one property."""
 PERCENTILES = {"p50": (0.5, 1), "p90": (0.9, 30), "p99": (0.99, 300), "max": (1.0, 1)}
 """The suffixes that name a percentile of a metric over the seeds: its probability, and the runs it needs."""
+HIGHER_IS_BETTER = (
+    "availability", "one_leader_share", "detail.operations", "detail.operations.ok", "detail.writes.accepted",
+)  # fmt: skip
 MetricUnit = Literal["seconds", "fraction", "count", "per_second", "bytes"]
 
 OPERATORS: dict[str, Callable[[float, float], bool]] = {
@@ -64,6 +68,11 @@ class Condition:
     def demands_presence(self) -> bool:
         """Whether zero fails the condition, as in a scenario that expects an anomaly with `>= 1`."""
         return not OPERATORS[self.operator](0.0, self.value)
+
+    @property
+    def is_limit(self) -> bool:
+        """Whether a bad enough value fails the condition, as with `downtime < 1s` but not `outages >= 1`."""
+        return not self.holds(0.0 if self.metric in HIGHER_IS_BETTER else math.inf)
 
     @property
     def allows_any(self) -> bool:

@@ -149,7 +149,7 @@ def test_leader_that_never_resumes_leaves_split_brain_undecided() -> None:
 
 @pytest.mark.slow
 def test_fault_that_the_model_ignores_is_inconclusive() -> None:
-    assert leadersim.run(CASES / "patroni-disk-meets-gate.yaml").verdict.reasons == ("fault-not-simulated",)
+    assert leadersim.run(CASES / "patroni-disk-meets-gate.yaml").verdict.reasons == ("harm-not-simulated",)
 
 
 @pytest.mark.parametrize(("workload", "status"), [("", "inconclusive"), (DATABASE, "fail")])

@@ -314,7 +314,8 @@ def test_handovers_are_not_pooled_with_failures() -> None:
         {"every": "10s", "stop": "leader", "restart_after": "2s"},
     ]
     expect = {"failover_time.p50": "> 0.9s", "handover_time.max": "< 0.1s"}
-    summary = swept({"duration": "42s", "protocol": "etcd-cluster", "faults": faults, "expect": expect}, 10)
+    scenario = {"duration": "42s", "protocol": "etcd-cluster", "faults": faults, "expect": expect}
+    summary = swept(scenario | {"accept": ["instant-stop"]}, 10)
     failovers, handovers = (times_after(summary, fault, "failover_s") for fault in (0, 1))
 
     assert len(failovers) == 10 < len(handovers)

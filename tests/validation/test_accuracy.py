@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import asdict
+from typing import get_args
 
 import pytest
 from click.testing import CliRunner
@@ -10,7 +11,8 @@ from pydantic import TypeAdapter
 
 from leadersim._cli.commands.show import show
 from protocols.registry import BUILT_IN, get
-from sim.accuracy import Condition, load_general_deviations, load_protocols
+from sim.accuracy import Condition, list_deviations, load_protocols
+from sim.trace.records import Harm
 from validation.conformance import page
 from validation.conformance.build import release
 from validation.conformance.combinations import LIBRARIES, Library
@@ -56,6 +58,7 @@ def test_the_claimed_agreement_is_the_one_that_is_tested(library: Library) -> No
         ("redlock", "Accuracy Compared with nothing."),
         ("etcd-cluster", "Accuracy Compared with real processes and real code."),
         ("redlock -v", "Known deviations - It is the documented algorithm"),
+        ("zookeeper-ensemble -v", "It can hide stale reads; `accept: [linearizable-reads]`"),
         ("raft -v", "within 7 % of PySyncObj"),
         ("pysyncobj-0.3", "Compared with real processes."),
     ],
@@ -69,13 +72,26 @@ def test_show_prints_the_accuracy(arguments: str, phrase: str) -> None:
 def test_a_deviation_has_a_valid_condition_or_says_why_it_needs_none(name: str) -> None:
     """A misspelt kind or parameter would make a condition that no run meets."""
     spec = get(name)
-    for deviation in (*load_protocols()[name].deviations, *load_general_deviations()):
+    for deviation in list_deviations(name):
         when = deviation.when
         assert bool(when) == bool(deviation.name) == bool(deviation.warning) != bool(deviation.no_warning)
+        assert deviation.hides in (None, *get_args(Harm))
         if when is None:
+            assert not deviation.hides
             continue
         CONDITION.validate_python(asdict(when))
         assert when.fault or not (when.of or when.election or when.longer_than or when.followed_within)
         assert set(when.settings.get("preset", ())) <= {preset.name for preset in spec.presets}
         for setting in {*when.settings, *when.narrower_than, when.longer_than} - {"", "preset"}:
             assert hasattr(spec.parameters(), setting)
+
+
+@pytest.mark.parametrize("name", BUILT_IN)
+def test_a_harmless_deviation_does_not_mask_a_harmful_one(name: str) -> None:
+    """Of those with one name, a run reports the first that it meets. The general ones are for hosted runs."""
+    harmless = set()
+    for deviation in load_protocols()[name].deviations:
+        if deviation.hides:
+            assert deviation.name not in harmless
+        else:
+            harmless.add(deviation.name)

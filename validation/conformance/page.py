@@ -30,6 +30,8 @@ def _code(names: tuple[str, ...]) -> str:
 
 def _item(deviation: Deviation) -> str:
     """Return a deviation. Its warning would repeat it, so that is left to the run and to `leadersim show`."""
+    if deviation.hides:
+        return f"- {deviation.text} *(`{deviation.name}` can hide {deviation.hides})*"
     if deviation.warning:
         return f"- {deviation.text} *(warning)*"
     return f"- {deviation.text}"

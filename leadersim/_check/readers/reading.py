@@ -6,7 +6,7 @@ import os
 import shlex
 from collections.abc import Iterable
 
-from leadersim._check.election import EtcdMetrics, FileFinding, Location, Options, ParsedFiles
+from leadersim._check.election import ACCEPT, EtcdMetrics, FileFinding, Location, Options, ParsedFiles
 from leadersim._check.readers import etcd, hashicorp, kubernetes, patroni, sentinel, unread, zookeeper
 from leadersim._check.readers.completion import assign_statements, complete_all, group_members
 from leadersim._check.readers.documents import AmbiguousFile, Unreadable
@@ -35,7 +35,7 @@ def read(
     Raises:
         UserError: One of `options.settings` is invalid, or applies to no election.
     """
-    statements = [Statement.parse(text) for text in options.settings]
+    statements = [Statement.parse(text) for text in options.settings if not text.startswith(ACCEPT)]
     files = read_files(os.fspath(path) for path in paths)
     metrics = {file: scrape for file in files if (scrape := _read_metrics(file))}
     files = [file for file in files if file not in metrics]

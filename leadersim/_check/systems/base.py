@@ -18,12 +18,13 @@ from sim.scenario import Scenario
 from sim.syntax import histograms
 from sim.syntax.quantities import write_duration
 from sim.trace.expectation import PERCENTILES
+from sim.trace.records import MetDeviation
 
 Values = Mapping[str, int]
 """Settings by the names of the protocol's parameters. Durations are nanoseconds."""
 
-Deviations = tuple[tuple[str, str], ...]
-"""The known deviations of a model that some runs met, each with its name and its warning."""
+Deviations = tuple[MetDeviation, ...]
+"""The known deviations of a model that some runs met."""
 
 LimitKind = Literal["survives", "always", "stale"]
 """The largest fault without a loss of leadership, the smallest that always causes one, and the largest

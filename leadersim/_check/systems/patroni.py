@@ -186,6 +186,11 @@ class Patroni(DatabaseSystem):
             return ""
         return f"this check runs Patroni, which is not installed: {install_command('patroni')}"
 
+    def environment(self) -> dict[str, Any]:
+        """Accept a substitute for the DCS, because `inconclusive_reason` knows which figures depend on it."""
+        accepted = {"accept": ["other-dcs"]} if self.variant in _OTHER_STORES else {}
+        return super().environment() | accepted
+
     def inconclusive_reason(self, figure: FigureName) -> str:
         """Return a sentence if the DCS is not simulated and the figure depends on it.
 

@@ -232,7 +232,7 @@ def test_a_warning_about_the_settings_has_no_incident_to_show(tmp_path: Path) ->
 @pytest.mark.parametrize(
     ("protocol", "parts", "fault", "code"),
     [
-        ("patroni", {}, {"disk": {"of": "leader", "stall": True}}, "fault-not-simulated"),
+        ("patroni", {}, {"disk": {"of": "leader", "stall": True}}, "harm-not-simulated"),
         (
             "raft",
             {"workload": "database-primary", "nodes": {"service_time": "5ms"}},

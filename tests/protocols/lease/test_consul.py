@@ -59,6 +59,14 @@ def test_a_pause_of_the_process_does_not_fail_the_health_check() -> None:
     assert changes({"at": "10s", "freeze": "leader", "for": "20s"})[0]
 
 
+def test_the_work_goes_on_for_the_grace_period() -> None:
+    """The lock has passed on by 32 s, and the holder learns of that when the partition has healed."""
+    cut = {"at": "10s", "partition": [["leader"], ["others"]], "for": "30s"}
+    _, [at_once] = changes(cut, duration="80s", grace_period="0s")
+
+    assert changes(cut, duration="80s")[1] == pytest.approx([at_once + 5])
+
+
 def test_an_agent_that_another_server_reaches_stays_healthy() -> None:
     assert changes({"at": "10s", "partition": [["leader"], ["s1"]], "for": "10s"}) == ([], [])
 
@@ -82,7 +90,9 @@ def test_the_holder_has_no_deadline_of_its_own() -> None:
 def test_the_holder_steps_down_after_its_retries(preset: str, retries_s: int) -> None:
     down = {"at": "10s", "crash": "servers"}
 
-    assert changes(down, duration="30s", preset=preset)[1] == pytest.approx([10 + retries_s], abs=0.1)
+    _, stepped_down = changes(down, duration="30s", preset=preset, grace_period="0s")
+
+    assert stepped_down == pytest.approx([10 + retries_s], abs=0.1)
 
 
 def test_a_ttl_that_consul_refuses_is_refused() -> None:

@@ -53,6 +53,7 @@ def scenario(experiment: Experiment, at_s: float) -> Scenario:
         "servers": int(experiment.servers),
         "session_ttl": f"{experiment.ttl_s}s",
         "lock_delay": f"{experiment.lock_delay_s}s",
+        "grace_period": "0s",  # the measured holders ended at once
         "raft_prevote_disabled": True,  # 1.7.3 has no pre-vote
     }
     faults = [{"at": f"{at_s + 10 * i:.3f}s", **fault} for i, fault in enumerate(FAULTS[experiment.fault])]

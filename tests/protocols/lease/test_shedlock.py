@@ -53,6 +53,28 @@ def test_lock_at_least_for_keeps_a_late_node_from_repeating_the_run() -> None:
     assert starts(behind, lock_at_least_for="10s", **settings)[2:] == [120, 180, 240]
 
 
+@pytest.mark.parametrize(("at_least", "duplicates"), [("0s", 3), ("10s", 0)])
+def test_a_repeated_run_is_a_duplicate_job(at_least: str, duplicates: int) -> None:
+    """From 30 s on, n1 is 5 s late. It wakes for the run at 1 min by its old clock, and repeats three."""
+    protocol = {"name": "shedlock", "nodes": 2, "job_duration": "1s", "time": "database"}
+    result = leadersim.run(
+        {
+            "duration": "270s",
+            "protocol": protocol | {"lock_at_least_for": at_least},
+            "faults": [{"at": "30s", "clock": {"of": "n1", "step": "-5s"}}],
+        }
+    )
+
+    assert result.metrics["detail.anomalies.jobs_run_twice"] == duplicates
+
+
+def test_a_redis_that_restarts_lets_the_next_run_overlap() -> None:
+    crash = {"at": "10s", "crash": "s1", "restart_after": "1s"}
+
+    assert starts(crash, preset="redis", job_duration="5min") == [0, 60]
+    assert starts(crash, preset="redis", job_duration="5min", durable=True) == [0]
+
+
 def test_a_plain_del_releases_the_lock_of_a_later_run() -> None:
     """The first job ends at 130 s, while the second has the lock from 120 s to 210 s."""
     settings: dict[str, Any] = {"lock_at_most_for": "90s", "job_duration": "130s"}

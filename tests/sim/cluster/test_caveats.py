@@ -12,6 +12,7 @@ import leadersim
 from analysis.compare.comparison import Comparison
 from analysis.result import Result
 from leadersim._hosted.patroni import SPEC as PATRONI
+from leadersim.errors import ScenarioError
 
 
 def run(protocol: str, keys: str) -> Result:
@@ -81,6 +82,92 @@ ZOOKEEPER = "{name: zookeeper, session_timeout: 4s, recipe: %s}"
 )
 def test_a_deviation_is_reported_only_if_the_run_meets_it(protocol: str, keys: str, names: list[str]) -> None:
     assert fields_of(run(protocol, keys), "model-limit", "name") == names
+
+
+LOSS = "network: {loss: 10%}"
+READS = "workload: {name: database-primary, rate: 2/s, reads: 50%}"
+FENCED = "workload: {name: external-store, rate: 1/s, fenced: true}"
+LONG_JOB = "{name: shedlock, interval: 2s, lock_at_most_for: 1s, job_duration: %s}"
+HIDDEN = "harm-not-simulated"
+
+
+@pytest.mark.parametrize(
+    ("protocol", "keys", "status", "names"),
+    [
+        ("zookeeper-ensemble", READS, "inconclusive", ["linearizable-reads"]),
+        (LONG_JOB % "3s", FENCED, "inconclusive", ["no-fencing-token"]),
+        (LONG_JOB % "500ms", FENCED, "pass", []),
+        (ETCD, LOSS, "pass", []),
+        (ETCD, LOSS + ", expect: safety", "pass", []),
+        (ETCD, LOSS + ", expect: {split_brain_time: 0, detail.violations: 0}", "pass", []),
+        (ETCD, LOSS + ", expect: {detail.leaderships: '>= 1'}", "pass", []),
+        (ETCD, LOSS + ", expect: {leader_changes: <= 3}", "inconclusive", ["packet-loss"]),
+        (ETCD, LOSS + ", expect: {one_leader_share: '> 1%'}", "inconclusive", ["packet-loss"]),
+        (ETCD, LOSS + ", expect: {leader_changes: 9}", "fail", ["packet-loss"]),
+        # Datagrams make this model too pessimistic.
+        ("bully", LOSS + ", expect: {detail.leaderships: < 99, split_brain_time: '>= 0'}", "pass", []),
+        (ETCD, fault("stop: leader") + ", expect: {handover_time: < 1s}", "inconclusive", ["instant-stop"]),
+        (ETCD, fault("stop: leader") + ", expect: {leader_changes: 1}", "pass", []),
+        (LONG_JOB % "3s", LOSS + ", expect: {split_brain_time: [1ms, 1min]}", "unsafe_as_expected", []),
+    ],
+)
+def test_a_run_does_not_pass_if_the_model_could_hide_what_fails_it(
+    protocol: str, keys: str, status: str, names: list[str]
+) -> None:
+    result = run(protocol, keys)
+
+    assert (result.status, fields_of(result, HIDDEN, "name")) == (status, names)
+
+
+def test_the_suggested_line_accepts_all_deviations_and_leaves_their_warnings() -> None:
+    keys = f"{READS}, {LOSS}, expect: {{leader_changes: <= 3}}"
+    [line] = fields_of(run("zookeeper-ensemble", keys + ", accept: packet-loss"), HIDDEN, "accept")
+
+    result = run("zookeeper-ensemble", f"{keys}, accept: [{line}]")
+
+    assert result.status == "pass"
+    assert fields_of(result, "model-limit", "name") == ["linearizable-reads", "packet-loss"]
+
+
+@pytest.mark.parametrize(
+    ("name", "hint"), [("paket-loss", "did you mean 'packet-loss'"), ("linearizable-reads", "choose from")]
+)
+def test_only_a_deviation_of_the_protocol_can_be_accepted(name: str, hint: str) -> None:
+    with pytest.raises(ScenarioError, match=hint):
+        run(ETCD, f"accept: [{name}]")
+
+
+def test_one_list_of_accepted_deviations_serves_a_comparison() -> None:
+    scenario = yaml.safe_load(f"{{duration: 3s, protocol: raft, {READS}}}")
+
+    def compare(**keys: object) -> list[str]:
+        comparison = leadersim.compare(
+            scenario | keys, ["raft", "zookeeper-ensemble"], seeds=1, jobs=1
+        ).summary
+        assert isinstance(comparison, Comparison)
+        return [summary.status for summary in comparison.summaries]
+
+    assert compare() == ["pass", "inconclusive"]
+    assert compare(accept=["linearizable-reads"]) == ["pass", "pass"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("grace_period", "names"), [("0s", ["vault-drain"]), ("1s", [])])
+def test_vault_needs_the_time_that_its_requests_take(grace_period: str, names: list[str]) -> None:
+    vault = f"{{name: consul-lock, preset: vault, lock_delay: 60s, grace_period: {grace_period}}}"
+    result = run(vault, fault("isolate: leader, for: 15s", "100s"))
+
+    assert fields_of(result, HIDDEN, "name") == names
+    assert result.ok == (not names)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("machines", "is_met"), [("[[n1, s1], [n2, s2], [n3, s3]]", True), ("[]", False)])
+def test_a_watchdog_spares_the_server_on_its_machine(machines: str, is_met: bool) -> None:
+    hang = "faults: [{at: 25s, pause: leader, process: patroni, for: 40s}], duration: 70s"
+    result = run("{name: patroni, nodes: 3, watchdog: true}", f"{hang}, machines: {machines}")
+
+    assert ("watchdog-shared-machine" in fields_of(result, "model-limit", "name")) == is_met
 
 
 @pytest.mark.parametrize(("section", "store"), [("consul", "consul"), ("etcd", "etcd"), ("etcd3", "etcd3")])
@@ -160,6 +247,15 @@ def test_a_limit_of_the_model_qualifies_a_tie_and_does_not_break_it() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(("accept", "status"), [("[]", "inconclusive"), ("[linearizable-reads]", "pass")])
+def test_a_year_passes_only_if_the_hidden_harm_is_accepted(accept: str, status: str) -> None:
+    keys = f"{READS}, accept: {accept}, faults: [{{rate: 5/year, crash: a follower, restart_after: 1s}}]"
+    scenario = yaml.safe_load(f"{{duration: 5s, protocol: zookeeper-ensemble, {keys}}}")
+
+    assert leadersim.year(scenario, max_incidents=22, jobs=1).status == status
+
+
+@pytest.mark.slow
 def test_a_year_keeps_each_limit_and_each_note() -> None:
     faults = f"[{{rate: 5/year, stop: leader, restart_after: 1s}}, {{rate: 5/year, {STALL}}}]"
     year = leadersim.year(
@@ -175,14 +271,20 @@ def test_a_year_keeps_each_limit_and_each_note() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("requirement", "names"), [("graceful_stop.p50 < 1s", ["instant-stop"]), ("failover_time.p50 < 5s", [])]
+    ("requirement", "settings", "status", "names"),
+    [
+        ("graceful_stop.p50 < 1s", [], "inconclusive", ["instant-stop"]),
+        ("graceful_stop.p50 < 1s", ["accept=instant-stop"], "pass", ["instant-stop"]),
+        ("failover_time.p50 < 5s", [], "pass", []),
+    ],
 )
-def test_check_warns_of_the_limits_behind_a_requirement(
-    requirement: str, names: list[str], tmp_path: Path
+def test_check_minds_the_limits_behind_a_requirement(
+    requirement: str, settings: list[str], status: str, names: list[str], tmp_path: Path
 ) -> None:
     members = ",".join(f"{name}=http://{name}:2380" for name in "abc")
     (tmp_path / "etcd.yaml").write_text(f"name: a\nelection-timeout: 1000\ninitial-cluster: {members}\n")
 
-    found = leadersim.check(tmp_path / "etcd.yaml", require=[requirement], jobs=1).findings
+    check = leadersim.check(tmp_path / "etcd.yaml", require=[requirement], settings=settings, jobs=1)
 
-    assert [each.fields["name"] for each in found if each.code == "model-limit"] == names
+    assert check.status == status
+    assert [each.fields["name"] for each in check.findings if each.code == "model-limit"] == names

@@ -219,6 +219,7 @@ def test_overrides(path: str, value: str) -> None:
             "client_timeout",
             "tie_break",
             "must_tolerate",
+            "accept",
             "preconditions",
             "expect",
             "other",

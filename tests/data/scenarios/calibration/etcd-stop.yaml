@@ -13,6 +13,8 @@ faults:
   - {when: {event: leader_elected}, delay: 8s, jitter: 2s, stop: leader, restart_after: 5s}
 stop_when: {event: leader_serves, nth: 2, lasting: 1ms}
 preconditions: [leader_changes >= 1]
+# The limit is on the transfer itself, without connections to drain.
+accept: [instant-stop]
 expect:
   # Two round trips and two fsyncs, and not an election timeout.
   handover_time: < 10ms

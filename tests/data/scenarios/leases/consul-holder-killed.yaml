@@ -7,6 +7,8 @@ protocol: {name: consul-lock, preset: vault, nodes: 2}
 faults:
   - {at: 10s..25s, crash: leader}
 preconditions: [leader_changes >= 1]
+# The limit is on the time until the lock passes on.
+accept: [vault-setup]
 expect:
   # The session ends 30 s after its last renewal, which was at most 7.5 s ago. The lock-delay adds 15 s.
   failover_time: [37.5s, 45.2s]
