@@ -297,7 +297,7 @@ def _recovery(metrics: Metrics) -> Iterator[Finding]:
 def _describe_missing_promotion(facts: Facts) -> str:
     """Return a sentence if a run ends without a primary although a replica runs, with its reason.
 
-    Whether a replica is eligible also depends on its data, such as its lag, which the timeline does not see.
+    The quorum rules know of no obstacle in this case, so only the log of the program can tell.
     """
     line = facts.timeline
     is_vacant = line.ends_in(line.unclaimed) and line.ends_in(line.unobstructed)

@@ -309,7 +309,7 @@ class NomadCluster(_Protocol):
         """
 
 class Patroni(_Protocol):
-    def __init__(self, *, config: str | Mapping[str, Any] | None = None, nodes: int | None = None, store: str | None = None, servers: int | None = None, ttl: _duration | None = None, loop_wait: _duration | None = None, retry_timeout: _duration | None = None, watchdog: bool | None = None, failsafe_mode: bool | None = None, synchronous_mode: str | bool | None = None, synchronous_mode_strict: bool | None = None, maximum_lag_on_failover: int | str | None = None, primary_start_timeout: _duration | None = None, use_pg_rewind: bool | None = None, commit_size: int | str | None = None, replication_lag: _duration | None = None, replay_lag: _duration | None = None, status_time: _duration | None = None, promotion_time: _duration | None = None, shutdown_time: _duration | None = None, recovery_time: _duration | None = None, rewind_time: _duration | None = None, boot_time: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None) -> None:
+    def __init__(self, *, config: str | Mapping[str, Any] | None = None, nodes: int | None = None, store: str | None = None, servers: int | None = None, ttl: _duration | None = None, loop_wait: _duration | None = None, retry_timeout: _duration | None = None, watchdog: bool | None = None, failsafe_mode: bool | None = None, synchronous_mode: str | bool | None = None, synchronous_mode_strict: bool | None = None, synchronous_node_count: int | None = None, maximum_lag_on_failover: int | str | None = None, primary_start_timeout: _duration | None = None, use_pg_rewind: bool | None = None, commit_size: int | str | None = None, replication_lag: _duration | None = None, replay_lag: _duration | None = None, status_time: _duration | None = None, promotion_time: _duration | None = None, shutdown_time: _duration | None = None, recovery_time: _duration | None = None, rewind_time: _duration | None = None, boot_time: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None) -> None:
         r"""The installed Patroni on etcd or ZooKeeper, above a model of PostgreSQL.
 
         Args:
@@ -324,6 +324,7 @@ class Patroni(_Protocol):
             failsafe_mode: Whether the primary keeps running without the DCS while it reaches all members.
             synchronous_mode: Whether a commit waits for a standby: false, true or quorum.
             synchronous_mode_strict: Whether commits also wait if no standby is left.
+            synchronous_node_count: The number of standbys that a commit waits for. Only these can be sure to succeed the primary.
             maximum_lag_on_failover: A standby that lacks more bytes of WAL than this is not promoted.
             primary_start_timeout: How long a crashed primary may take to recover before a failover.
             use_pg_rewind: Whether an old primary that has diverged is rewound.
@@ -439,13 +440,18 @@ class Shedlock(_Protocol):
         """
 
 class VaultCluster(_Protocol):
-    def __init__(self, *, nodes: int | None = None, performance_multiplier: int | None = None, pre_vote: bool | None = None, unsafe: bool | None = None, timeout: _duration | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, performance_multiplier: int | None = None, pre_vote: bool | None = None, cleanup_dead_servers: bool | None = None, dead_server_last_contact_threshold: _duration | None = None, min_quorum: int | None = None, server_stabilization_time: _duration | None = None, setup_time: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None) -> None:
         r"""Leader election among the servers of Vault 1.18 and later with integrated storage (Raft)
 
         Args:
             nodes: Number of servers. Typically 3 or 5, which tolerate 1 or 2 failures.
             performance_multiplier: performance_multiplier in storage "raft": scales the timeouts of hashicorp/raft, which are 1s for followers and candidates and 500ms for the leader. It has no limit.
             pre_vote: Vault has pre-vote since 1.18, and no setting for it. false simulates an older release.
+            cleanup_dead_servers: Of `vault operator raft autopilot set-config`: the active node removes a dead server, which lowers the quorum. That server does not get its vote back when it returns.
+            dead_server_last_contact_threshold: The silence after which a server is dead. At least 1m. A new active node counts from zero.
+            min_quorum: No dead server is removed if fewer voters than this would remain. cleanup_dead_servers needs 3 or more.
+            server_stabilization_time: How long a server that joins must be healthy before it may vote.
+            setup_time: How long a new leader takes to become the active node. It grows with the mounts and the load. In the log, it lasts from "acquired lock" to "post-unseal setup complete".
             unsafe: Allow parameters that fail the protocol's or workload's checks.
             timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
         """
@@ -697,7 +703,7 @@ class Nodes(_Nodes):
         """
 
 class Trigger(_Trigger):
-    def __init__(self, *, event: Literal['leader_elected', 'leader_lost', 'leader_serves', 'service_leader_elected', 'service_leader_lost', 'crashed', 'restarted', 'paused', 'resumed', 'saving', 'saved', 'received', 'request_sent', 'campaigned', 'vote_granted', 'vote_refused', 'votes_counted', 'pre_votes_counted', 'acquiring', 'job_begun', 'leader_known', 'term_seen', 'followed_by_quorum', 'appended', 'truncated', 'acknowledged', 'committed', 'applied', 'restored', 'membership', 'written', 'session_granted', 'session_opened', 'session_closed', 'znode_created', 'znode_removed', 'session_heard', 'session_renewed', 'session_inherited', 'session_expired', 'lease_observed', 'lock_deleted', 'reply_late', 'condition_broken'], node: _triggerNodes | None = None, term: int | str | None = None, nth: int | None = None, record: str | None = None, message: str | None = None, request: str | None = None, lasting: str | None = None) -> None:
+    def __init__(self, *, event: Literal['leader_elected', 'leader_lost', 'leader_serves', 'service_leader_elected', 'service_leader_lost', 'crashed', 'restarted', 'paused', 'resumed', 'saving', 'saved', 'received', 'request_sent', 'campaigned', 'vote_granted', 'vote_refused', 'votes_counted', 'pre_votes_counted', 'acquiring', 'job_begun', 'leader_known', 'term_seen', 'followed_by_quorum', 'appended', 'truncated', 'acknowledged', 'committed', 'applied', 'restored', 'membership', 'written', 'promotion_obstacle', 'synchronous_standbys', 'session_granted', 'session_opened', 'session_closed', 'znode_created', 'znode_removed', 'session_heard', 'session_renewed', 'session_inherited', 'session_expired', 'lease_observed', 'lock_deleted', 'reply_late', 'condition_broken'], node: _triggerNodes | None = None, term: int | str | None = None, nth: int | None = None, record: str | None = None, message: str | None = None, request: str | None = None, lasting: str | None = None) -> None:
         r"""An event in the run. Only events that match every given key count.
 
         Args:

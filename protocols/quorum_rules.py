@@ -1,7 +1,8 @@
 """What a leader needs in order to be elected, to remain leader and to serve.
 
-The simulator asks the `QuorumRules` of a protocol whenever a process, a disk or a link changes, and records
-the answers. Election times, availability, the liveness check and `explain` all rest on those answers.
+The simulator asks the `QuorumRules` of a protocol whenever a process, a disk, a link or the eligibility of a
+replica changes, and records the answers. Election times, availability, the liveness check and `explain` all
+rest on those answers.
 
 The rules see only a `ClusterView`, and never a variable of a process. Otherwise a protocol with a bug could
 declare that no election was possible, and so pass the liveness check.
@@ -9,13 +10,26 @@ declare that no election was possible, and so pass the liveness check.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Set
+from collections.abc import Collection, Mapping, Set
 from dataclasses import dataclass, field, replace
-from typing import ClassVar, Literal
+from typing import ClassVar, Literal, NamedTuple
 
 from protocols.common.quorum import majority
 
 BlockedReason = Literal["no candidate", "no quorum", "no server"]
+Obstacle = Literal["lag", "old timeline", "not a member", "link down"]
+"""What in the data of a replica, or in the records about it, forbids its promotion."""
+
+
+class SynchronousStandbys(NamedTuple):
+    """The standbys that are recorded as having the commits of `primary`, as in Patroni's key /sync.
+
+    With quorum commit, a candidate must hear from `quorum` of these nodes besides itself.
+    """
+
+    primary: str
+    standbys: tuple[str, ...]
+    quorum: int
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,6 +64,11 @@ class ClusterView:
         without_daemon: The nodes on which one of several programs is down or paused.
         cut: The directed links that deliver nothing, as pairs of source and target.
         primaries: The servers that lead their own service, if they are not contenders.
+        obstacles: For each replica whose data forbids its promotion, the reason: "lag", "old timeline",
+            "not a member" or "link down".
+        synchronous: The recorded `primary`, its synchronous `standbys` and their `quorum`, if there are any.
+        log_ends: The term and the index of the last entry in each running server's log. It is filled only if
+            some contender is `never_elected`, since otherwise the server with the best log can win.
 
     Example:
         >>> from leadersim.protocol import ClusterView
@@ -67,6 +86,9 @@ class ClusterView:
     without_daemon: Collection[str] = ()
     cut: Set[tuple[str, str]] = field(default_factory=set)
     primaries: Collection[str] = ()
+    obstacles: Mapping[str, Obstacle] = field(default_factory=dict)
+    synchronous: SynchronousStandbys | None = None
+    log_ends: Mapping[str, tuple[int, int]] = field(default_factory=dict)
 
     def is_connected(self, node: str, peer: str) -> bool:
         """Return whether the link between two nodes is cut in neither direction.
@@ -116,6 +138,11 @@ class QuorumRules:
     servers_have_leader: ClassVar[bool] = True
     """Whether the servers of a service have a leader of their own. If not, `service leader` selects any."""
     _CANDIDATE: ClassVar[str] = "server that may lead"
+
+    @property
+    def is_synchronous(self) -> bool:
+        """Whether a primary with replicas is replaced only by one that has all its confirmed writes."""
+        return False
 
     def is_quorum(self, view: ClusterView, node: str, servers: Set[str]) -> bool:
         """Return whether it is enough for a node to be in direct contact with these servers.
@@ -181,9 +208,34 @@ class QuorumRules:
             return ElectionBlocked("no candidate")
         # A save is a barrier, so a node that waits for its disk takes no part in an election.
         working = replace(view, running=view.running - view.blocked) if view.blocked else view
-        if any(self.has_quorum(working, node) for node in candidates if node in working.running):
-            return None
+        explanations = []
+        for node in candidates:
+            if node in working.running and self.has_quorum(working, node):
+                explanation = self.explain_ineligibility(working, node)
+                if not explanation:
+                    return None
+                explanations.append(explanation)
+        if explanations:
+            return ElectionBlocked("no candidate", " ".join(dict.fromkeys(explanations)))
         return ElectionBlocked("no quorum" if len(view.servers) > 1 else "no server")
+
+    def explain_ineligibility(self, view: ClusterView, node: str) -> str:
+        """Return a sentence if a working contender with a quorum must not be elected, and otherwise "".
+
+        Args:
+            view: The state of the cluster. A node that waits for its disk does not count as running.
+            node: A contender.
+        """
+        if node not in view.log_ends:
+            return ""
+        reached = view.connected_servers(node) & view.running
+        ahead = {server for server in reached if view.log_ends.get(server, (0, 0)) > view.log_ends[node]}
+        if self.is_quorum(view, node, reached - ahead):
+            return ""
+        return (
+            f"Each {self._CANDIDATE} lacks entries, and so cannot get the vote of one that may not "
+            f"({self.setting}: {', '.join(self.never_elected)})."
+        )
 
     def must_recover(self, view: ClusterView) -> bool:
         """Return whether the protocol promises a leader if the cluster stays in this state.

@@ -16,8 +16,8 @@ import yaml
 from sim.trace.records import Harm
 
 Kind = Literal[
-    "crash", "power_off", "wipe", "stop", "restart", "pause", "freeze", "reset_connections", "clock",
-    "disk", "partition", "slow disk", "heavy loss", "long latency",
+    "crash", "power_off", "wipe", "stop", "restart", "pause", "freeze", "reset_connections", "transfer",
+    "clock", "disk", "partition", "slow disk", "heavy loss", "long latency",
 ]  # fmt: skip
 """The key of a fault, or something that faults and settings can both bring about."""
 Target = Literal["leader", "follower", "contender", "server", "store"]

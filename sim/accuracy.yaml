@@ -328,7 +328,8 @@ protocols:
         hides: a slow handover
         warning: The handover time is too short by the time that your holder takes to finish its work. The simulated
           one releases the lock at once.
-      - text: Vault's setup as the active node takes no time, and its storage is not modelled.
+      - text: Vault's setup as the active node takes no time, and its storage is not modelled. With integrated storage,
+          that setup took 0.1 s when Vault was empty, and over 1 s with 1,000 mounts.
         name: vault-setup
         when: {fault: [crash, power_off, stop, pause, freeze, partition], of: leader, election: [during, after],
           settings: {preset: [vault]}}
@@ -341,7 +342,8 @@ protocols:
         agreement: The command itself was measured. The time until a supervisor restarts it is an assumption.
       vault:
         compared_with: [real processes]
-        agreement: Consul's Go client was measured with the options that were read in Vault's source. Vault was not run.
+        agreement: Consul's Go client was measured with the options that were read in Vault's source. Vault was not run
+          on Consul.
 
   shedlock:
     agreement: It follows the source code of ShedLock's JDBC and Redis providers. Neither was measured.
@@ -389,21 +391,28 @@ protocols:
         no_warning: The failover time ends when Raft serves.
 
   vault-cluster:
-    compared_with: [real code]
-    agreement: Only the library was compared; see hashicorp-raft. The product's settings were read in its source
-      code, and the product itself was never run.
+    compared_with: [real processes, real code]
+    agreement: With `setup_time` as measured, the median time until another server is active is within 15 % or 0.2 s of
+      Vault 1.21.4 when the active one is killed, paused or stopped, or steps down once or twice. Autopilot removes
+      the same servers, within 10 s of the real times. Partitions and the promotion of a new server were not measured.
     deviations:
       - *hashicorp-loss
       - *hashicorp-back-off
       - *hashicorp-disk
-      - text: Autopilot is not modelled. By default it removes no server of Vault.
-        no_warning: No scenario can turn it on, and even then it waits for 24 hours by default.
-      - text: The work of a new leader before it serves is not modelled, and can take seconds.
+      - text: The setup of a new active node takes the fixed `setup_time`. On two shared cores, a whole handover of an
+          empty Vault took 0.5 to 1.1 s, or 1.2 to 2.0 s when they were overloaded, and with 1,000 mounts 2.4 to 5.5 s.
+          The default gives 1.5 s.
         name: vault-setup
-        when: {fault: [crash, power_off, stop, pause, freeze, partition], of: leader, election: [during, after]}
+        when: {fault: [crash, power_off, stop, pause, freeze, partition, transfer], of: leader,
+          election: [during, after], settings: {setup_time: [1000000000]}}
         hides: outages
-        warning: The failover time is too short by the time that Vault takes to become the active node, which can be
-          several seconds.
+        warning: The failover time assumes that Vault becomes the active node 1 s after its election. With many mounts
+          that takes several seconds. Set protocol.setup_time to what your logs show.
+      - text: The teardown of the active node takes the 0.5 s that Vault sleeps. It does not wait for requests in
+          progress, or for plugins. A `transfer` may name its target, which `vault operator step-down` cannot.
+        no_warning: Requests take no time in the model. Add a longer teardown to `setup_time`.
+      - text: A server that autopilot has removed stays out, as in Vault. It does not join again by `retry_join`.
+        no_warning: A real one must first lose its data. A fault can add it to the members.
       - text: Unsealing and the longer first election timeout are not modelled.
         no_warning: Add the time to unseal to a fault's `restart_after`. The first election counts only towards
           `startup_time`.

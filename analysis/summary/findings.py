@@ -202,9 +202,10 @@ def _on_the_workload(runs: Runs, has_faults: bool) -> Iterator[Finding]:
     changes = runs.rows("leader_changes")
     if changes:
         yield Finding("health-check", {"interval": interval}) if interval else Finding("no-health-check")
+    has_failover = any(change["new_leader"] and not change["planned"] for change in changes)
     if runs.runs_with("lost_writes"):
         yield Finding("writes-not-replicated")
-    elif any(not change["planned"] for change in changes):
+    elif has_failover and not runs.setting("is_synchronous"):
         yield Finding("asynchronous-replication")
 
 

@@ -36,6 +36,7 @@ def rows_of(metrics: Metrics, verdict: Verdict, names: Iterable[str], tables: It
         "ends_with_leader": facts.timeline.moments[-1].reached > 0,
         "served_in_split_brain": facts.served_in_split_brain,
         "acts_alone": start.leaders_act_alone,
+        "is_synchronous": start.is_synchronous,
         "health_check_s": start.health_check_ns / 1e9 if start.replication and start.clients else None,
         "start_s": None if start.time_of_day_ns is None else start.time_of_day_ns / 1e9,
         "timeout_s": start.client_timeout_ns / 1e9,

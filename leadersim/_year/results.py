@@ -184,7 +184,8 @@ class Year(Judged, Displayed):
                 yield Finding("health-check", {"interval": start.health_check_ns / SECOND})
             else:
                 yield Finding("no-health-check")
-            if "lost_writes" in self.figures and not self.figures["lost_writes"].hits:
+            has_lost_none = "lost_writes" in self.figures and not self.figures["lost_writes"].hits
+            if has_lost_none and not start.is_synchronous:
                 yield Finding("asynchronous-replication")
         limits = [condition for condition in self.scenario.expect if not condition.allows_any]
         asked = {"`expect`": limits, "`liveness`": self.scenario.liveness}

@@ -246,6 +246,9 @@ NOTES: dict[str, tuple[str, ...]] = {
     "membership": ("voters", "outgoing", "learners"),  # the configuration that this node now uses
     # A primary with replicas executed a client's write; reported by `protocols.common.replication.Commits`.
     "written": ("client", "serial", "position"),
+    # What the data of a replica now says about its promotion; see `ClusterView`. "" ends an obstacle.
+    "promotion_obstacle": ("replica", "obstacle"),
+    "synchronous_standbys": ("primary", "standbys", "quorum"),  # as now recorded; `primary` is "" if none are
     # Client sessions, reported by each server.
     "session_granted": ("session", "client"),  # that client opens it through this server
     "session_opened": ("session",),  # the transaction that opens it was applied here

@@ -1,8 +1,8 @@
 """hashicorp/raft, and the servers of Consul, Vault and Nomad that run it, with the names of their settings.
 
 Sources: hashicorp/raft 1.7.3 and 1.8.0, `config.go`; Consul, `agent/config/builder.go` and `default.go`;
-Vault 1.20, `physical/raft/raft.go` and `vault/ha.go`; Nomad 1.10, `command/agent/agent.go` and `command.go`;
-the changelogs of Vault and Nomad.
+Vault 1.21, `physical/raft/raft.go` and `vault/logical_system_raft.go`; Nomad 1.10, `command/agent/agent.go`
+and `command.go`; the changelogs of Vault and Nomad.
 """
 
 from __future__ import annotations
@@ -26,15 +26,18 @@ from protocols.api import (
 )
 from protocols.common.validation import round_up, seconds
 from protocols.raft import product_spec
-from protocols.raft.autopilot import Autopilot, AutopilotSettings
+from protocols.raft.autopilot import STABILIZATION_TIME, AutopilotSettings, GossipAutopilot, GossipSettings
 from protocols.raft.parameters import ROUND_TRIPS_MIN, RaftParameters, inherit
 from protocols.raft.rejoin import AwaitJoin, AwaitMembers, ExpectBootstrap
 from protocols.raft.rpc import CallingRaft
 from protocols.raft.server import Raft
+from protocols.raft.vault import Vault
 
 TIMEOUT_MIN = 5 * MS
 MULTIPLIER_MAX = 10
 """The limit in Consul and Nomad. Vault has none."""
+DEAD_SERVER_THRESHOLD, DEAD_SERVER_THRESHOLD_MIN = 24 * 3600 * SECOND, 60 * SECOND
+"""The default of Vault's `dead_server_last_contact_threshold`, and the least that it accepts."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -222,11 +225,9 @@ class ConsulParameters(_Product):
         return replace(scaled, snapshot_entries=16384, membership="single")
 
     @property
-    def autopilot(self) -> AutopilotSettings:
-        """The settings of autopilot, with the timers of memberlist's `DefaultLANConfig`."""
-        return AutopilotSettings(
-            SECOND, 4 * SECOND, self.cleanup_dead_servers, self.min_quorum, self.leave_on_terminate
-        )
+    def gossip(self) -> GossipSettings:
+        """The settings of gossip, with the timers of memberlist's `DefaultLANConfig`."""
+        return GossipSettings(SECOND, 4 * SECOND, self.leave_on_terminate)
 
 
 @dataclass(frozen=True, slots=True)
@@ -249,9 +250,9 @@ class NomadParameters(_Product):
         return replace(scaled, membership="single")
 
     @property
-    def autopilot(self) -> AutopilotSettings:
-        """The settings of autopilot, with the timers of memberlist's `DefaultWANConfig`."""
-        return AutopilotSettings(5 * SECOND, 30 * SECOND, self.cleanup_dead_servers, self.min_quorum)
+    def gossip(self) -> GossipSettings:
+        """The settings of gossip, with the timers of memberlist's `DefaultWANConfig`."""
+        return GossipSettings(5 * SECOND, 30 * SECOND)
 
 
 @dataclass(frozen=True, slots=True)
@@ -263,17 +264,59 @@ class VaultParameters(_Product):
         5, 'performance_multiplier in storage "raft"', "It has no limit."
     )
     pre_vote: bool = _pre_vote("Vault", "1.18")
+    cleanup_dead_servers: bool = parameter(
+        False,
+        "flag",
+        "Of `vault operator raft autopilot set-config`: the active node removes a dead server, which lowers "
+        "the quorum. That server does not get its vote back when it returns.",
+    )
+    dead_server_last_contact_threshold: int = parameter(
+        DEAD_SERVER_THRESHOLD,
+        "duration",
+        "The silence after which a server is dead. At least 1m. A new active node counts from zero.",
+        minimum=DEAD_SERVER_THRESHOLD_MIN,
+        requires="cleanup_dead_servers",
+        kind="safeguard",
+        mitigation=(DEAD_SERVER_THRESHOLD_MIN, "a server that is down for a minute must be joined again"),
+    )
+    min_quorum: int = parameter(
+        0,
+        "count",
+        "No dead server is removed if fewer voters than this would remain. cleanup_dead_servers needs 3 or "
+        "more.",
+        minimum=0,
+    )
+    server_stabilization_time: int = parameter(
+        STABILIZATION_TIME, "duration", "How long a server that joins must be healthy before it may vote."
+    )
+    # An empty Vault on an idle machine needs a tenth of the default; see validation/calibration/vault.csv.
+    setup_time: int = parameter(
+        SECOND,
+        "duration",
+        "How long a new leader takes to become the active node. It grows with the mounts and the load. In "
+        'the log, it lasts from "acquired lock" to "post-unseal setup complete".',
+    )
 
     @property
     def raft(self) -> RaftParameters:
-        """The settings of the model. On SIGTERM, Vault releases its HA lock by a leadership transfer."""
+        """The settings of the model."""
         scaled = _scale_defaults(self.nodes, self.performance_multiplier, pre_vote=self.pre_vote)
-        return replace(scaled, on_stop="transfer")
+        return replace(scaled, membership="single")
+
+    @property
+    def main_timer(self) -> int:
+        """The time scale of a failover, in nanoseconds. No failover waits for autopilot."""
+        return max(self.longest_timer, self.setup_time)
 
 
 def _check_multiplier(parameters: ConsulParameters | NomadParameters) -> Iterator[str]:
     if parameters.raft_multiplier > MULTIPLIER_MAX:
         yield f"the server does not start with a raft_multiplier above {MULTIPLIER_MAX}"
+
+
+def _check_vault(parameters: VaultParameters) -> Iterator[str]:
+    if parameters.cleanup_dead_servers and parameters.min_quorum < 3:
+        yield "Vault refuses cleanup_dead_servers unless min_quorum is at least 3"
 
 
 def _derive_multiplier(parameters: _Product, timeout_ns: int) -> Timers:
@@ -308,9 +351,29 @@ def _timeouts(parameters: _Product) -> Iterator[str]:
     )
 
 
-def make_autopilot(server: Raft, parameters: ConsulParameters | NomadParameters, group: Group) -> Autopilot:
+def _vault_notices(parameters: VaultParameters) -> Iterator[str]:
+    yield from _timeouts(parameters)
+    threshold_ns = parameters.dead_server_last_contact_threshold
+    if parameters.cleanup_dead_servers and threshold_ns == DEAD_SERVER_THRESHOLD:
+        yield (
+            "a dead server counts towards the quorum for 24 hours before autopilot removes it; to shorten "
+            "that, set protocol.dead_server_last_contact_threshold, to 1m at the least"
+        )
+
+
+def make_autopilot(
+    server: Raft, parameters: ConsulParameters | NomadParameters, group: Group
+) -> GossipAutopilot:
     """Return the observer that removes and adds servers."""
-    return Autopilot(server, parameters.autopilot, group.servers)
+    settings = AutopilotSettings(parameters.cleanup_dead_servers, parameters.min_quorum)
+    return GossipAutopilot(server, settings, parameters.gossip, group.servers)
+
+
+def _make_vault(server: Raft, parameters: VaultParameters, group: Group) -> Vault:
+    settings = AutopilotSettings(
+        parameters.cleanup_dead_servers, parameters.min_quorum, parameters.server_stabilization_time
+    )
+    return Vault(server, settings, parameters.dead_server_last_contact_threshold, parameters.setup_time)
 
 
 def _agent_spec(name: str, summary: str, parameters: type) -> ProtocolSpec:
@@ -340,14 +403,21 @@ NOMAD = replace(
         ),
     ),
 )
-VAULT = product_spec(
-    "vault-cluster",
-    "Leader election among the servers of Vault 1.18 and later with integrated storage (Raft)",
-    VaultParameters,
-    lambda parameters: (),
-    _timeouts,
-    rules=_vault_rules,
-    rejoin=AwaitJoin,
-    derive_timers=_derive_multiplier,
-    over_tcp=CallingRaft,
+VAULT = replace(
+    product_spec(
+        "vault-cluster",
+        "Leader election among the servers of Vault 1.18 and later with integrated storage (Raft)",
+        VaultParameters,
+        _check_vault,
+        _vault_notices,
+        rules=_vault_rules,
+        rejoin=AwaitJoin,
+        derive_timers=_derive_multiplier,
+        over_tcp=CallingRaft,
+        observer=_make_vault,
+    ),
+    not_modelled=tuple(
+        (name, "it only decides when a server that joins is healthy, which it is here as soon as it answers")
+        for name in ("last_contact_threshold", "max_trailing_logs")
+    ),
 )

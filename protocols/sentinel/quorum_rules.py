@@ -39,6 +39,15 @@ class SentinelRules(QuorumRules):
             return ElectionBlocked("no server", sentence)
         return super().election_blocked(view)
 
+    def explain_ineligibility(self, view: ClusterView, node: str) -> str:
+        """Return a sentence if the sentinels have found the data of a replica too old."""
+        if node not in view.obstacles:
+            return ""
+        return (
+            "Sentinel promotes no replica that had been without its master for over ten times "
+            "down_after_milliseconds when the failure was noticed, and no other is left."
+        )
+
 
 def quorum_rules(parameters: SentinelParameters) -> SentinelRules:
     """Return the rules for these settings. A failover needs both the `quorum` and a majority."""

@@ -119,12 +119,16 @@ class Redis:
         """Load the data, and take the role that redis.conf gives (loadDataFromDisk)."""
         self._run_id = self.host.random.randrange(0, 1 << 30)
         self._saved_at = self._seconds()
+        self._note_eligible()  # it has forgotten for how long its link was down
         self._cron.set(self.host.random.randrange(1, SECOND))
         if self._is_restart:
             self._load()
         else:  # a run begins with a deployment that is in service
             self.host.save(self._role)
             self._on_loaded()
+
+    def _note_eligible(self) -> None:
+        self.host.note("promotion_obstacle", self.host.id, "")
 
     def _seconds(self) -> int:
         return self.host.wall() // SECOND
@@ -251,6 +255,7 @@ class Redis:
         self.term = term
         self.position = self.position.branch(self.host)
         self._link_down_since = None
+        self._note_eligible()
         self._disconnect(*self._replicas)
         self._count_good_replicas()
         self.host.lead(term)
@@ -326,6 +331,7 @@ class Redis:
         if reply.is_full or reply.position.history != self.position.history:
             self._disconnect(*self._replicas)
         self.host.note("leader_known", connection.peer, reply.term)
+        self._note_eligible()
         self._has_replication_id, self._link_heard_at = True, self._seconds()
         self._advance(Changes(reply.position))
         if reply.is_full:

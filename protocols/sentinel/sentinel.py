@@ -311,11 +311,7 @@ class Sentinel:
             elif now - self._failover_start > min(ELECTION_TIMEOUT, timeout):
                 self._give_up("too few sentinels had voted for it", now)
         elif self.state == "select replica":
-            self.promoted = self.select_replica(now)
-            if self.promoted:
-                self._enter("promote", now)
-            else:
-                self._give_up("no replica was eligible", now)
+            self._choose_replica(now)
         elif self.promoted is None:
             return
         elif self.state == "reconfigure":
@@ -329,13 +325,20 @@ class Sentinel:
         elif now - self._state_changed > timeout:
             self._give_up("the promotion had timed out", now)
 
+    def _choose_replica(self, now: int) -> None:
+        """Continue with the best replica, or give up (sentinelFailoverSelectSlave)."""
+        self.promoted = self.select_replica(now)
+        for replica in self.replicas:
+            obstacle = "link down" if self._has_old_data(replica, now) else ""
+            self.host.note("promotion_obstacle", replica.name, obstacle)
+        if self.promoted:
+            self._enter("promote", now)
+        else:
+            self._give_up("no replica was eligible", now)
+
     def select_replica(self, now: int) -> Instance | None:
         """Return the best replica that may be promoted (sentinelSelectSlave, compareSlavesForPromotion)."""
-        master = self.master
-        max_link_down = 10 * self.parameters.down_after_milliseconds
-        if master.is_down:
-            max_link_down += now - master.s_down_since
-        max_info_age = 5 * PING_PERIOD if master.is_down else 3 * INFO_PERIOD
+        max_info_age = 5 * PING_PERIOD if self.master.is_down else 3 * INFO_PERIOD
         # The lowest priority wins, then the most data, then the lowest run ID.
         ranked = [
             (replica.replica_info.priority, -replica.replica_info.offset, replica.info.run_id, index)
@@ -345,9 +348,16 @@ class Sentinel:
             and now - replica.last_pong <= 5 * PING_PERIOD
             and replica.replica_info.priority != 0
             and now - replica.info_refresh <= max_info_age
-            and replica.master_link_down_time <= max_link_down
+            and not self._has_old_data(replica, now)
         ]
         return self.replicas[min(ranked)[-1]] if ranked else None
+
+    def _has_old_data(self, replica: Instance, now: int) -> bool:
+        """Return whether a replica lost its link long before this sentinel considered the master down."""
+        max_link_down = 10 * self.parameters.down_after_milliseconds
+        if self.master.is_down:
+            max_link_down += now - self.master.s_down_since
+        return replica.master_link_down_time > max_link_down
 
     def _send_replica_of(self, replica: Instance, master: NodeId | None) -> None:
         if replica.commands is not None:

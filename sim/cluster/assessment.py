@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections import Counter
+from typing import Literal
 
-from protocols.quorum_rules import ClusterView, ElectionBlocked, QuorumRules
+from protocols.quorum_rules import ClusterView, ElectionBlocked, Obstacle, QuorumRules, SynchronousStandbys
 from sim.trace.cluster_state import DISTURBANCES, State
 from sim.trace.records import (
     Crashed,
@@ -27,6 +28,7 @@ class Assessor:
         self._state = state = State(start)
         self._blocked: set[str] = set()
         self._daemon_faults: Counter[tuple[int, tuple[str, ...]]] = Counter()  # by (index, targets)
+        self._obstacles: dict[str, Obstacle] = {}
         self._answers: dict[str, tuple[bool, bool, bool]] = {}
         self._election_blocked: ElectionBlocked | None = None
         # The view shares the collections that `apply` updates.
@@ -38,6 +40,7 @@ class Assessor:
             self._blocked,
             cut=state.cut,
             primaries=state.service_leaders,
+            obstacles=self._obstacles,
         )
 
     def apply(self, record: Record) -> bool:
@@ -60,6 +63,17 @@ class Assessor:
                 return False  # the effects of the other faults have records of their own
         self.view.without_daemon = [node for _, targets in self._daemon_faults for node in targets]
         return True
+
+    def set_obstacle(self, replica: str, obstacle: Obstacle | Literal[""]) -> None:
+        """Apply the note "promotion_obstacle"."""
+        if obstacle:
+            self._obstacles[replica] = obstacle
+        else:
+            self._obstacles.pop(replica, None)
+
+    def set_synchronous(self, primary: str, standbys: tuple[str, ...], quorum: int) -> None:
+        """Apply the note "synchronous_standbys"."""
+        self.view.synchronous = SynchronousStandbys(primary, standbys, quorum) if primary else None
 
     def changes(self, at_ns: int) -> list[Record]:
         """Return a record for each answer that has changed since the last call."""

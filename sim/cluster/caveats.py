@@ -25,6 +25,7 @@ from sim.engine.network.spec import LinkSpec
 from sim.faults.base import Fault
 from sim.faults.disk_and_clock import DiskFault
 from sim.faults.network import Degrade
+from sim.faults.process import Wipe
 from sim.rng.distributions import Constant
 from sim.rng.sampling import quantiles
 from sim.syntax.quantities import duration
@@ -159,6 +160,8 @@ class _History:
         fault = faults[record.fault]
         # `partition` means that a node has lost its quorum, which `NodeAssessed` tells.
         kinds, targets = {record.action} - {"partition"}, self._targets(record.targets)
+        if isinstance(fault, Wipe):
+            kinds.add("crash")
         if isinstance(fault, DiskFault) and fault.disk.delays_writes:
             kinds.add("slow disk")
         if isinstance(fault, Degrade):

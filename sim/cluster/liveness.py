@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 
 from protocols.api import RELEASED
 from protocols.quorum_rules import ClusterView
@@ -139,7 +140,11 @@ class LivenessPhase:
         servers = world.contenders if world.protocol.peers else get_start(world.trace.events).election_servers
         voters = self._voters.list_sets(servers)
         available = set(world.nodes) - set(self._unavailable)
-        return world.quorum_rules.must_recover(ClusterView(world.contenders, servers, voters, available))
+        healed = ClusterView(world.contenders, servers, voters, available)
+        now = world.view  # healing does not make a replica eligible
+        return world.quorum_rules.must_recover(
+            replace(healed, obstacles=now.obstacles, synchronous=now.synchronous, log_ends=now.log_ends)
+        )
 
     def _resolve(self, selector: Selector | None, named: Nodes = ()) -> Nodes:
         """Return the nodes that are not healed. "another follower" excludes those in `named`."""

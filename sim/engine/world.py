@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any, Protocol
 
 from protocols.api import Group, ProtocolSpec, ReplicatedLog, Role
-from protocols.quorum_rules import QuorumRules
+from protocols.quorum_rules import ClusterView, QuorumRules
 from sim.engine.kernel import Kernel
 from sim.engine.network.network import Network
 from sim.engine.node import Node
@@ -118,6 +118,7 @@ class World(Protocol):
     protocol: ProtocolSpec
     parameters: Any  # of the protocol
     quorum_rules: QuorumRules
+    view: ClusterView  # what those rules see now
     roles: dict[str, Role]  # of each node of the protocol
     group: Group
     tally: OperationTally

@@ -91,6 +91,8 @@ class MajorityVote(Invariant):
 
     def on_led(self, node: str, term: int) -> None:
         """Check that a majority of each voter set voted for the new leader."""
+        if self._elected.get(term) == node:  # it resumes, as Vault can, and the voters may have changed since
+            return
         self._elected[term] = node
         forget_oldest(self._elected)
         on_disk = self.view.durable_vote(node) is not None

@@ -18,7 +18,12 @@ from validation.calibration.measured import CONSUL, OWN, UNSEEN, Group, read, th
 from validation.calibration.models import experiment
 
 ACCURACY, README = ROOT / "docs" / "reference" / "accuracy.md", ROOT / "README.md"
-OWN_FILES = {"consul-lock": "consul_lock.csv", "patroni": "patroni.csv", "redis-sentinel": "sentinel.csv"}
+OWN_FILES = {
+    "vault-cluster": "vault.csv",
+    "consul-lock": "consul_lock.csv",
+    "patroni": "patroni.csv",
+    "redis-sentinel": "sentinel.csv",
+}
 """The measurements that the tests of these protocols compare them with."""
 
 

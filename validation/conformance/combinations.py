@@ -207,10 +207,8 @@ def _draw_hashicorp(random: Random) -> Settings:
 
 def _hashicorp_model(settings: Settings) -> dict[str, Any]:
     model = _written(settings)
-    if model.pop("leadership_transfer"):  # only Vault does this on SIGTERM
-        multiplier = settings["heartbeat_timeout"] // 1000
-        return {"name": "vault-cluster", "nodes": settings["nodes"], "performance_multiplier": multiplier}
-    return {"name": "hashicorp-raft", **model}
+    name = "hashicorp-transfer" if model.pop("leadership_transfer") else "hashicorp-raft"
+    return {"name": name, **model}
 
 
 HASHICORP = Library(

@@ -7,13 +7,14 @@ The workload has no clients, so that a change to those does not invalidate the t
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Any
 
 from protocols.api import MS, ProtocolSpec
 from protocols.common.client_sessions import NOOP
 from protocols.etcd import cluster
-from protocols.raft.hashicorp import LIBRARY, VAULT
+from protocols.raft.hashicorp import LIBRARY, LibraryParameters
+from protocols.raft.parameters import RaftParameters
 from protocols.raft.service import Member, Service, add_service
 
 WRITE_INTERVAL_MS = 233
@@ -36,6 +37,16 @@ class Writer(Service):
             self._member.propose(NOOP)
 
 
+@dataclass(frozen=True)
+class TransferringParameters(LibraryParameters):
+    """The settings of a program on hashicorp/raft that calls `LeadershipTransfer` on SIGTERM."""
+
+    @property
+    def raft(self) -> RaftParameters:
+        """The settings of the model."""
+        return replace(super().raft, on_stop="transfer")
+
+
 def with_writes(model: str) -> str:
     """Return the name under which a scenario finds a model with this workload."""
     return f"{__name__}:{model.replace('-', '_')}"
@@ -49,4 +60,4 @@ def _writing(spec: ProtocolSpec) -> ProtocolSpec:
 
 etcd_cluster = _writing(cluster.SPEC)
 hashicorp_raft = _writing(LIBRARY)
-vault_cluster = _writing(VAULT)
+hashicorp_transfer = _writing(replace(LIBRARY, parameters=TransferringParameters))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from analysis.formatting import format_count
+from analysis.formatting import format_count, format_seconds
 from leadersim._check.systems.base import FaultRow, FigureName, Values, numbered
 from leadersim._check.systems.coordination import (
     OF_COORDINATOR,
@@ -48,7 +48,7 @@ class Consul(ConsensusSystem):
         """The time for an election, or for autopilot to remove a failed server if that takes longer."""
         if not self.removes_voters:
             return super().rest_ns
-        gossip = self.parameters.autopilot
+        gossip = self.parameters.gossip
         removal_ns: int = 2 * gossip.probe_interval + gossip.suspicion_timeout + 2 * AUTOPILOT_INTERVAL
         return max(super().rest_ns, removal_ns)
 
@@ -78,8 +78,8 @@ class Vault(Consul):
     releases = "release 1.18 or later"
 
     def assumptions(self) -> list[str]:
-        """Return the releases, and what the failover time leaves out."""
-        setup = "a new leader serves at once (Vault's own setup as the active node takes longer)"
+        """Return the releases, and the part of the failover time that depends on the data."""
+        setup = f"{format_seconds(self.parameters.setup_time / SECOND)} for the setup of a new active node"
         return [*super().assumptions(), setup]
 
 

@@ -4,11 +4,12 @@ Patroni's classes change from release to release, whereas what it asks of Postgr
 The simulation therefore calls only `patroni.__main__.main`, and replaces what is below it:
 
 - `spec` defines the protocol. `parameters` and `config` declare its settings, and read a patroni.yml.
+  `quorum_rules` says who may be promoted, from what `eligibility` observes.
 - `machine` is a node with Patroni, PostgreSQL and a watchdog, and `daemon` one process of Patroni.
 - `postgres` and `streaming` model the server, `sql` stands for psycopg2, and `programs` for pg_ctl and the
   other programs.
 
-Only the first three are imported outside the fork server, so this package can be listed without Patroni.
+Only the first four are imported outside the fork server, so this package can be listed without Patroni.
 """
 
 from leadersim._hosted.patroni.spec import SPEC, is_installed

@@ -334,6 +334,8 @@ def _parameters(used: Mapping[str, Any]) -> dict[str, Any]:
     values = {name: dynamic[name] * SECOND for name in (*TIMERS, "primary_start_timeout") if name in dynamic}
     for name in ("failsafe_mode", "synchronous_mode_strict", "maximum_lag_on_failover"):
         values |= {name: dynamic[name]} if name in dynamic else {}
+    if dynamic.get("synchronous_mode") and "synchronous_node_count" in dynamic:
+        values["synchronous_node_count"] = max(1, dynamic["synchronous_node_count"])
     return values | {
         "store": next((store for name, store in _STORES.items() if name in used), "etcd"),
         "synchronous_mode": str(dynamic.get("synchronous_mode", False)).lower(),
@@ -352,6 +354,8 @@ def member_config(parameters: PatroniParameters, name: str, group: Group) -> dic
     dynamic |= {key: getattr(parameters, key) // SECOND for key in (*TIMERS, "primary_start_timeout")}
     for key in ("failsafe_mode", "synchronous_mode", "synchronous_mode_strict", "maximum_lag_on_failover"):
         dynamic[key] = getattr(parameters, key)
+    if parameters.synchronous_node_count != dynamic.get("synchronous_node_count", 1):
+        dynamic["synchronous_node_count"] = parameters.synchronous_node_count
     store, port = ("zookeeper", 2181) if parameters.store == "zookeeper" else ("etcd3", 2379)
     mode = "required" if _at(used, "watchdog.mode") == "required" else "automatic"
     return {

@@ -20,6 +20,7 @@ from leadersim._hosted.network import Addresses
 from leadersim._hosted.patroni.config import CONFIG_FILE, DATA, HOME, WATCHDOG, member_config
 from leadersim._hosted.patroni.daemon import PatroniProcess, Softdog
 from leadersim._hosted.patroni.database import FIRST_POSITION, StoredDatabase
+from leadersim._hosted.patroni.eligibility import track
 from leadersim._hosted.patroni.parameters import PatroniParameters
 from leadersim._hosted.patroni.postgres import Postgres
 from leadersim._hosted.patroni.programs import FIRST_FILES
@@ -98,6 +99,8 @@ class DatabaseMachine:
         self._names = Addresses((*group.contenders, *group.servers), {})
         volume = Volume.mount(self._node, json.dumps(member_config(parameters, host.id, group)))
         self.postgres = Postgres(host, parameters, volume.database, volume, self._terms, self._wake_patroni)
+        self.postgres.on_position = partial(track(parameters).on_position, host)
+        self.postgres.on_position(self.position)
         self.watchdog = Softdog(self._node, self._reset)
         self._patroni: PatroniProcess | None = None
         self._is_stopping = False  # Patroni has received SIGTERM

@@ -13,7 +13,6 @@ from typing import Any
 from protocols.api import MS, SECOND, BrokenRule, Environment, Timers, parameter, require_timeout
 from protocols.common.validation import round_up
 from protocols.etcd.parameters import EtcdParameters
-from protocols.quorum_rules import ClusterView, QuorumRules
 
 TIMERS = ("ttl", "loop_wait", "retry_timeout")
 STORES = ("etcd", "zookeeper")
@@ -94,6 +93,15 @@ class PatroniParameters:
         "Whether commits also wait if no standby is left.",
         requires="not synchronous_mode=false",
     )
+    synchronous_node_count: int = parameter(
+        1,
+        "count",
+        "The number of standbys that a commit waits for. Only these can be sure to succeed the primary.",
+        1,
+        kind="safeguard",
+        mitigation=(2, "each commit waits for two standbys, of which one may be far away"),
+        requires="not synchronous_mode=false",
+    )
     maximum_lag_on_failover: int = parameter(
         1 << 20, "bytes", "A standby that lacks more bytes of WAL than this is not promoted."
     )
@@ -163,31 +171,6 @@ def check(parameters: PatroniParameters) -> Iterator[str]:
     for name, choices in ("store", STORES), ("synchronous_mode", SYNCHRONOUS_MODES):
         if getattr(parameters, name) not in choices:
             yield f"{name} must be one of {', '.join(choices)}."
-
-
-@dataclass(frozen=True, kw_only=True)
-class PatroniRules(QuorumRules):
-    """A primary needs its DCS, unless it is in failsafe mode and reaches all members."""
-
-    failsafe_mode: bool
-
-    _CANDIDATE = "replica that may be promoted"
-
-    def can_remain_leader(self, view: ClusterView, node: str) -> bool:
-        """Return whether the primary can update the leader key, or need not."""
-        reaches_all = all(
-            member in view.running and view.is_connected(node, member) for member in view.contenders
-        )
-        return (self.failsafe_mode and reaches_all) or self.has_quorum(view, node)
-
-
-def quorum_rules(parameters: PatroniParameters) -> PatroniRules:
-    """Return the rules for these settings. A tag may forbid a promotion; see `Tags._bool_tag`."""
-    tags = parameters.config.written.get("tags", {}) if parameters.config else {}
-    is_barred = tags.get("nofailover", tags.get("failover_priority", 1) <= 0)
-    tag = "nofailover" if "nofailover" in tags else "failover_priority 0"
-    members = (f"n{parameters.nodes}",) if is_barred else ()
-    return PatroniRules(never_elected=members, setting=tag, failsafe_mode=parameters.failsafe_mode)
 
 
 def rules(parameters: PatroniParameters, environment: Environment) -> Iterator[BrokenRule]:

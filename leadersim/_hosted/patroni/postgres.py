@@ -83,6 +83,7 @@ class Postgres:
         """
         self.host, self.parameters, self.database, self.files = host, parameters, database, files
         self.terms, self._changed = terms, changed
+        self.on_position: Callable[[Position], None] = lambda position: None
         self.phase: Literal["down", "starting", "running", "stopping"] = "down"
         self.is_standby = self._is_promoting = False
         self.pid = self.started_at_ns = self._term = 0
@@ -289,6 +290,7 @@ class Postgres:
         if position.history != self.position.history:
             self.files.write(f"pg_wal/{len(position.history):08X}.history", history_file(position))
         self.database.position = position
+        self.on_position(position)
         self.senders.send(position, self.is_standby)
 
     def _on_request(self, request: Request) -> None:

@@ -174,6 +174,7 @@ class Popen:
             return 1
         database, position = server.database, copied.database.position
         database.position, database.checkpoint = position, copied.database.checkpoint
+        server.on_position(position)
         database.state, database.slots = "in archive recovery", {}
         for name, text in (
             files | {f"pg_wal/{len(position.history):08X}.history": history_file(position)}

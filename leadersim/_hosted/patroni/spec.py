@@ -15,9 +15,9 @@ from leadersim._hosted.patroni.parameters import (
     check,
     derive_timers,
     notices,
-    quorum_rules,
     rules,
 )
+from leadersim._hosted.patroni.quorum_rules import quorum_rules
 from protocols.api import (
     SECOND,
     Daemon,
@@ -71,11 +71,14 @@ def _member(host: Any, group: Group, parameters: PatroniParameters, image: Any) 
 def _server(host: Any, group: Group, parameters: PatroniParameters, image: Any) -> Any:
     if not fork_server.inside:
         return SimpleNamespace(handlers={DeleteLock: None}, start=lambda: None)
+    from leadersim._hosted.patroni.eligibility import watch_store
+
     store = servers.zookeeper if parameters.store == "zookeeper" else servers.etcd
     if isinstance(image, EmptyStorage):  # a role's storage cannot depend on the parameters
         host._node.disk.image = store.storage()
         image = store.storage()
     server: Any = store.create(host, group.servers, image)
+    watch_store(host, server, parameters)
     # The key of a member has the same lease or session as the leader key.
     delete = server.handlers[DeleteLock]
     server.handlers[DeleteLock] = lambda source, command: delete(source, replace(command, prefix=LEADER_KEY))

@@ -345,6 +345,19 @@ def test_requests_before_the_first_leader_have_not_failed(tmp_path: Path) -> Non
     assert leadersim.run(file).metrics["failed_writes"] == 0
 
 
+def test_a_server_that_never_campaigns_may_have_the_only_complete_log() -> None:
+    """n3 misses the entry of the second term. So n2 refuses it its vote, and cannot stand itself."""
+    faults = [
+        {"at": "1s", "crash": "n3", "restart_after": "2s"},
+        {"at": "1.5s", "crash": "n1", "restart_after": "100ms"},
+        {"at": "2.9s", "crash": "n1"},
+    ]
+    protocol = {"name": "raft", "nodes": 3, "priorities": "2 0 1"}
+    result = leadersim.run({"duration": "7s", "protocol": protocol, "faults": faults})
+
+    assert (result.metrics["not_recovered"], result.metrics["recovery_timeouts"]) == (1, 0)
+
+
 def test_servers_that_never_campaign_are_why_there_is_no_leader() -> None:
     """Two of three Raft servers are a majority, but neither may stand for election."""
     protocol = {"name": "raft", "nodes": 3, "priorities": "1 0 0"}

@@ -115,9 +115,11 @@ def test_settings_are_refused_where_the_product_would_not_start(name: str, setti
 )
 def test_only_vault_hands_over_on_sigterm(name: str, hands_over: bool) -> None:
     """Servers of Consul and Nomad have `leave_on_terminate = false`."""
-    stopped = scenario(name, {"at": "25s", "stop": "leader"}, "26s")
+    settings = {"setup_time": "0s"} if hands_over else {}
+    stopped = scenario(name, {"at": "25s", "stop": "leader"}, "26s", **settings)
 
-    assert (measured(stopped, "downtime") < 0.1) == hands_over
+    # Vault first sleeps for 0.5 s. An election needs a heartbeat timeout, which is at least 1 s.
+    assert (measured(stopped, "downtime") < 0.6) == hands_over
 
 
 @pytest.mark.parametrize(

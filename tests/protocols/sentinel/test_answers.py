@@ -49,6 +49,19 @@ def test_the_reason_for_no_failover_is_named(
     assert "recovery-overdue" not in codes(found)
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(("absent_s", "is_promoted"), [(15, True), (25, False)])
+def test_sentinels_that_notice_a_failure_too_late_rightly_promote_nobody(
+    absent_s: int, is_promoted: bool
+) -> None:
+    """A replica may have been without its master for ten times down-after-milliseconds, here 20 s."""
+    faults = {"crash": "servers", "restart_after": f"{absent_s}s"}, {"crash": "n1"}
+    found = leadersim.run(scenario(*faults)).summary
+
+    assert ("failover-impossible" not in codes(found)) == is_promoted
+    assert "recovery-overdue" not in codes(found)
+
+
 @pytest.mark.parametrize("fault", [{"crash": "servers"}, {"partition": [["n1"], ["others"]]}])
 def test_a_master_does_not_depend_on_the_sentinels(fault: dict[str, Any]) -> None:
     assert "ended-too-early" not in codes(summary(fault))

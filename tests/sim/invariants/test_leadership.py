@@ -314,3 +314,12 @@ def test_election_safety_remembers_a_bounded_number_of_terms() -> None:
     assert isinstance(invariant, ElectionSafety)
     assert len(invariant.leaders) == RETAINED_MAX
     assert [nodes for _, nodes, _ in run.violations] == [("n1", "n2")]
+
+
+def test_a_leader_that_resumes_its_term_needs_no_votes_of_the_new_members() -> None:
+    events: list[Event] = [
+        *(("vote", "n1", 3, "n1"), ("vote", "n2", 3, "n1"), ("led", "n1", 3)),
+        *(("membership", "n1", ("n1", "n3"), (), ()), ("followed", "n1", "stepped down"), ("led", "n1", 3)),
+    ]
+
+    assert replay((MajorityVote,), events) == []

@@ -7,7 +7,8 @@ from typing import Any
 
 import pytest
 
-from leadersim._hosted.patroni.parameters import PatroniRules
+from leadersim._hosted.patroni.parameters import PatroniParameters
+from leadersim._hosted.patroni.quorum_rules import PatroniRules
 from protocols.quorum_rules import IndependentServers, NoQuorum
 from protocols.sentinel.quorum_rules import SentinelRules
 from sim.trace.cluster_state import State
@@ -89,9 +90,11 @@ def test_a_holder_may_need_fewer_servers_than_a_majority() -> None:
 
 def test_a_failsafe_primary_needs_no_coordinator_while_it_reaches_all_members() -> None:
     def is_impaired(*events: Record, failsafe: bool = True) -> bool:
-        return state_after(*events, contenders="xyz", rules=PatroniRules(failsafe_mode=failsafe)).is_impaired(
-            "x"
-        )
+        return state_after(
+            *events,
+            contenders="xyz",
+            rules=PatroniRules(parameters=PatroniParameters(failsafe_mode=failsafe)),
+        ).is_impaired("x")
 
     assert is_impaired(*PEERS_DOWN, failsafe=False)
     assert not is_impaired(*PEERS_DOWN)

@@ -14,7 +14,8 @@ import pytest
 from leadersim import find, load, run
 from leadersim._explain.mitigations import mitigations
 from leadersim._hosted.patroni.config import read_config
-from leadersim._hosted.patroni.parameters import TIMERS, PatroniParameters, quorum_rules
+from leadersim._hosted.patroni.parameters import TIMERS, PatroniParameters
+from leadersim._hosted.patroni.quorum_rules import quorum_rules
 from leadersim._run.loading import from_dict, loads, notices_of
 from leadersim.errors import ScenarioError, UserError
 from protocols.api import SECOND

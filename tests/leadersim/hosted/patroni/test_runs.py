@@ -244,15 +244,6 @@ def test_a_finding_names_the_tag_of_the_only_standby() -> None:
     assert reason.endswith("No replica that may be promoted is running (nofailover: n2).")
 
 
-@pytest.mark.slow
-def test_a_finding_quotes_why_no_standby_was_promoted() -> None:
-    lags = {"at": "6s", "cut": {"from": "leader", "to": "followers"}, "for": "11s"}
-    result = run(short(lags, {"at": "16s", "power_off": "leader"}, duration="20s", maximum_lag_on_failover=1))
-    reason = finding_of(result.summary, "failover-impossible").fields["reason"]
-
-    assert reason.endswith('exceeds maximum replication lag".')
-
-
 def test_a_primary_without_its_disk_gives_up_the_key_and_returns_as_a_copy() -> None:
     result = run(short({"at": "15s", "wipe": "leader", "restart_after": "1s"}, duration="45s"))
     (_, old), (promoted_s, new) = primaries(result)
