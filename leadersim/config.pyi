@@ -131,7 +131,7 @@ class ConsulLock(_Protocol):
         """
 
 class Etcd(_Protocol):
-    def __init__(self, *, nodes: int | None = None, election_timeout: _duration | None = None, heartbeat_interval: _duration | None = None, pre_vote: bool | None = None, servers: int | None = None, initial_cluster_state: str | None = None, lease_checkpoint_interval: _duration | None = None, recipe: str | None = None, ttl: _duration | None = None, request_timeout: _duration | None = None, keep_alive_time: _duration | None = None, keep_alive_timeout: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, election_timeout: _duration | None = None, heartbeat_interval: _duration | None = None, pre_vote: bool | None = None, servers: int | None = None, initial_cluster_state: str | None = None, ensure_leadership: str | None = None, lease_checkpoint_interval: _duration | None = None, recipe: str | None = None, ttl: _duration | None = None, request_timeout: _duration | None = None, keep_alive_time: _duration | None = None, keep_alive_timeout: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
         r"""Leader election among etcd clients, using leases (concurrency.Election or Mutex)
 
         Args:
@@ -141,6 +141,7 @@ class Etcd(_Protocol):
             pre_vote: A server starts an election only after a majority has confirmed that it would vote for it. This keeps a server that rejoins after a partition from disrupting the leader.
             servers: Number of members of the etcd cluster.
             initial_cluster_state: etcd's --initial-cluster-state, which matters after a `wipe`. With new, the member refuses to start if it reaches a peer. With existing, it rejoins once a leader has been elected since the wipe.
+            ensure_leadership: When etcd's leader confirms that it still leads before it renews or revokes a lease. Set never for releases before 3.4.31 and 3.5.13, in which a leader whose disk hangs revokes all leases. Current releases confirm it after three missed heartbeats (when_stalled). No release does so always.
             lease_checkpoint_interval: Interval at which the remaining TTL of longer leases is replicated, so that a leader change does not reset it. 0 disables checkpoints.
             recipe: The recipe that contenders use: Election.Campaign (election) or Mutex.Lock (mutex).
             ttl: TTL of a contender's session lease, in whole seconds. A crashed leader is replaced when its lease expires. etcd grants at least 1.5 election timeouts.
@@ -172,7 +173,7 @@ class EtcdCluster(_Protocol):
         """
 
 class EtcdNaiveBlindPut(_Protocol):
-    def __init__(self, *, nodes: int | None = None, election_timeout: _duration | None = None, heartbeat_interval: _duration | None = None, pre_vote: bool | None = None, servers: int | None = None, initial_cluster_state: str | None = None, lease_checkpoint_interval: _duration | None = None, ttl: _duration | None = None, request_timeout: _duration | None = None, keep_alive_time: _duration | None = None, keep_alive_timeout: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, election_timeout: _duration | None = None, heartbeat_interval: _duration | None = None, pre_vote: bool | None = None, servers: int | None = None, initial_cluster_state: str | None = None, ensure_leadership: str | None = None, lease_checkpoint_interval: _duration | None = None, ttl: _duration | None = None, request_timeout: _duration | None = None, keep_alive_time: _duration | None = None, keep_alive_timeout: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
         r"""UNSAFE, from tutorials: a node that finds no leader key in etcd puts it unconditionally
 
         Args:
@@ -182,6 +183,7 @@ class EtcdNaiveBlindPut(_Protocol):
             pre_vote: A server starts an election only after a majority has confirmed that it would vote for it. This keeps a server that rejoins after a partition from disrupting the leader.
             servers: Number of members of the etcd cluster.
             initial_cluster_state: etcd's --initial-cluster-state, which matters after a `wipe`. With new, the member refuses to start if it reaches a peer. With existing, it rejoins once a leader has been elected since the wipe.
+            ensure_leadership: When etcd's leader confirms that it still leads before it renews or revokes a lease. Set never for releases before 3.4.31 and 3.5.13, in which a leader whose disk hangs revokes all leases. Current releases confirm it after three missed heartbeats (when_stalled). No release does so always.
             lease_checkpoint_interval: Interval at which the remaining TTL of longer leases is replicated, so that a leader change does not reset it. 0 disables checkpoints.
             ttl: TTL of a contender's session lease, in whole seconds. A crashed leader is replaced when its lease expires. etcd grants at least 1.5 election timeouts.
             request_timeout: How long a contender waits for a reply before it treats the request as failed.
@@ -193,7 +195,7 @@ class EtcdNaiveBlindPut(_Protocol):
         """
 
 class EtcdNaiveKeyPerNode(_Protocol):
-    def __init__(self, *, nodes: int | None = None, election_timeout: _duration | None = None, heartbeat_interval: _duration | None = None, pre_vote: bool | None = None, servers: int | None = None, initial_cluster_state: str | None = None, lease_checkpoint_interval: _duration | None = None, ttl: _duration | None = None, request_timeout: _duration | None = None, keep_alive_time: _duration | None = None, keep_alive_timeout: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, election_timeout: _duration | None = None, heartbeat_interval: _duration | None = None, pre_vote: bool | None = None, servers: int | None = None, initial_cluster_state: str | None = None, ensure_leadership: str | None = None, lease_checkpoint_interval: _duration | None = None, ttl: _duration | None = None, request_timeout: _duration | None = None, keep_alive_time: _duration | None = None, keep_alive_timeout: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
         r"""UNSAFE, from tutorials: each node puts its own key in etcd and leads if the key is new
 
         Args:
@@ -203,6 +205,7 @@ class EtcdNaiveKeyPerNode(_Protocol):
             pre_vote: A server starts an election only after a majority has confirmed that it would vote for it. This keeps a server that rejoins after a partition from disrupting the leader.
             servers: Number of members of the etcd cluster.
             initial_cluster_state: etcd's --initial-cluster-state, which matters after a `wipe`. With new, the member refuses to start if it reaches a peer. With existing, it rejoins once a leader has been elected since the wipe.
+            ensure_leadership: When etcd's leader confirms that it still leads before it renews or revokes a lease. Set never for releases before 3.4.31 and 3.5.13, in which a leader whose disk hangs revokes all leases. Current releases confirm it after three missed heartbeats (when_stalled). No release does so always.
             lease_checkpoint_interval: Interval at which the remaining TTL of longer leases is replicated, so that a leader change does not reset it. 0 disables checkpoints.
             ttl: TTL of a contender's session lease, in whole seconds. A crashed leader is replaced when its lease expires. etcd grants at least 1.5 election timeouts.
             request_timeout: How long a contender waits for a reply before it treats the request as failed.
@@ -703,7 +706,7 @@ class Nodes(_Nodes):
         """
 
 class Trigger(_Trigger):
-    def __init__(self, *, event: Literal['leader_elected', 'leader_lost', 'leader_serves', 'service_leader_elected', 'service_leader_lost', 'crashed', 'restarted', 'paused', 'resumed', 'saving', 'saved', 'received', 'request_sent', 'campaigned', 'vote_granted', 'vote_refused', 'votes_counted', 'pre_votes_counted', 'acquiring', 'job_begun', 'leader_known', 'term_seen', 'followed_by_quorum', 'appended', 'truncated', 'acknowledged', 'committed', 'applied', 'restored', 'membership', 'written', 'promotion_obstacle', 'synchronous_standbys', 'session_granted', 'session_opened', 'session_closed', 'znode_created', 'znode_removed', 'session_heard', 'session_renewed', 'session_inherited', 'session_expired', 'lease_observed', 'lock_deleted', 'reply_late', 'condition_broken'], node: _triggerNodes | None = None, term: int | str | None = None, nth: int | None = None, record: str | None = None, message: str | None = None, request: str | None = None, lasting: str | None = None) -> None:
+    def __init__(self, *, event: Literal['leader_elected', 'leader_lost', 'leader_serves', 'service_leader_elected', 'service_leader_lost', 'crashed', 'restarted', 'paused', 'resumed', 'saving', 'saved', 'received', 'request_sent', 'campaigned', 'vote_granted', 'vote_refused', 'votes_counted', 'pre_votes_counted', 'acquiring', 'job_begun', 'leader_known', 'term_seen', 'followed_by_quorum', 'appended', 'truncated', 'acknowledged', 'committed', 'applied', 'restored', 'membership', 'written', 'promotion_obstacle', 'synchronous_standbys', 'session_granted', 'session_opened', 'session_closed', 'znode_created', 'znode_removed', 'session_heard', 'session_renewed', 'session_inherited', 'session_expired', 'session_revoked', 'lease_observed', 'lock_deleted', 'reply_late', 'condition_broken'], node: _triggerNodes | None = None, term: int | str | None = None, nth: int | None = None, record: str | None = None, message: str | None = None, request: str | None = None, lasting: str | None = None) -> None:
         r"""An event in the run. Only events that match every given key count.
 
         Args:

@@ -137,13 +137,13 @@ protocols:
         warning: The handover time is too short if clients are connected. Real etcd first drains their connections,
           which can take 5 s and two election timeouts.
       - &etcd-disk
-        text: Only the fsync of the write-ahead log is modelled, and not the backend commit, compaction or
-          defragmentation. A leader's timers keep running during a slow fsync; in etcd they wait.
+        text: Only the fsync of the write-ahead log takes time. The backend's commit, compaction and defragmentation do
+          not, whereas a real member applies no entry while its backend waits for the disk.
         name: slow-disk
-        when: {fault: [slow disk], of: server}
+        when: {fault: [slow disk], of: server, run: [clients]}
         hides: outages
-        warning: What a slow disk costs can be off in either direction. A real etcd member also waits for its backend,
-          and its timers stop during an fsync; neither is simulated.
+        warning: While the disk is slow, the latency of writes is too low. A real etcd member also waits for the fsyncs
+          of its backend before it applies an entry.
       - text: The workload's clients repeat a write until it is acknowledged. etcd's Go client does not, and a write
           that was forwarded to a dead leader can wait for 5 s and two election timeouts, so more real requests may
           fail.
@@ -159,18 +159,21 @@ protocols:
       etcd-3.4:
         compared_with: [real processes, real code]
         agreement: Median failover times are within 14 % of etcd 3.4.23, when its leader is killed, paused or stopped.
-          The time for which a returning member with a stale log prevents an election agrees with 30 trials.
+          The time for which a returning member with a stale log prevents an election agrees with 30 trials. So does
+          whether a slow or hanging disk costs the leader, in the experiments described for `etcd`.
       etcd-3.5 etcd-3.6:
-        compared_with: [real code]
-        agreement: etcd's Raft library was run with these settings. No server of this release was measured.
+        compared_with: [real processes, real code]
+        agreement: etcd's Raft library was run with these settings. The servers of 3.5.37 and 3.6.18 were measured only
+          with a slow or hanging disk, in the experiments described for `etcd`.
 
   etcd:
     compared_with: [real processes]
     agreement: With the mutex recipe, the median failover time after a kill is within 3 % of etcd 3.4.23, and the
       mean overlap of a holder that is cut off with its successor is within 0.05 s, except in a new session. After
       a deleted key, the same clients lead as with `etcdctl lock` and `elect`, within half a second, and the holder does
-      not notice. A waiting `etcdctl lock` whose key is gone exits, whereas the model tries again. Other faults were not
-      measured.
+      not notice. A waiting `etcdctl lock` whose key is gone exits, whereas the model tries again. In six experiments
+      with a slow or hanging disk and a client at each member, etcd elects a new leader and revokes a lease in the same
+      cases as the model, in 50 of 51 trials. Other faults were not measured.
     deviations:
       - &etcd-members
         text: The members of etcd have the deviations of `etcd-cluster`, and always exchange datagrams among
@@ -203,6 +206,11 @@ protocols:
       - text: Requests time out after `request_timeout`, as in etcdctl. clientv3 has no timeout unless its caller sets
           one.
         no_warning: It is a setting of the scenario.
+      - text: A member renews leases whatever its backend does. A real leader first applies what is committed, and
+          fails the renewal if its backend holds that up for a second. Also, in 1 of 12 trials a follower whose disk
+          hung (3.6.18) passed on no more renewals, and its client lost its lease. The reason is not known.
+        no_warning: With the default timers, a leader that waits a second for its disk is being replaced anyway. The
+          follower's failure did not recur in six more trials of that release.
       - text: On SIGTERM a contender revokes its lease. For a program without a signal handler, use the `crash` fault.
         no_warning: The scenario chooses between the two faults.
       - text: A contender whose session ends competes again in the same process, whereas etcdctl exits.
@@ -210,9 +218,13 @@ protocols:
     presets:
       etcd-3.4:
         compared_with: [real processes]
-        agreement: This is the release that was measured.
-      etcd-3.5 etcd-3.6: &read
-        agreement: The settings were read in source code.
+        agreement: It stands for 3.4.23, which was measured. A leader whose disk hung for 25 s revoked 15 of 15 leases
+          (etcd issue 15247). For 3.4.31 and later, set `ensure_leadership` to `when_stalled`.
+      etcd-3.5 etcd-3.6:
+        compared_with: [real processes]
+        agreement: They stand for 3.5.37 and 3.6.18, which were measured only with a slow or hanging disk. When the
+          leader's hung for 25 s, only the client that kept to that member lost its lease. For releases before 3.5.13,
+          set `ensure_leadership` to `never`.
 
   etcd-naive-blind-put etcd-naive-key-per-node:
     agreement: These unsafe recipes run on the server model of `etcd`, but were not measured themselves.
@@ -223,7 +235,8 @@ protocols:
       - *half-open
       - *half-open-leader
     presets:
-      etcd-3.4 etcd-3.5 etcd-3.6: *read
+      etcd-3.4 etcd-3.5 etcd-3.6: &read
+        agreement: The settings were read in source code.
 
   hashicorp-raft:
     compared_with: [real code]

@@ -259,6 +259,7 @@ NOTES: dict[str, tuple[str, ...]] = {
     "session_renewed": ("session", "length"),  # the leader extended it to `length` ns from now
     "session_inherited": ("session", "length"),  # a new leader lets it last for `length` ns from now
     "session_expired": ("session",),  # the leader found it expired, and will close it
+    "session_revoked": ("session", "by"),  # the leader closed it, because another server found it expired
     # By this process's clock, that node's lease now ends `length` ns from now, or is gone if that is 0.
     "lease_observed": ("holder", "length"),
     "lock_deleted": ("serial", "owner"),  # the `DeleteLock` with that serial has removed that node's lock

@@ -204,7 +204,7 @@ class Connection:
         """
         if not self.is_open:
             return
-        if getattr(payload, "overtakes_saves", False):
+        if self.program.overtakes_saves or getattr(payload, "overtakes_saves", False):
             self.send_now(payload)
         else:
             self._machine.after_saves(self.send_now, payload)
@@ -479,7 +479,13 @@ class Connections:
         closed: Called when the peer has closed a connection, or when it has failed.
         offers: Returns whether the program listens for a service. The kernel asks this even during a pause.
         opened: Called when a connection is established, whichever side opened it.
+
+    Attributes:
+        overtakes_saves: Whether all messages leave at once, as if another thread than the one that waits for
+            the disk had sent them.
     """
+
+    overtakes_saves = False
 
     def __init__(
         self,

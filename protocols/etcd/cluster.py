@@ -177,18 +177,18 @@ def _check(parameters: ClusterParameters) -> Iterator[str]:
     yield from check_features(parameters.raft)
 
 
-def _release(version: str, summary: str, pre_vote: bool, snapshot_count: int) -> Preset:
+def _release(version: str, patch: int, summary: str, pre_vote: bool, snapshot_count: int) -> Preset:
     """Return the settings in which the releases differ."""
     settings = {
         "pre_vote": Setting(pre_vote, f"server/embed/config.go of release {version}: PreVote"),
         "snapshot_count": Setting(snapshot_count, f"server.go of release {version}: DefaultSnapshotCount"),
     }
-    return Preset(f"etcd-{version}", f"etcd {version}: {summary}", settings)
+    return Preset(f"etcd-{version}", f"etcd {version}.{patch}: {summary}", settings)
 
 
-ETCD_3_4 = _release("3.4", "without pre-vote", pre_vote=False, snapshot_count=100_000)
-ETCD_3_5 = _release("3.5", "with pre-vote; the default", pre_vote=True, snapshot_count=100_000)
-ETCD_3_6 = _release("3.6", "as 3.5, with more frequent snapshots", pre_vote=True, snapshot_count=10_000)
+ETCD_3_4 = _release("3.4", 23, "without pre-vote", pre_vote=False, snapshot_count=100_000)
+ETCD_3_5 = _release("3.5", 37, "with pre-vote; the default", pre_vote=True, snapshot_count=100_000)
+ETCD_3_6 = _release("3.6", 18, "as 3.5, with more frequent snapshots", pre_vote=True, snapshot_count=10_000)
 
 SPEC = product_spec(
     "etcd-cluster",

@@ -189,6 +189,7 @@ class Contender:
         self.session = Session(self.client, parameters, self._on_session_end)
         self.term: int | None = None  # None unless it is the leader
         self._lease = 0
+        self._granted_at = 0  # of the current session, on the local clock
         self._release: Callable[[], Script] | None = None  # the recipe's way to resign
         self._task = EtcdScriptRunner(self.client, "task")
         self._again = host.timer("start again", self._begin)
@@ -255,6 +256,7 @@ class Contender:
         asked_at, lease = self.host.now(), (self._number + 1) << 52 | self._lease
         response = yield Do(LeaseGrant(lease, self.parameters.ttl))
         if isinstance(response, LeaseGrantResponse):
+            self._granted_at = self.host.now()
             self.session.begin(lease, asked_at)
             yield from self._contend()
         else:
@@ -304,8 +306,14 @@ class Contender:
 
     def _on_session_end(self, reason: str) -> None:
         """Step down and start again, because the key is deleted with the session's lease."""
-        if self.term is None or self.parameters.obey_done:
-            self._stop_leading(reason)
+        if self.term is not None and not self.parameters.obey_done:
+            return
+        self._stop_leading(reason)
+        if self.host.now() - self._granted_at < self.parameters.retry_interval:
+            # A deposed primary denies every new lease at once, so the contender would spin.
+            self._task.cancel()
+            self._again.set(self.parameters.retry_interval)
+        else:
             self._begin()
 
 

@@ -8,7 +8,7 @@ Source: etcd API reference v3 (KV, Lease, Watch); `api/etcdserverpb/rpc.proto`, 
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Any, ClassVar, Literal
 
 from protocols.api import label_of, message
 
@@ -137,9 +137,10 @@ class LeaseGrant:
 
 @message
 class LeaseRevoke:
-    """Revoke a lease and delete its keys."""
+    """Revoke a lease and delete its keys. `is_expiry` tells the invariants that no client asked for it."""
 
     lease: LeaseId
+    is_expiry: bool = False
 
     label = "revoke lease"
 
@@ -397,6 +398,8 @@ class Renew:
     ticket: int
     lease: LeaseId
 
+    overtakes_saves: ClassVar[bool] = True
+
     label = "forward lease renewal"
 
 
@@ -406,6 +409,8 @@ class RenewReply:
 
     ticket: int
     ttl_ns: int
+
+    overtakes_saves: ClassVar[bool] = True
 
     @property
     def label(self) -> str:

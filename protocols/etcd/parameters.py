@@ -70,12 +70,13 @@ class EtcdParameters(RaftParameters):
     membership: str = inherit("membership", internal=True)
     voters: int = inherit("voters", internal=True)
     learners: int = inherit("learners", internal=True)
-    ensure_leadership: bool = parameter(
-        True,
-        "flag",
-        "The etcd leader confirms its leadership with a read index before it renews or revokes leases, as "
-        "etcd does since 3.4.28 and 3.5.10.",
-        internal=True,
+    ensure_leadership: str = parameter(
+        "when_stalled",
+        "text",
+        "When etcd's leader confirms that it still leads before it renews or revokes a lease. Set never for "
+        "releases before 3.4.31 and 3.5.13, in which a leader whose disk hangs revokes all leases. Current "
+        "releases confirm it after three missed heartbeats (when_stalled). No release does so always.",
+        choices=("never", "when_stalled", "always"),
     )
     lease_checkpoint_interval: int = parameter(
         0,
@@ -116,8 +117,8 @@ class EtcdParameters(RaftParameters):
         "reply",
         "text",
         "When the client considers its session expired: one TTL after the last keep-alive reply arrived "
-        "(reply, as in etcd), or after that keep-alive was sent (request). Only request guarantees "
-        "exclusive leadership.",
+        "(reply, as in etcd), or after that keep-alive was sent (request). Only request, with "
+        "ensure_leadership: always, guarantees exclusive leadership.",
         choices=("reply", "request"),
         internal=True,
     )
@@ -232,7 +233,7 @@ def assume(parameters: EtcdParameters) -> Iterator[Assumptions]:
     ends_in_time = (
         parameters.deadline == "request"
         and parameters.obey_done
-        and parameters.ensure_leadership
+        and parameters.ensure_leadership == "always"
         and parameters.reads != "unsafe_lease"
     )
     exclusive = ("exclusive_leadership",)
@@ -302,8 +303,8 @@ def notices(parameters: EtcdParameters) -> Iterator[str]:
         )
 
 
-_UNSURE = Setting(False, "etcd 15247, fixed in 3.4.28, after the measured releases")
-_SURE = Setting(True, "etcd 15247, fixed in 3.5.10 (PR 16822)")
+_UNSURE = Setting("never", "etcd issue 15247, which was fixed only in 3.4.31 (PR 17465)")
+_SURE = Setting("when_stalled", "server.go: ensureLeadership since 3.5.13 (PR 17425), isActive since 3.5.16")
 
 
 def _release(cluster: Preset, ensure_leadership: Setting) -> Preset:

@@ -10,13 +10,14 @@ entries. Without a stream it posts each message in an HTTP request of its own, w
 from __future__ import annotations
 
 from functools import partial
+from typing import ClassVar
 
 from protocols.api import MS, SECOND, Group, Host, NodeId, message
 from protocols.common.tcp import Connection, Connections
 from protocols.raft.log import RaftStorage
 from protocols.raft.parameters import RaftParameters, timeouts
 from protocols.raft.server import Raft
-from protocols.raft.transport import divert_messages
+from protocols.raft.transport import divert
 
 READ_TIMEOUT = 5 * SECOND
 """The silence after which a reader dials again (`ConnReadTimeout`)."""
@@ -29,12 +30,16 @@ REDIAL = 100 * MS
 class StreamRequest:
     """Asks a peer to write its messages to this connection (GET /raft/stream)."""
 
+    overtakes_saves: ClassVar[bool] = True
+
     label = "open stream"
 
 
 @message
 class LinkHeartbeat:
     """Keeps an idle stream from timing out."""
+
+    overtakes_saves: ClassVar[bool] = True
 
     label = "link heartbeat"
 
@@ -46,7 +51,9 @@ class StreamingRaft(Raft):
         self._writers: dict[NodeId, Connection] = {}
         self._readers: dict[NodeId, Connection] = {}
         self._post = host.send
-        super().__init__(divert_messages(host, self._send), group, parameters, storage)
+        super().__init__(divert(host, self._send), group, parameters, storage)
+        assert self.ready_loop is not None
+        self._post_now, self.ready_loop.send_now = self.ready_loop.send_now, self._send_now
         self._connections = Connections(host, self._on_payload, self._on_closed)
         self._dial_timeout_ns = SECOND + timeouts(parameters)[0]  # `PeerDialTimeout`
         self._link_timer = host.timer("link heartbeat", self._on_link_timer)
@@ -68,6 +75,12 @@ class StreamingRaft(Raft):
             self._writers[to].send(message)
         else:
             self._post(to, message)
+
+    def _send_now(self, to: NodeId, message: object) -> None:
+        if to not in self._writers:
+            self._post_now(to, message)
+        elif self._writers[to].is_open:
+            self._writers[to].send_now(message)
 
     def _on_link_timer(self) -> None:
         self._link_timer.set(LINK_HEARTBEAT)

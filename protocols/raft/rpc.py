@@ -29,7 +29,7 @@ from protocols.raft.messages import (
 )
 from protocols.raft.parameters import RaftParameters
 from protocols.raft.server import Raft
-from protocols.raft.transport import divert_messages
+from protocols.raft.transport import divert
 
 TIMEOUT = 10 * SECOND
 MAX_POOL = 3
@@ -157,7 +157,7 @@ class CallingRaft(Raft):
     """A Raft server that exchanges its messages as the calls of hashicorp/raft."""
 
     def __init__(self, host: Host, group: Group, parameters: RaftParameters, storage: RaftStorage) -> None:
-        super().__init__(divert_messages(host, self._send), group, parameters, storage)
+        super().__init__(divert(host, self._send), group, parameters, storage)
         self._send_datagram = host.send
         self._transport = Transport(host, self._on_call, self._on_response, self._on_failure)
         self._heartbeaters: dict[NodeId, Caller] = {}

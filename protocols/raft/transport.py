@@ -1,4 +1,4 @@
-"""Lets a product send the messages of a Raft server through a transport of its own."""
+"""Lets a product send the messages of a Raft server through a transport of its own, and see its saves."""
 
 from __future__ import annotations
 
@@ -7,16 +7,19 @@ from typing import Any, cast
 
 from protocols.api import Host, NodeId
 
+Send = Callable[[NodeId, object], None]
+Save = Callable[[object], None]
+
 
 class _Diverted:
-    def __init__(self, host: Host, send: Callable[[NodeId, object], None]) -> None:
-        self._host, self.send = host, send
-        self.id, self.now, self.random, self.save = host.id, host.now, host.random, host.save
+    def __init__(self, host: Host, send: Send, save: Save) -> None:
+        self._host, self.send, self.save = host, send, save
+        self.id, self.now, self.random = host.id, host.now, host.random
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._host, name)
 
 
-def divert_messages(host: Host, send: Callable[[NodeId, object], None]) -> Host:
-    """Return a host that is like `host`, except that it passes its messages to `send`."""
-    return cast(Host, _Diverted(host, send))
+def divert(host: Host, send: Send, save: Save | None = None) -> Host:
+    """Return a host that is like `host`, but passes its messages to `send`, and its records to `save`."""
+    return cast(Host, _Diverted(host, send, save or host.save))

@@ -18,7 +18,7 @@ from protocols.api import MS
 from sim import accuracy
 from sim.accuracy import Condition, Election, Target, Trait
 from sim.cluster.cluster import Cluster
-from sim.cluster.fault_notes import find_notes
+from sim.cluster.fault_notes import find_idle_stall, find_notes
 from sim.cluster.idle_faults import find_idle_faults
 from sim.cluster.topology import Topology
 from sim.engine.network.spec import LinkSpec
@@ -32,6 +32,7 @@ from sim.syntax.quantities import duration
 from sim.syntax.selectors import list_candidates
 from sim.trace.records import (
     Crashed,
+    DiskBlocked,
     ElectionAssessed,
     FaultEnded,
     FaultStarted,
@@ -83,14 +84,13 @@ def add_caveats(cluster: Cluster) -> list[Record]:
             met.setdefault(deviation.name, MetDeviation(deviation.name, deviation.warning, hides))
     judged = records if topology.group.resources else ()  # only a store judges writes
     has_stale_writes = any(type(record) is WriteJudged and record.is_stale for record in judged)
-    notes = (
-        note
-        for disturbance in run.disturbances
-        if disturbance.fault is not None
-        for note in find_notes(
-            scenario, get_start(records), disturbance.fault, disturbance.targets, has_stale_writes
-        )
-    )
+    was_blocked = any(type(record) is DiskBlocked for record in records)
+    start = get_start(records)
+    notes: list[str] = []
+    for disturbance in run.disturbances:
+        if disturbance.fault is not None:
+            notes += find_notes(scenario, start, disturbance.fault, disturbance.targets, has_stale_writes)
+            notes += find_idle_stall(start, disturbance.fault, disturbance.targets, was_blocked)
     ended = replace(
         records[-1],
         deviations=tuple(met.values()),

@@ -130,10 +130,16 @@ class SessionLifetime(Invariant):
     # The deadline of each session, by leader. None means that the session has expired.
     _deadlines: defaultdict[str, dict[int, int | None]] = field(default_factory=lambda: defaultdict(dict))
     _newest: tuple[int, str] | None = None  # the term and name of the newest leader
+    _clients: dict[int, str] = field(default_factory=dict)  # by session
 
     def has_checked(self) -> bool:
         """Return whether any leader has kept the deadline of a session."""
         return any(self._deadlines.values())
+
+    def on_session_granted(self, node: str, session: int, client: str) -> None:
+        """Remember whose session it is."""
+        self._clients[session] = client
+        forget_oldest(self._clients)
 
     def on_service_led(self, node: str, term: int) -> None:
         """Move the deadlines of the previous leader to the new leader's clock."""
@@ -171,3 +177,14 @@ class SessionLifetime(Invariant):
             self.report((node, session), (node,), evidence)
         deadlines[session] = None
         forget_oldest(deadlines)
+
+    def on_session_revoked(self, node: str, session: int, by: str) -> None:
+        """Check that a deposed leader has not ended a session before the deadline of its successor."""
+        deadline, now = self._deadlines[node].pop(session, None), self.view.clock(node)
+        if deadline is not None and now < deadline:
+            client = self._clients.get(session, "a client")
+            evidence = (
+                f"the deposed leader {by} revoked the session of {client}, which had "
+                f"{(deadline - now) / 1e9:.3g} s left at the new leader {node}"
+            )
+            self.report((by, session), (by, node), evidence)

@@ -409,7 +409,7 @@ class Execution:
         self.world.note(source, "sent", sent)
 
     def transmit(self, source: NodeId, target: NodeId, packet: object) -> None:
-        """Carry a packet of TCP. Only data and the end of a connection wait for a step."""
+        """Carry a datagram or a packet of TCP, of which only data and the end wait for a step."""
         match packet:
             case tcp.Segment(payload=tcp.Close()) | tcp.Reset() if not self.is_open(target, source, packet):
                 pass  # no program would notice it
@@ -418,6 +418,8 @@ class Execution:
                 self._post(source, target, packet, channel)
             case tcp.Open() | tcp.Opened():
                 self.world.soon.append(partial(self.machines[target].on_packet, source, packet))
+            case _ if type(packet) not in tcp.PACKETS:
+                self._post(source, target, packet)
 
     def list_tcp_in_flight(self) -> list[Sent]:
         """Return the messages of TCP that have not arrived, oldest first."""

@@ -33,7 +33,8 @@ def test_etcd_election_lists_the_settings_of_etcd_and_its_client() -> None:
     (described,) = json.loads(CliRunner().invoke(show, ["etcd", "--json"]).output)
 
     assert {setting["name"] for setting in described["parameters"]} == {
-        *("servers", "heartbeat_interval", "election_timeout", "pre_vote", "lease_checkpoint_interval"),
+        *("servers", "heartbeat_interval", "election_timeout", "pre_vote"),
+        *("lease_checkpoint_interval", "ensure_leadership"),
         *("nodes", "recipe", "ttl", "request_timeout", "keep_alive_time", "keep_alive_timeout"),
         "initial_cluster_state",
     }

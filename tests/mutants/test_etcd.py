@@ -231,8 +231,8 @@ def test_e18_writes_need_a_fence(fenced: str, harm: bool) -> None:
 # Leases ------------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize(("ensure", "leaders"), [(True, 1), (False, 2)])
-def test_e07_an_old_leader_must_not_answer_keep_alives(ensure: bool, leaders: int) -> None:
+@pytest.mark.parametrize(("ensure", "leaders"), [("always", 1), ("never", 2)])
+def test_e07_an_old_leader_must_not_answer_keep_alives(ensure: str, leaders: int) -> None:
     """A stuck old leader keeps its client leading for ever (etcd 15247). CheckQuorum is off for that."""
     # The clients start at different members, so that not all of them watch through the one that is cut off.
     orders = [["s1", "s2", "s3"], ["s2", "s3", "s1"], ["s3", "s1", "s2"]]
@@ -250,13 +250,15 @@ def test_e07_an_old_leader_must_not_answer_keep_alives(ensure: bool, leaders: in
 @mutant(Lessor, demote=lambda lessor: None)
 def test_e08_an_old_lessor_must_not_revoke(mutated: bool) -> None:
     """An old lessor would end leases that clients renew at the new leader (etcd 12528, 15247)."""
-    bench = led_by_n1(ensure_leadership=False)
+    bench = led_by_n1(ensure_leadership="never")
+    bench.ignore.add("session_lifetime")
     bench.separate(bench.member())
     bench.pass_time(4 * S)
     bench.apart = set()
     bench.pass_time(12 * S)
 
     assert (bench.events() != [("n1", 2)]) is mutated
+    assert ("session_lifetime" in bench.violations) is mutated
 
 
 def begin_anew(lessor: Lessor, lease: LeaseId, extra_ns: int, begin: Any = Lessor._begin) -> None:
@@ -283,7 +285,7 @@ def revoked_and_renewed(lessor: Lessor, lease: LeaseId, revoked: Any = Lessor.on
 @mutant(Lessor, on_revoke=revoked_and_renewed)
 def test_e10_a_renewal_must_not_bring_a_revoked_lease_back(mutated: bool) -> None:
     """The renewal waits for a checkpoint to be cleared while the lease is revoked."""
-    bench = led_by_n1(nodes=1, ttl=60 * S, ensure_leadership=False)
+    bench = led_by_n1(nodes=1, ttl=60 * S, ensure_leadership="never")
     machine, lease = bench.machine(bench.member()), bench.lease()
     machine.leases[lease].remaining_ns = 3 * S
     heard = bench.renew(bench.member())
@@ -338,7 +340,13 @@ def renew_only(lessor: Lessor, lease: LeaseId, answer: Answer, renew: Any = Less
 @mutant(Lessor, _renew=renew_only)
 def test_e20_a_renewal_clears_the_checkpoint(mutated: bool) -> None:
     """The etcd leader dies just after a renewal, and the holder is cut off from the next one."""
-    settings = {"nodes": 2, "ttl": "30s", "lease_checkpoint_interval": "2s", "deadline": "request"}
+    settings = {
+        "nodes": 2,
+        "ttl": "30s",
+        "lease_checkpoint_interval": "2s",
+        "deadline": "request",
+        "ensure_leadership": "always",
+    }
     faults = [
         {"when": {"event": "session_renewed", "nth": 8}, "delay": "100ms", "crash": "service leader"},
         {"when": {"event": "service_leader_lost"}, "isolate": "leader", "for": "60s"},

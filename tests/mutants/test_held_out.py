@@ -247,7 +247,7 @@ SCENARIOS: dict[str, dict[str, Any]] = {
     "N13": {
         "breaks": "exclusive_leadership",
         "duration": "20s",
-        "settings": {"deadline": "request", "ttl": "5s"},
+        "settings": {"deadline": "request", "ensure_leadership": "always", "ttl": "5s"},
         "faults": [*IN_ORDER, {"at": "10s", "crash": "n2"}],
     },
     # The server restarts while the second holder leads.

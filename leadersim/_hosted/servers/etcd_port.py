@@ -14,7 +14,7 @@ from base64 import b64decode, b64encode
 from collections.abc import Callable
 from dataclasses import replace
 from operator import attrgetter
-from typing import Any
+from typing import Any, ClassVar
 
 from leadersim._hosted.origins import PROPOSALS
 from leadersim._hosted.servers.http_connection import HttpConnection, HttpRequest
@@ -35,7 +35,7 @@ from protocols.raft.service import Proposal
 from sim.workloads.hosted_writes import Origin
 
 PORT = "2379"
-VERSION = "3.5.10"
+VERSION = "3.5.37"
 MAX_TTL_S = 9_000_000_000
 Json = dict[str, Any]
 Render = Callable[[Any], Json]
@@ -307,6 +307,8 @@ class TimeToLive:
     ticket: int
     lease: int
 
+    overtakes_saves: ClassVar[bool] = True
+
     label = "get lease TTL"
 
 
@@ -318,6 +320,8 @@ class TimeToLiveReply:
     left_s: int
     granted_s: int
     keys: tuple[str, ...]
+
+    overtakes_saves: ClassVar[bool] = True
 
     label = "lease TTL"
 
@@ -472,12 +476,12 @@ class Gateway(EtcdService):
     def _status(self, client: GatewayClient, fields: Fields) -> None:
         member = self._member
         raft = {
-            "leader": self._number(member.leader_id),
+            "leader": self._number(member.reported_leader_id),
             "raftIndex": member.commit_index,
             "raftTerm": member.current_term,
         }
         client.respond(
-            _json(version=VERSION, **raft, errors=not member.leader_id and ["etcdserver: no leader"])
+            _json(version=VERSION, **raft, errors=not member.reported_leader_id and ["etcdserver: no leader"])
         )
 
     def _authenticate(self, client: GatewayClient, fields: Fields) -> None:
@@ -499,8 +503,8 @@ class Gateway(EtcdService):
                 client.fail("timeout")
             elif self._lessor.primary:
                 self._on_answer(self._host.id, self._look_up(TimeToLive(ticket, fields.number("id"))))
-            elif self._member.leader_id:
-                self._host.send(self._member.leader_id, TimeToLive(ticket, fields.number("id")))
+            elif self._member.reported_leader_id:
+                self._host.send(self._member.reported_leader_id, TimeToLive(ticket, fields.number("id")))
         if self._inquiries:
             self._inquiry.set(RETRY_INTERVAL)
 

@@ -50,7 +50,7 @@ faults:
 WAITER_DIES = """
 seed: 3  # the queue is n1, n2, n3
 duration: 20s
-protocol: {name: etcd, nodes: 3, ttl: 10s, deadline: request}
+protocol: {name: etcd, nodes: 3, ttl: 10s, deadline: request, ensure_leadership: always}
 network: {latency: 1ms}
 faults: [{at: 5s, crash: n2}]
 """

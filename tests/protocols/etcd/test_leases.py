@@ -21,11 +21,12 @@ from tests.support.etcd import EtcdBench, S
 class Primary:
     """The lessor of a member that leads, with two leases of 10 s and 1000 s; `proposed` goes nowhere."""
 
+    is_leader, missed_ticks = True, 0
+
     def __init__(self, remaining_ns: int = 0, **parameters: Any) -> None:
         self.host = RecordingHost("s1")
         self.proposed: list[Any] = []
         self.leases = {7: Lease(10 * S, remaining_ns), 8: Lease(1000 * S)}
-        parameters.setdefault("ensure_leadership", False)
         settings = EtcdParameters(**parameters)
         self.lessor = Lessor(self, settings, self.leases)  # type: ignore[arg-type]
         self.lessor.promote()
@@ -102,7 +103,7 @@ def test_expired_lease_is_revoked_again_only_after_the_retry_interval() -> None:
     made = Primary()
     proposed = [made.scan_at(second * S) for second in (10, 11, 12, 18)]
 
-    assert proposed == [[], [LeaseRevoke(7)], [], [LeaseRevoke(7)]]
+    assert proposed == [[], [LeaseRevoke(7, is_expiry=True)]] * 2
 
 
 def test_renewal_starts_the_ttl_anew() -> None:
@@ -176,7 +177,7 @@ def test_new_etcd_leader_extends_all_leases() -> None:
 
 def test_renewal_at_a_follower_goes_to_the_leader() -> None:
     """Renewals do not go through Raft."""
-    bench = EtcdBench(ensure_leadership=False)
+    bench = EtcdBench()
     bench.pass_time(10 * S)
     leader = bench.member()
     applied = bench.processes[leader].last_applied  # type: ignore[attr-defined]
@@ -194,7 +195,7 @@ def test_a_lease_is_renewed_only_by_a_primary_whose_leadership_is_confirmed(
     is_confirmed: bool, is_demoted: bool, answer: int
 ) -> None:
     """A deposed primary must not promise a lease that the next leader lets expire."""
-    made, answers = Primary(ensure_leadership=True), list[int]()
+    made, answers = Primary(ensure_leadership="always"), list[int]()
     made.lessor.renew(7, answers.append)
     if is_demoted:
         made.lessor.demote()
@@ -203,10 +204,24 @@ def test_a_lease_is_renewed_only_by_a_primary_whose_leadership_is_confirmed(
     assert answers == [answer]
 
 
+def test_a_check_of_the_leadership_times_out() -> None:
+    """The read index of a stalled leader never arrives, and etcd waits for 5 s and two election timeouts."""
+    made, answers = Primary(), list[int]()
+    made.missed_ticks = 3
+    made.lessor.renew(7, answers.append)
+    timer = made.host.timers["leadership check"]
+    assert (answers, timer.after_ns) == ([], 7 * S)
+    made.host.now_ns = 7 * S
+    timer.fire()
+    made.confirm(True)
+
+    assert answers == [NOT_PRIMARY]
+
+
 def follower() -> tuple[Renewals, RecordingHost]:
     """Return the renewals of the member s2, which follows s1."""
     host, parameters = RecordingHost("s2"), EtcdParameters()
-    member: Any = SimpleNamespace(host=host, id="s2", leader_id="s1")
+    member: Any = SimpleNamespace(host=host, id="s2", reported_leader_id="s1")
     return Renewals(member, parameters, Lessor(member, parameters, {})), host
 
 

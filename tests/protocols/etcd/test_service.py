@@ -196,7 +196,7 @@ def test_write_to_a_member_that_dies_is_not_repeated() -> None:
 
 def test_renewal_of_an_expired_lease_waits_until_it_is_revoked() -> None:
     """The answer is then that the lease is gone (E10)."""
-    bench = running(ensure_leadership=False)
+    bench = running()
     lessor = bench.machine(bench.member()).lessor
     assert lessor is not None
     bench.ignore.add("session_lifetime")  # the test itself ends the lease early
@@ -211,7 +211,7 @@ def test_renewal_of_an_expired_lease_waits_until_it_is_revoked() -> None:
 
 def test_renewal_that_clears_a_checkpoint_does_not_bring_a_revoked_lease_back() -> None:
     """E10: the lease may be revoked while the renewal clears its checkpoint (PR 20616)."""
-    bench = running(ensure_leadership=False)
+    bench = running()
     machine = bench.machine(bench.member())
     machine.leases[bench.lease()].remaining_ns = 3 * S
     lease, heard = bench.lease(), bench.renew(bench.member())
@@ -223,7 +223,7 @@ def test_renewal_that_clears_a_checkpoint_does_not_bring_a_revoked_lease_back() 
 
 def test_renewal_clears_what_a_checkpoint_said() -> None:
     """The next leader must not go on from the old checkpoint."""
-    bench = running(ensure_leadership=False)
+    bench = running()
     lease = bench.machine(bench.member()).leases[bench.lease()]
     lease.remaining_ns = 3 * S
     heard = bench.renew(bench.member())
@@ -233,9 +233,9 @@ def test_renewal_clears_what_a_checkpoint_said() -> None:
     assert lease.remaining_ns == 0
 
 
-@pytest.mark.parametrize(("ensure", "answers"), [(True, []), (False, [60 * S])])
-def test_leader_that_is_cut_off_renews_nothing(ensure: bool, answers: list[int]) -> None:
-    """Without ensure_leadership it renews leases, and the client thinks that it still leads (etcd 15247)."""
+@pytest.mark.parametrize(("ensure", "answers"), [("always", []), ("when_stalled", [60 * S])])
+def test_a_leader_that_is_cut_off_renews_unless_it_always_checks(ensure: str, answers: list[int]) -> None:
+    """It still ticks, so etcd skips the check (`isActive`)."""
     bench = running(ensure_leadership=ensure)
     bench.separate(bench.member(), others=bench.group.servers)
     heard = bench.renew(bench.member())

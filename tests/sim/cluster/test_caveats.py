@@ -56,7 +56,8 @@ ZOOKEEPER = "{name: zookeeper, session_timeout: 4s, recipe: %s}"
         (ETCD, fault("stop: followers"), []),
         (ETCD, fault("crash: all, restart_after: 1s"), ["late-first-election"]),
         (ETCD, fault("crash: leader, restart_after: 2500ms"), []),
-        (ETCD, fault(STALL), ["slow-disk"]),
+        (ETCD, fault(STALL) + ", " + CLIENTS, ["slow-disk"]),
+        (ETCD, fault(STALL), []),
         (ETCD, fault("disk: {of: leader, torn: true}, for: 1s"), []),
         (ETCD, "network: {latency: 30ms}, " + CLIENTS, ["no-pipelining"]),
         (ETCD, "network: {latency: 30ms}", []),
@@ -188,7 +189,7 @@ def test_patroni_remembers_the_dcs_of_its_file(section: str, store: str) -> None
         (ETCD, fault(STALL) + ", " + STORE, "no client wrote"),
         (ETCD, fault(STALL) + ", " + CLIENTS, ""),
         ("kubernetes", fault(STALL), "writes nothing"),
-        ("kubernetes", fault("disk: {of: all, stall: true}, for: 1s"), ""),
+        ("kubernetes", fault("disk: {of: all, stall: true}, for: 3s"), ""),
         ("kubernetes", fault("crash: leader") + ", nodes: {restart: kubelet}", "stayed down"),
         ("kubernetes", fault("crash: leader, restart_after: 1s") + ", nodes: {restart: kubelet}", ""),
         ("kubernetes", fault("stop: leader"), "release_on_cancel"),
@@ -196,6 +197,8 @@ def test_patroni_remembers_the_dcs_of_its_file(section: str, store: str) -> None
         ("lock-server", fault("isolate: leader, for: 60s", "2min") + ", " + STORE, "shorter isolation"),
         ("lock-server", fault("isolate: followers, for: 60s", "2min") + ", " + STORE, ""),
         ("lock-server", fault("isolate: leader, for: 5s", "20s") + ", " + STORE, ""),
+        ("etcd", fault("disk: {of: servers, stall: true}, for: 1s"), "nothing to write"),
+        ("etcd", "faults: [{at: 0s, disk: {of: servers, stall: true}, for: 3s}]", ""),
         ("lock-server", fault("freeze: r1, for: 1s") + ", " + STORE, "frozen store"),
         ("lock-server", fault("freeze: leader, for: 1s") + ", " + STORE, ""),
     ],
@@ -235,7 +238,7 @@ def test_a_limit_of_the_model_qualifies_a_tie_and_does_not_break_it() -> None:
         f"{{duration: 5s, protocol: raft, {fault('disk: {of: all, fsync: 1ms}, for: 1s')}}}"
     )
     comparison = leadersim.compare(
-        scenario | {"workload": "external-store"}, ["raft", ETCD], seeds=2, jobs=1
+        scenario | {"workload": "database-primary"}, ["raft", ETCD], seeds=2, jobs=1
     ).summary
 
     assert isinstance(comparison, Comparison)
@@ -257,14 +260,15 @@ def test_a_year_passes_only_if_the_hidden_harm_is_accepted(accept: str, status: 
 
 @pytest.mark.slow
 def test_a_year_keeps_each_limit_and_each_note() -> None:
-    faults = f"[{{rate: 5/year, stop: leader, restart_after: 1s}}, {{rate: 5/year, {STALL}}}]"
+    restart = "{rate: 5/year, crash: all, restart_after: 1s}"
+    faults = f"[{{rate: 5/year, stop: leader, restart_after: 1s}}, {{rate: 5/year, {STALL}}}, {restart}]"
     year = leadersim.year(
-        yaml.safe_load(f"{{duration: 5s, protocol: {ETCD}, faults: {faults}}}"), max_incidents=42, jobs=1
+        yaml.safe_load(f"{{duration: 5s, protocol: {ETCD}, faults: {faults}}}"), max_incidents=63, jobs=1
     )
 
     assert {each.fields["name"] for each in year.findings if each.code == "model-limit"} >= {
         "instant-stop",
-        "slow-disk",
+        "late-first-election",
     }
     assert "fault-effect" in [each.code for each in year.findings]
 

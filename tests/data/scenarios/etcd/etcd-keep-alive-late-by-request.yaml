@@ -3,7 +3,7 @@ schema: 2
 name: etcd-keep-alive-late-by-request
 description: A keep-alive reply is delayed, and the leader is then partitioned. Its session is timed from the request, with no polling loop, and ends in time.
 duration: 25s
-protocol: {name: etcd, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s, deadline: request}
+protocol: {name: etcd, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s, deadline: request, ensure_leadership: always}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 faults:
