@@ -26,6 +26,7 @@ from protocols.api import SECOND
 from sim.accuracy import NOTABLE_DRIFT_PPB
 from sim.trace.expectation import PERCENTILES, VIOLATION_PREFIX
 from sim.trace.records import (
+    AnomalyDetected,
     BoundMeasured,
     ErrorLogged,
     FaultStarted,
@@ -138,9 +139,16 @@ def _find_lost_commit(facts: Facts) -> Iterator[Finding]:
 
 
 def _find_lost_state(facts: Facts) -> Iterator[Finding]:
-    """Yield the first loss of stored state, unless the protocol is blamed for a violation all the same."""
-    losses = facts.of(StateLost)
-    if losses and all(violation.broken_assumption for violation in facts.of(Violated)):
+    """Yield the first loss of stored state, if harm followed it and the protocol is not blamed for that."""
+    losses, violations = facts.of(StateLost), facts.of(Violated)
+    if not losses or losses[0].must_be_tolerated or not all(each.broken_assumption for each in violations):
+        return
+    harms_ns = [
+        *(record.at_ns for record in (*violations, *facts.of(AnomalyDetected))),
+        *(incident.from_ns for incident in facts.split_brain),
+        *(outage.to_ns for outage in facts.outages if not outage.recovered),
+    ]
+    if any(at_ns >= losses[0].at_ns for at_ns in harms_ns):
         yield Finding("state-lost", {"event": losses[0].event})
 
 

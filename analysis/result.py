@@ -432,7 +432,7 @@ def read_run(path: Path, leave_out: Collection[str] = ()) -> Result:
 
 def _is_always_recorded(record: Record) -> bool:
     if type(record) is WriteJudged:
-        return not record.accepted or record.term < record.highest
+        return not record.accepted or record.is_outdated
     return type(record) in _ALWAYS_RECORDED
 
 

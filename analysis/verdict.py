@@ -70,6 +70,7 @@ _IMPLIED_BY = {
     "liveness-not-checked": ("not_recovered",),  # `liveness:` may be there to show that there is no recovery
 }
 """Further metrics that allow a finding, if a condition demands that they are above zero."""
+_LENGTHS_OF_HANDOVERS = frozenset({"handover_time", "downtime", "longest_outage", "availability"})
 _ALWAYS_JUDGED = frozenset(chain(*_REVEALED_BY.values(), *_NAMED_BY.values(), ["lost_write_period"]))
 """The metrics of what every verdict is about. A limit on one of them asks for nothing more."""
 
@@ -216,7 +217,7 @@ def would_matter(harm: Harm | None, limited: Iterable[str]) -> bool:
     (True, False, True)
     """
     if harm == "a slow handover":
-        return "handover_time" in limited
+        return not _LENGTHS_OF_HANDOVERS.isdisjoint(limited)
     if harm == "outages":
         return any(name not in _ALWAYS_JUDGED and not name.startswith(_VIOLATIONS) for name in limited)
     return harm is not None

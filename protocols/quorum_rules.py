@@ -5,7 +5,8 @@ replica changes, and records the answers. Election times, availability, the live
 rest on those answers.
 
 The rules see only a `ClusterView`, and never a variable of a process. Otherwise a protocol with a bug could
-declare that no election was possible, and so pass the liveness check.
+declare that no election was possible, and so pass the liveness check. The exception is Sentinel, whose model
+reports which replicas it has found too old: that rests on what each sentinel has last heard.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ from typing import ClassVar, Literal, NamedTuple
 from protocols.common.quorum import majority
 
 BlockedReason = Literal["no candidate", "no quorum", "no server"]
-Obstacle = Literal["lag", "old timeline", "not a member", "link down"]
+Obstacle = Literal["no data", "lag", "old timeline", "not a member", "link down"]
 """What in the data of a replica, or in the records about it, forbids its promotion."""
 
 
@@ -64,8 +65,8 @@ class ClusterView:
         without_daemon: The nodes on which one of several programs is down or paused.
         cut: The directed links that deliver nothing, as pairs of source and target.
         primaries: The servers that lead their own service, if they are not contenders.
-        obstacles: For each replica whose data forbids its promotion, the reason: "lag", "old timeline",
-            "not a member" or "link down".
+        obstacles: For each replica whose data forbids its promotion, the reason: "no data", "lag",
+            "old timeline", "not a member" or "link down".
         synchronous: The recorded `primary`, its synchronous `standbys` and their `quorum`, if there are any.
         log_ends: The term and the index of the last entry in each running server's log. It is filled only if
             some contender is `never_elected`, since otherwise the server with the best log can win.

@@ -16,7 +16,7 @@
 #            A run that would pass is then inconclusive, unless its scenario accepts the deviation. For "any harm",
 #            "split brain", "stale writes", "stale reads" and "a lasting outage" that is always so. "outages", which
 #            include lost leaderships, count only if `expect:` limits a figure that is not about safety, and "a slow
-#            handover" only if it limits `handover_time`
+#            handover" only if it limits `handover_time`, the downtime or the availability
 #
 # All parts of a condition must hold. sim/accuracy.py lists their values.
 #

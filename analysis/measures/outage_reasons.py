@@ -51,7 +51,7 @@ def find_reason(
 
 def is_obstructed(cluster: State, stalled: Collection[str]) -> bool:
     """Return whether something other than the protocol may be why there is no effective leader."""
-    if not cluster.can_elect() or cluster.has_lost_state:
+    if not cluster.can_elect() or cluster.is_hindered_by_loss:
         return True
     start = cluster.start
     # No protocol replaces a leader that keeps its quorum, even if it reaches no client or not the store.

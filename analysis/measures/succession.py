@@ -72,19 +72,17 @@ class Succession:
             before = old
         new = Leader(led.node, led.term, before.since_ns if before else led.at_ns)
         self.leaders[led.node] = new
-        if old is not None and old.node != new.node and self._is_rival(new, old):
+        if old is not None and old.node != new.node and self._is_rival(led, old):
             return
         if old is not None and before is None and not self._has_won_too(new, old):
             self.replacements.append(Replacement(old, new, self._lost_ns(led.at_ns)))
         self._appoint(new)
 
-    def _is_rival(self, new: Leader, old: Leader) -> bool:
+    def _is_rival(self, new: Led, old: Leader) -> bool:
         is_impaired = self._cluster.is_impaired
         if self._stepped_down_ns is not None or is_impaired(old.node):
             return False
-        if old.node in self._cluster.lost_lock:  # the terms may have started again with the new lock
-            return False
-        return new.term <= old.term or is_impaired(new.node)
+        return new.rank <= self._cluster.ranks[old.node] or is_impaired(new.node)
 
     def _has_won_too(self, new: Leader, old: Leader) -> bool:
         """Return whether both won one election, as peers that need no votes can. Neither has failed then."""
@@ -94,14 +92,11 @@ class Succession:
         return new.node != old.node and self._campaigned_ns.get(new.node, new.since_ns) <= old.since_ns
 
     def _mark_stale(self, led: Led) -> None:
-        """Of a new leader and each other one, mark the one with the lower term, or else the earlier one.
-
-        Lost state may have made the terms start again, so after it only the time counts.
-        """
+        """Of a new leader and each other one, mark the one with the lower rank, or else the earlier one."""
         self.stale.discard(led.node)
-        for node, term in self._cluster.leader_terms.items():
+        for node in self._cluster.leader_terms:
             if node != led.node:
-                self.stale.add(node if term <= led.term or self._cluster.has_lost_state else led.node)
+                self.stale.add(node if self._cluster.ranks[node] <= led.rank else led.node)
 
     def _note_step_down(self, at_ns: int, node: str) -> None:
         """Record that a node no longer considers itself leader."""

@@ -12,10 +12,12 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from functools import partial
 
-from protocols.api import SECOND, ChangeMembers, Handler, NodeId
-from protocols.raft.messages import ClusterQuery, ClusterReply, PreVote, RequestVote, TransferRequestVote
+from protocols.api import SECOND, ChangeMembers, Handler, NodeId, Stop
+from protocols.raft.messages import ClusterQuery, ClusterReply
 from protocols.raft.observer import Observer
 from protocols.raft.server import Raft
+
+RETRY_JOIN_INTERVAL = 2 * SECOND
 
 
 class AwaitMembers(Observer):
@@ -81,9 +83,22 @@ class ExpectBootstrap(AwaitMembers):
 
 
 class AwaitJoin(AwaitMembers):
-    """Also keeps the server from voting. An empty Vault is sealed until an active node has let it join."""
+    """Ignores Raft until an active node has let the server join. Until then, an empty Vault is sealed."""
 
     def __init__(self, server: Raft, parameters: object) -> None:
         super().__init__(server, parameters)
-        requests = (RequestVote, PreVote, TransferRequestVote)
-        self.handlers = self._filter(requests, lambda source: server.knows_members)
+        self._has_joined = False
+        self._timer = server.host.timer("retry_join", self.on_start)
+        of_raft = [cls for cls in server.handlers if cls is not Stop]
+        filtered = self._filter(of_raft, lambda source: self._has_joined)
+        self.handlers = filtered | {ClusterReply: self._on_cluster_reply}
+
+    def on_start(self) -> None:
+        """Ask the other servers until one admits this one."""
+        if not self._has_joined:
+            self._timer.set(RETRY_JOIN_INTERVAL)
+            for peer in self._server.peers:
+                self._server.host.send(peer, ClusterQuery())
+
+    def _on_cluster_reply(self, source: NodeId, reply: ClusterReply) -> None:
+        self._has_joined = True

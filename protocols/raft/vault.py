@@ -16,7 +16,7 @@ from typing import ClassVar, Literal
 from protocols.api import MS, SECOND, NodeId, Stop, TransferLeadership, message
 from protocols.common.client_sessions import NOOP
 from protocols.raft.autopilot import AUTOPILOT_INTERVAL, Autopilot, AutopilotSettings
-from protocols.raft.messages import FixedSize
+from protocols.raft.messages import ClusterQuery, ClusterReply, FixedSize
 from protocols.raft.server import Raft
 
 TEARDOWN_TIME = 500 * MS  # ListenerAcceptDeadline, which the teardown sleeps so that forwarded requests drain
@@ -49,10 +49,16 @@ class Vault(Autopilot):
         self._step_down: TransferLeadership | None = None
         self._echo_at: dict[NodeId, int] = {}
         self._active_since = 0
+        self._joining: dict[NodeId, int] = {}  # the index of the entry that admits each empty server
         self._next_step: Callable[[], None] = self._stand_by
         self._step_timer = self._host.timer("active duty", lambda: self._next_step())
         self._echo_timer = self._host.timer("echo", self._echo)
-        self.handlers = {Stop: self._on_stop, TransferLeadership: self._on_transfer, Echo: self._on_echo}
+        self.handlers = {
+            Stop: self._on_stop,
+            TransferLeadership: self._on_transfer,
+            Echo: self._on_echo,
+            ClusterQuery: self._on_join,
+        }
 
     def _enter(self, phase: Phase, duration_ns: int, then: Callable[[], None]) -> None:
         self._phase, self._next_step = phase, then
@@ -65,6 +71,8 @@ class Vault(Autopilot):
 
     def on_commit(self) -> None:
         """Continue after a write."""
+        if self._joining:
+            self._admit()
         if self._server.commit_index < self._written_index:
             return
         if self._phase == "locking":
@@ -117,6 +125,7 @@ class Vault(Autopilot):
 
     def on_step_down(self) -> None:
         """React to the loss of Raft's leadership."""
+        self._joining.clear()
         if self._phase in ("setup", "active"):
             self._tear_down()
         elif self._phase in ("locking", "clearing"):
@@ -154,6 +163,19 @@ class Vault(Autopilot):
             self._stop.done()
         else:
             self._host.narrate("would not take the HA lock for {lasts_ns}", lasts_ns=sleep_ns)
+
+    # A server whose disk was wiped joins again, which takes a write -----------------------------
+
+    def _on_join(self, source: NodeId, query: ClusterQuery) -> None:
+        if self._phase == "active":
+            self._joining.setdefault(source, self._server.log.last_index + 1)
+            self._server.replicate(NOOP)
+
+    def _admit(self) -> None:
+        for node, index in list(self._joining.items()):
+            if index <= self._server.commit_index:
+                del self._joining[node]
+                self._host.send(node, ClusterReply(has_cluster=True))
 
     # Autopilot. It runs only on the active node, and never adds a server that it has removed -----
 

@@ -8,9 +8,8 @@ A bound that the protocol does not assume cannot put a violation beyond the assu
 Parameters that break a rule are also beyond the assumptions. So is a property that the settings waive,
 whatever the scenario must tolerate.
 
-Lost state, such as a wiped disk or a deleted lock, excuses every later violation. It is the only fault that
-excuses two leaders in one term or a lost commit, because those rest on no timing. If the scenario must
-tolerate lost state, they count all the same, as do split brain and stale reads and writes.
+Lost state is beyond the assumptions too (`lost_state`). It is the only fault that excuses two leaders in one
+term or a lost commit, because those rest on no timing.
 
 Only the roles that an assumption names are measured, and only up to the time of the violation.
 """
@@ -23,9 +22,10 @@ from typing import TYPE_CHECKING
 
 from protocols.api import SECOND, Assumptions, ProtocolSpec
 from sim.cluster.lost_renewals import watch_lost_renewals
+from sim.cluster.lost_state import LostState
 from sim.invariants.registry import OF_LIVENESS
 from sim.syntax.quantities import write_duration
-from sim.trace.records import LOST_COMMIT, BoundMeasured
+from sim.trace.records import BoundMeasured
 from sim.trace.wording import join_words
 
 if TYPE_CHECKING:
@@ -36,10 +36,6 @@ if TYPE_CHECKING:
 PPB_PER_PPM = 1000
 Measured = tuple[int, str]
 """The worst value so far, and its node or link ("n1>n2"). The name may be empty if the value is 0."""
-OF_CONSENSUS = LOST_COMMIT | {"election_safety"}
-"""The properties that rest on no timing: one leader in each term, and that no commit is lost."""
-_OF_HARM = (*OF_CONSENSUS, "exclusive_leadership", "stale_write", "linearizability")
-"""The properties that a scenario demands if it must tolerate lost state."""
 _MEANINGS = {
     "clock_rate": "the clock of {} had a rate error of",
     "clock_error": "the wall clock of {} was off by",
@@ -150,7 +146,7 @@ class FaultModel:
         self._has_delay_bound = any(bound.name == "delay" for bound in self._bounds)
         # What, apart from a bound, has first ended the guarantee of a property. The key None stands for all.
         self._lapses: dict[str | None, str] = {}
-        self._lost_state = ""  # how stored state was first lost
+        self.lost_state = LostState(world, self._required.lost_state)
         self._down: set[str] = set()
         self._paused_at: dict[str, int] = {}
         self._longest_pauses = dict.fromkeys(world.roles, 0)  # of those that have ended
@@ -173,21 +169,9 @@ class FaultModel:
         if any(assumed.down_at_once is not None for assumed in self._assumptions):
             self._track_down_nodes(not self.stable_storage)
 
-    def lose_state(self, event: str) -> None:
-        """Record that stored state is gone. `event` is a clause that says how."""
-        self._lost_state = self._lost_state or event
-
-    def excuses_consensus(self, property: str) -> bool:
+    def excuses_consensus(self, property: str, nodes: tuple[str, ...]) -> bool:
         """Return whether state was lost, or an assumption that names this property is broken."""
-        return self._is_excused_by_lost_state(property) or not self.is_guaranteed(property)
-
-    def _is_excused_by_lost_state(self, property: str | None) -> bool:
-        """Return whether lost state excuses a violation or, without a property, every violation.
-
-        The invariants of the mechanism, such as that a vote is on a disk, cannot hold after a loss.
-        """
-        is_required = self._required.lost_state and property in (None, *_OF_HARM)
-        return bool(self._lost_state) and not is_required
+        return bool(self.lost_state.find_excuse(property, nodes)) or not self.is_guaranteed(property)
 
     def make_delay_listener(self, source: str, target: str) -> Callable[[int], None] | None:
         """Return the callback for the message delays of a link, or None if no delay bound applies.
@@ -204,11 +188,12 @@ class FaultModel:
 
         return took
 
-    def broken_assumptions(self, property: str | None = None) -> tuple[str, str]:
+    def broken_assumptions(self, property: str | None = None, nodes: tuple[str, ...] = ()) -> tuple[str, str]:
         """Describe the assumptions that the run has broken so far.
 
         Args:
             property: The property whose own assumptions count, besides those that all properties share.
+            nodes: The nodes that have violated it.
 
         Returns:
             Two strings, each of which may be empty. The first lists what puts a violation beyond the
@@ -216,8 +201,8 @@ class FaultModel:
             protocol to tolerate them.
         """
         outside = [reason for name, reason in self._lapses.items() if name in (None, property)]
-        if self._is_excused_by_lost_state(property):
-            outside.append(self._lost_state)
+        if loss := self.lost_state.find_excuse(property, nodes):
+            outside.append(loss)
         tolerated = []
         for bound in self._bounds:
             if not bound.properties or property in bound.properties:

@@ -68,6 +68,8 @@ class LeaderEvents:
 
     def on_campaigned(self, node: str, term: int) -> None:
         """Record that a contender became a candidate."""
+        if hasattr(self._nodes[node].process, "log"):
+            self._nodes[node].terms.note_campaign(node)
         if node in self._group.contenders:
             self._trace.add_event(Campaigned(self._trace.now, node, self._terms.of(term)))
 
@@ -96,7 +98,7 @@ class LeaderEvents:
             self._unconfirmed[node] = term, deque()
         if not hasattr(self._nodes[node].process, "log"):
             self._serve(node, term)
-        elif term > self._leader[1] or self._terms.may_start_again:
+        elif term > self._leader[1] or self._terms.have_started_again:
             old, old_term = self._leader
             waits_since = self._unwatch()
             if waits_since is not None:

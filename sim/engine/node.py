@@ -238,9 +238,9 @@ class Node:
             token = self.terms.invent_token()
         self.token = token
         self.leading_term = term = self.terms.begin(token)
-        self.terms.note_leader(self.name, term)
+        rank = self.terms.note_leader(self.name, term)
         if self.contends:
-            self.trace.announce(Led(self.now, self.name, term, self.has_own_token), term)
+            self.trace.announce(Led(self.now, self.name, term, self.has_own_token, rank - term), term)
         else:
             self.trace.announce(ServiceLed(self.now, self.name, term), term)
 

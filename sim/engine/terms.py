@@ -15,8 +15,11 @@ class Terms:
         self._numbers: dict[int, int] = {}
         self.invented = 0
         self.may_start_again = False  # whether stored state was lost
+        self.have_started_again = False
         self.newest_rank = 0
-        self._ranks: dict[tuple[str, int], int] = {}  # of the leaderships since then, by node and term
+        self._newest_leader = ""
+        self._ranks: dict[tuple[str, int], int] = {}  # by node and term, since the terms have started again
+        self._newest_at_campaign: dict[str, int] = {}  # by candidate
 
     def invent_token(self) -> int:
         """Return a new token for a leader that has given none."""
@@ -35,11 +38,31 @@ class Terms:
         """Return the term of a token, or the one that it would get next, without assigning it."""
         return token if self._ordered else self._numbers.get(token, len(self._numbers) + 1)
 
-    def note_leader(self, node: str, term: int) -> None:
-        """Give a leadership that begins its `rank`."""
-        if self.may_start_again:
-            self._ranks[node, term] = max(term, self.newest_rank + 1)
-        self.newest_rank = max(self.newest_rank, self._ranks.get((node, term), term))
+    def note_campaign(self, node: str) -> None:
+        """Remember which terms had a leader when an election by votes began."""
+        self._newest_at_campaign[node] = self.newest_rank
+
+    def note_leader(self, node: str, term: int) -> int:
+        """Return the `rank` of a leadership that begins.
+
+        Late votes can elect the leader of an old term, but only if it had campaigned before a newer one led.
+        """
+        newest = self._newest_at_campaign.pop(node, None)
+        if newest is None:
+            is_resumed = (
+                node == self._newest_leader and self._ranks.get((node, term), term) == self.newest_rank
+            )
+            if is_resumed:
+                return self.newest_rank
+            newest = self.newest_rank
+        if self.may_start_again and term <= newest:
+            self.have_started_again = True
+        rank = term
+        if self.have_started_again:
+            rank = self._ranks[node, term] = max(term, self.newest_rank + 1)
+        if rank >= self.newest_rank:
+            self.newest_rank, self._newest_leader = rank, node
+        return rank
 
     def rank(self, node: str, token: int) -> int:
         """Return a number that is higher for a later leadership, by which writes are judged to be stale.

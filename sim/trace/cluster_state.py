@@ -19,16 +19,17 @@ from __future__ import annotations
 from collections.abc import Collection, Container
 
 from sim.trace.records import (
+    LOST_COMMIT,
     Crashed,
     DiskBlocked,
     ElectionAssessed,
     FaultEnded,
     FaultStarted,
     Followed,
+    LeaderKnown,
     Led,
     LinksCut,
     LinksHealed,
-    LockDeleted,
     MembersChanged,
     NodeAssessed,
     Paused,
@@ -40,6 +41,7 @@ from sim.trace.records import (
     ServiceLed,
     Started,
     StateLost,
+    Violated,
 )
 
 DISTURBANCES = frozenset({
@@ -70,9 +72,12 @@ class State:
             for node in self.peers
         }
         self.election = ElectionAssessed(0, blocked=None, explanation="")
-        self.has_lost_state = False  # if so, a higher term no longer means a later leader
-        self.lost_lock: set[str] = set()  # the nodes whose lock was deleted since they last began to lead
-        self._elected_ns: dict[str, int] = {}
+        self.ranks: dict[str, int] = {}  # of each node's latest leadership; see `Led.rank`
+        self._awaited: set[str] = (
+            set()
+        )  # the nodes that have lost state, until the protocol has got over that
+        self._has_lost_history = False  # whether a loss has cost commits, or the order of the terms
+        self._has_lost_state = self._has_service_leader = False
         self._ready: set[tuple[str, int]] = set()  # the leaders that have been ready, and in which term
         self._fence = -1  # the lowest term whose writes a fenced store accepts
 
@@ -81,6 +86,7 @@ class State:
         if type(record) in DISTURBANCES:
             self._disturb(record)
             return True
+        is_about_a_loss = self._follow_lost_state(record)
         match record:
             case NodeAssessed():
                 self.nodes[record.node] = record
@@ -88,19 +94,41 @@ class State:
                 self.election = record
             case Led():
                 self.leader_terms[record.node] = record.term
-                self._elected_ns[record.node] = record.at_ns
-                self.lost_lock.discard(record.node)
+                self.ranks[record.node] = record.rank
             case Served():
                 self._ready.add((record.node, record.term))
             case Followed():
                 self.leader_terms.pop(record.node, None)
-            case LockDeleted():
-                self.lost_lock.add(record.node)
+            case _:
+                return is_about_a_loss
+        return True
+
+    def _follow_lost_state(self, record: Record) -> bool:
+        """Keep `is_hindered_by_loss` up to date, and return whether the record may have changed it."""
+        if not self._has_lost_state and type(record) is not StateLost:
+            return False
+        match record:
             case StateLost():
-                self.has_lost_state = True
+                self._has_lost_state = True
+                # Servers with a leader of their own hide a loss, unless it costs a commit or their quorum.
+                hidden = self.start.servers if self._has_service_leader else ()
+                self._awaited.update(node for node in record.nodes if node not in hidden)
+            case LeaderKnown():
+                self._awaited.discard(record.node)
+            case Led():
+                self._awaited.discard(record.node)
+                self._awaited.intersection_update(self.start.contenders)
+                self._has_lost_history |= record.term_offset > 0
+            case Violated():
+                self._has_lost_history |= record.property in LOST_COMMIT
             case _:
                 return False
         return True
+
+    @property
+    def is_hindered_by_loss(self) -> bool:
+        """Whether lost state may be why nobody serves: a node has not rejoined, or history is gone."""
+        return self._has_lost_history or bool(self._awaited)
 
     def _disturb(self, record: Record) -> None:
         match record:
@@ -125,6 +153,7 @@ class State:
                 self.stopping |= {node: record for node in record.targets if node in self.live}
             case ServiceLed():
                 self.service_leaders[record.node] = record.term
+                self._has_service_leader = True
             case ServiceFollowed():
                 self.service_leaders.pop(record.node, None)
 
@@ -142,10 +171,9 @@ class State:
 
     @property
     def newest_leaders(self) -> list[str]:
-        """The leaders in the highest term or, once the terms may have started again, the last one elected."""
-        rank = self._elected_ns if self.has_lost_state else self.leader_terms
-        highest = max((rank[node] for node in self.leader_terms), default=0)
-        return [node for node in self.leader_terms if rank[node] == highest]
+        """The leaders of the highest rank, which is the term unless the terms have started again."""
+        highest = max((self.ranks[node] for node in self.leader_terms), default=0)
+        return [node for node in self.leader_terms if self.ranks[node] == highest]
 
     def effective_leaders(self, stalled: Container[str] = ()) -> list[str]:
         """Return the leaders that a client reaches and whose writes would be accepted.

@@ -144,11 +144,13 @@ class WriteChecker(AnomalyChecker):
                 evidence = f"{node} wrote at {origin.line}, although its process had never been leader"
                 self._report("leader_writes", (node,), evidence)
             return
-        judged = WriteJudged(world.now, server, node, term, accepted, highest)
+        judged = WriteJudged(world.now, server, node, origin.term, accepted, highest, term - origin.term)
         report_write(world, judged, self.fenced)
         if judged.is_stale:
             self.made_at = origin.line
-            self.count("stale_writes", server, node, term, f"under term {term} after a write under {highest}")
+            self.count(
+                "stale_writes", server, node, origin.term, f"under term {term} after a write under {highest}"
+            )
         elif not self.fenced and self._was_replaced(origin):
             evidence = f"{node} wrote at {origin.line}, although another node had been elected by then"
             self._report("leader_writes", (node,), evidence)

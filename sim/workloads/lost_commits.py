@@ -61,13 +61,13 @@ class LostCommits:
         world.trace.add_observation(AnomalyTotal(world.now, "updates_lost", len(victims)))
 
     def _list_final_logs(self) -> list[ReplicatedLog]:
-        """Return the log of the only leader, or else all logs, since any of them may yet prevail."""
-        world = self._world
-        leaders = [node for node in world.servers if world.leading_term(node) is not None]
-        if len(leaders) == 1:
-            logs = [world.log(leaders[0])]
-        else:
-            logs = [getattr(world.nodes[node].disk.image, "log", None) for node in world.servers]
+        """Return the log of the newest leader or, if that is gone, all logs, since any may yet prevail."""
+        world, leader = self._world, self._world.leader()
+        logs = [getattr(world.nodes[node].disk.image, "log", None) for node in world.servers]
+        if leader is not None:
+            node = world.nodes[leader]
+            if node.token is not None and node.terms.rank(leader, node.token) == node.terms.newest_rank:
+                logs = [world.log(leader)]
         return [log for log in logs if log is not None]
 
 

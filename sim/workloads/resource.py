@@ -203,7 +203,7 @@ def list_in_flight(world: World, node: NodeId) -> Iterator[tuple[NodeId, object]
 def report_write(world: World, write: WriteJudged, fenced: bool) -> None:
     """Tell the invariants of a write, and record it. A stale or rejected one is kept at every trace level."""
     world.trace.emit("store_write", write.resource, write.node, write.term, write.accepted, fenced)
-    if write.term < write.highest or not write.accepted:
+    if write.is_outdated or not write.accepted:
         world.trace.add_event(write)
     else:
         world.trace.detail(write)
@@ -305,19 +305,20 @@ class Resource:
 
     def _record_read(self, node: NodeId, read: StoreRead) -> None:
         """Record a read. The leader will act on it, so any later write from an older term is stale."""
-        term = self.checker.world.nodes[node].terms.rank(node, read.term)
-        self._highest_term = max(self._highest_term, term)
-        self.checker.world.trace.emit("answered_leader", self.host.id, node, term)
-        self.checker.on_read(term)
+        terms = self.checker.world.nodes[node].terms
+        rank = terms.rank(node, read.term)
+        self._highest_term = max(self._highest_term, rank)
+        self.checker.world.trace.emit("answered_leader", self.host.id, node, terms.of(read.term))
+        self.checker.on_read(rank)
 
     def _record_write(self, node: NodeId, write: StoreWrite, accepted: bool, result: object) -> None:
         world, resource, highest = self.checker.world, self.host.id, self._highest_term
-        term = world.nodes[node].terms.rank(node, write.term)
+        terms = world.nodes[node].terms
+        term, rank = terms.of(write.term), terms.rank(node, write.term)
         if accepted:
-            self._highest_term = max(highest, term)
+            self._highest_term = max(highest, rank)
         world.writes_accepted += accepted
-        report_write(
-            world, WriteJudged(world.now, resource, node, term, accepted, highest), self.fence.fenced
-        )
+        judged = WriteJudged(world.now, resource, node, term, accepted, highest, rank - term)
+        report_write(world, judged, self.fence.fenced)
         if accepted:
-            self.checker.on_write(resource, node, term, write.action, result)
+            self.checker.on_write(resource, node, rank, write.action, result)

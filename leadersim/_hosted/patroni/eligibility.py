@@ -33,11 +33,11 @@ class Eligibility:
         self._checks_timeline = bool(dynamic.get("check_timeline"))
         self._texts: dict[str, str | bytes | None] = dict.fromkeys(_KEYS)
         self._values: dict[str, Any] = {key: {} for key in _KEYS}  # the JSON of each key
-        self._positions: dict[NodeId, Position] = {}
+        self._positions: dict[NodeId, Position | None] = {}
         self._obstacles: dict[NodeId, str] = {}
 
-    def on_position(self, host: Host, position: Position) -> None:
-        """Take note of the end of a member's WAL."""
+    def on_position(self, host: Host, position: Position | None) -> None:
+        """Take note of the end of a member's WAL, which is None if it has no data."""
         self._positions[host.id] = position
         self._report(host, host.id)
 
@@ -66,6 +66,8 @@ class Eligibility:
 
     def _find_obstacle(self, member: NodeId) -> Obstacle | Literal[""]:
         position, parameters = self._positions[member], self._parameters
+        if position is None:
+            return "no data"
         status, history, members = (self._values[key] for key in ("status", "history", "failsafe"))
         if parameters.failsafe_mode and members and member not in members:
             return "not a member"

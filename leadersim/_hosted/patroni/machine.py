@@ -100,7 +100,7 @@ class DatabaseMachine:
         volume = Volume.mount(self._node, json.dumps(member_config(parameters, host.id, group)))
         self.postgres = Postgres(host, parameters, volume.database, volume, self._terms, self._wake_patroni)
         self.postgres.on_position = partial(track(parameters).on_position, host)
-        self.postgres.on_position(self.position)
+        track(parameters).on_position(host, self.position if volume.read("PG_VERSION") else None)
         self.watchdog = Softdog(self._node, self._reset)
         self._patroni: PatroniProcess | None = None
         self._is_stopping = False  # Patroni has received SIGTERM

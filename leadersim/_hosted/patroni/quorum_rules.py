@@ -13,6 +13,7 @@ from sim.trace.wording import join_words
 
 _SAFETY_MARGIN = 5  # the default of watchdog.safety_margin, in seconds
 _EXPLANATIONS: dict[Obstacle, str] = {
+    "no data": "Patroni does not promote {nodes}, whose data was wiped and has not been copied again.",
     "lag": (
         "Patroni does not promote {nodes}, whose lag exceeds maximum_lag_on_failover. A higher limit would "
         "allow that, and lose the missing writes."

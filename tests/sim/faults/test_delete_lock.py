@@ -36,7 +36,7 @@ def list_codes(result: Result) -> set[str]:
         ("lease", 1, 10),  # the next poll, and the next renewal
         ("lock-server", 1, 10),
         ("redlock", 0.4, 10),  # a failed extension is retried until the lock would have expired
-        ("consul-lock", 0, 0),  # all block on the key, and a deletion starts no lock-delay
+        ("consul-lock", 0, 5),  # all block on the key, there is no lock-delay, and the child has 5 s
         ({"name": "zookeeper", "recipe": "herd"}, 0, 0),  # the leader watches the children too
         ("zookeeper", 0, None),
         ("zk-create-watch", 0, None),

@@ -94,7 +94,7 @@ def test_a_follower_gets_the_log_again_from_the_same_leader(name: str) -> None:
     ],
 )
 def test_empty_servers_of_hashicorp(name: str, wiped: str, has_leader: bool) -> None:
-    cluster = world([{"at": "20s", "wipe": wiped, "restart_after": "10s"}], protocol=name, duration="70s")
+    cluster = world([{"at": "20s", "wipe": wiped, "restart_after": "1s"}], protocol=name, duration="70s")
 
     assert (at(cluster, 69_000).leader() is not None) == has_leader
 
@@ -191,6 +191,42 @@ def test_a_new_leader_with_a_lower_token_is_not_stale(fenced: bool) -> None:
     assert list(result.leaderships["term"])[:3] == [1, 2, 1]
     assert result.metrics["stale_writes"] == 0
     assert bool(result.metrics["detail.writes.refused"]) == fenced
+
+
+@pytest.mark.parametrize(
+    "harmless", [{"delete_lock": "a follower"}, {"wipe": "a server", "restart_after": "1s"}]
+)
+def test_a_loss_does_not_excuse_what_it_cannot_cause(harmless: dict[str, str]) -> None:
+    """A leader of etcd 3.4 whose disk hangs revokes live leases."""
+    protocol = {"name": "etcd", "preset": "etcd-3.4", "ttl": "10s", "servers": 5}
+    faults = [
+        {"at": "3s", **harmless},
+        {"at": "15s", "disk": {"of": "service leader", "stall": True}, "for": "25s"},
+        {"at": "15.1s", "stop": "a follower", "restart_after": "1s"},
+    ]
+
+    assert "session_lifetime" in run(faults, protocol=protocol, duration="45s").verdict.unexpected
+
+
+def test_a_livelock_is_overdue_once_the_wiped_node_has_rejoined() -> None:
+    protocol = {"name": "raft", "nodes": 3, "election_timeout": "150ms..150.2ms"}
+    faults = [{"at": "1s", "wipe": "n1", "restart_after": "10ms"}, {"at": "20s", "crash": "leader"}]
+
+    result = run(faults, protocol=protocol, network={"latency": "20ms"}, duration="30s")
+
+    assert "recovery-overdue" in codes(result)
+
+
+def test_writes_that_only_a_deposed_leader_lacks_are_not_lost() -> None:
+    faults = [
+        {"at": "1s", "wipe": "a follower", "restart_after": "10ms"},
+        {"at": "3s", "isolate": "leader"},
+        {"at": "8s", "crash": "leader"},
+    ]
+
+    result = run(faults, protocol={"name": "raft", "nodes": 3, "check_quorum": False}, workload=WRITES)
+
+    assert result.metrics["lost_writes"] == 0
 
 
 def test_the_loss_of_a_service_is_no_lost_write_of_its_clients() -> None:

@@ -252,3 +252,13 @@ def test_a_primary_without_its_disk_gives_up_the_key_and_returns_as_a_copy() -> 
     assert (old, new) in {
         (record.node, record.leader) for record in result.records if type(record) is LeaderKnown
     }
+
+
+def test_a_wiped_standby_is_not_promoted() -> None:
+    faults = (
+        {"at": "15s", "wipe": "a follower", "restart_after": "1s"},
+        {"at": "15.5s", "power_off": "leader"},
+    )
+    result = run(short(*faults, nodes=2, duration="20s"))
+
+    assert "was wiped" in finding_of(result.summary, "failover-impossible").fields["reason"]

@@ -1,0 +1,58 @@
+"""Decides which violations a wiped disk or a deleted lock excuses.
+
+A loss excuses only what it can cause. That of a contender, such as its lock, says nothing about the servers.
+A replicated service hides the loss of a server from its clients, until it has lost a commit.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from sim.invariants.registry import OF_LIVENESS
+from sim.trace.records import LOST_COMMIT
+
+if TYPE_CHECKING:
+    from sim.engine.world import World
+
+OF_CONSENSUS = LOST_COMMIT | {"election_safety"}
+"""The properties that rest on no timing: one leader in each term, and that no commit is lost."""
+_OF_SESSIONS = ("session_lifetime", "ephemeral_lifetime")
+_DEMANDED = (*OF_CONSENSUS, "exclusive_leadership", "linearizability")
+"""The properties that `must_tolerate` demands. Those of the mechanism, as of votes on disk, cannot hold."""
+
+
+class LostState:
+    """The first loss of state among the contenders of a run, and the first among its servers."""
+
+    def __init__(self, world: World, must_be_tolerated: bool) -> None:
+        self._world, self._must_be_tolerated = world, must_be_tolerated
+        self._of_contenders = self._of_servers = ""
+        self._is_hidden = False  # whether the servers' log has so far hidden their loss from the contenders
+
+    def add(self, nodes: tuple[str, ...], event: str) -> None:
+        """Record a loss, as in `StateLost`."""
+        world = self._world
+        if not self._of_contenders and not set(nodes).isdisjoint(world.contenders):
+            self._of_contenders = event
+        if not self._of_servers and not set(nodes).isdisjoint(world.servers):
+            self._of_servers = event
+            has_log = any(hasattr(world.nodes[server].disk.image, "log") for server in world.servers)
+            self._is_hidden = has_log and world.servers != world.contenders
+
+    def note_violation(self, property: str) -> None:
+        """Take note of a violation, which may show that the loss is no longer hidden."""
+        if property in OF_CONSENSUS:
+            self._is_hidden = False
+
+    def find_excuse(self, property: str | None, nodes: tuple[str, ...]) -> str:
+        """Return the loss that excuses a violation by these nodes, or "". None stands for some property."""
+        if self._must_be_tolerated and (property is None or property in _DEMANDED):
+            return ""
+        if property is None or property in OF_LIVENESS:
+            return self._of_contenders or self._of_servers
+        is_about_contenders = not set(nodes).isdisjoint(self._world.contenders)
+        if is_about_contenders and self._of_contenders:
+            return self._of_contenders
+        if self._is_hidden and (is_about_contenders or property in _OF_SESSIONS):
+            return ""
+        return self._of_servers
