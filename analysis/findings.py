@@ -39,6 +39,7 @@ from sim.trace.records import (
     ReadsChecked,
     StateLost,
     Violated,
+    WriteJudged,
 )
 
 ANOMALY_CODES = {anomaly_metric(anomaly): code for anomaly, code in CODE_OF_ANOMALY.items()}
@@ -47,7 +48,7 @@ _WITHOUT_BACKLOG = ("crash", "restart", "clock", "admin")
 """The categories of faults that neither slow a node down nor hold its messages back."""
 _STUCK = ("convergence", "progress", "lasting_split")
 """The liveness properties that a hosted program violates by waiting forever."""
-LOGGED_ERRORS_MAX = 3
+LOGGED_ERRORS_MAX = LOSSES_MAX = 3
 _BOUNDS = {"clock_rate": "clock drift", "clock_error": "clock error", "delay": "message delay"}
 
 
@@ -133,7 +134,11 @@ def _find_lost_commit(facts: Facts) -> Iterator[Finding]:
     """Yield one finding for all invariants of the log that were violated because state was lost."""
     for violation in facts.of(Violated):
         if violation_code(violation) == "lost-commit":
-            fields = {"property": violation.property, "evidence": violation.evidence}
+            fields = {
+                "servers": list(facts.start.servers),
+                "property": violation.property,
+                "evidence": violation.evidence,
+            }
             yield Finding("lost-commit", fields, metric=VIOLATION_PREFIX + violation.property)
             return
 
@@ -149,7 +154,9 @@ def _find_lost_state(facts: Facts) -> Iterator[Finding]:
         *(outage.to_ns for outage in facts.outages if not outage.recovered),
     ]
     if any(at_ns >= losses[0].at_ns for at_ns in harms_ns):
-        yield Finding("state-lost", {"event": losses[0].event})
+        yield Finding(
+            "state-lost", {"events": list(dict.fromkeys(loss.event for loss in losses))[:LOSSES_MAX]}
+        )
 
 
 def _exceptions(facts: Facts) -> Iterator[Finding]:
@@ -184,8 +191,6 @@ def _find_logged_errors(facts: Facts) -> Iterator[Finding]:
 
 def _anomalies(metrics: Metrics) -> Iterator[Finding]:
     """Yield the harm that the terms of the leaders and the workload show."""
-    if count := metrics["same_term"]:
-        yield Finding("same-term", {"count": count}, metric="same_term")
     counts = {metric: count for metric in ANOMALY_CODES if (count := metrics[metric])}
     for metric, count in counts.items():
         fields = {"count": count}
@@ -199,6 +204,10 @@ def _anomalies(metrics: Metrics) -> Iterator[Finding]:
             yield Finding(ANOMALY_CODES[metric], fields, metric=metric)
     if not counts and (count := metrics["detail.anomalies"]):
         yield Finding("anomaly", {"count": count}, metric="detail.anomalies")
+    if count := metrics["same_term"]:
+        yield Finding("same-term", {"count": count}, metric="same_term")
+    if write := next((write for write in metrics.facts.of(WriteJudged) if write.is_locked_out), None):
+        yield Finding("tokens-started-again", {"node": write.node, "token": write.term})
 
 
 def _split_brain(metrics: Metrics) -> Iterator[Finding]:

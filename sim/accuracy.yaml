@@ -497,6 +497,13 @@ protocols:
         no_warning: Those that can affect a client are repeated here.
       - *zookeeper-disk
       - *tcp
+      - &zookeeper-wiped
+        text: Servers that have lost their data refuse a client that has seen a higher zxid, as ZooKeeper 3.8.0 does. Its
+          kazoo client got a new session once the writes of other clients had raised the zxid, and the model has no others.
+        name: zxid-ahead
+        when: {fault: [wipe], of: server, run: [no leader]}
+        warning: Servers that have lost their data refuse every client that has seen a newer transaction. Real clients get
+          back in when they are restarted, or when other clients have written enough, which may end the outage sooner.
       - text: A disconnected client waits until a server tells it that its session has expired. Curator, and
           ZooKeeper's client since 3.9.3, give the session up by themselves.
         name: session-given-up
@@ -512,6 +519,7 @@ protocols:
     agreement: These recipes run on the server model of `zookeeper`, but were not measured themselves.
     deviations:
       - *zookeeper-servers
+      - *zookeeper-wiped
       - *zookeeper-disk
       - *tcp
 

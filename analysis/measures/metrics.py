@@ -404,8 +404,8 @@ def writes_accepted(facts: Facts) -> Value:
 
 @metric("detail.writes.refused", unit="count")
 def writes_refused(facts: Facts) -> Value:
-    """Writes that stores refused because of an old fencing token."""
-    refused = sum(not write.accepted for write in facts.of(WriteJudged))
+    """Writes that stores refused because they had the fencing token of an earlier leader."""
+    refused = sum(not (write.accepted or write.is_locked_out) for write in facts.of(WriteJudged))
     return refused if refused or facts.start.resources else None
 
 

@@ -71,8 +71,10 @@ lost-write:
 lost-commit:
   severity: unsafe
   title: lost commits
-  one: The cluster lost entries that it had committed, and went on without them.
-  many: In {runs:,} of {total:,} runs the cluster lost entries that it had committed, and went on without them.
+  one: The servers {servers:and} lost entries that they had committed, and went on without them.
+  many: >-
+    In {runs:,} of {total:,} runs the servers {servers:and} lost entries that they had committed, and went on without
+    them.
   about: >-
     Servers that had lost their data elected a leader whose log lacks committed entries. For a coordination service,
     these are its sessions and locks. The fields `property` and `evidence` tell which invariant showed it first.
@@ -602,6 +604,16 @@ unsafe-settings:
   about: >-
     These settings allow split brain or stale reads, whether or not this scenario brings that about or checks
     for it. They are never recommended, and `compare` ranks them only if a store checks fencing tokens.
+tokens-started-again:
+  severity: warning
+  title: fencing tokens that started again
+  one: >-
+    The store rejected the rightful leader {node}, because its token {token} is lower than those from before the state
+    was lost. That lasts until the tokens have caught up, or an operator resets the store's highest token.
+  many: >-
+    In {runs:,} of {total:,} runs the store rejected the rightful leader, because its token was lower than those from
+    before the state was lost. That lasts until the tokens have caught up, or an operator resets the store's highest.
+  about: Fencing needs tokens that only increase. A lock that is created anew counts from the beginning.
 model-limit:
   severity: warning
   title: a limit of the model
@@ -825,13 +837,13 @@ reads-not-checked:
 state-lost:
   severity: note
   title: lost state
-  one: "{event:sentence}. A protocol relies on its stored state, so what followed shows no bug in it."
+  one: Before this, {events:and}. A protocol relies on its stored state, so it is not blamed for what followed.
   many: >-
-    Stored state was lost in {runs:,} of {total:,} runs; for example, {event}. A protocol relies on that state, so what
-    followed shows no bug in it.
+    In {runs:,} of {total:,} runs the harm followed a loss of state; for example, {events:and}. A protocol relies on its
+    stored state, so it is not blamed.
   about: >-
     A wiped disk or a deleted lock makes a cluster forget votes, commits or its leader. The run is unsafe if that does
-    harm, but it shows no bug in the protocol. `must_tolerate: {lost_state: true}` blames the protocol all the same.
+    harm, but cannot show whether the protocol has a bug; to see that, leave the fault out. `must_tolerate: {lost_state: true}` blames the protocol all the same.
 assumption-exceeded:
   severity: note
   title: an exceeded assumption

@@ -31,7 +31,7 @@ class LockDeletions:
         self._sessions[session] = client
 
     def _on_lock_deleted(self, server: str, serial: int, owner: str) -> None:
-        if (serial, owner) not in self._done:
+        if serial < len(self._asked) and (serial, owner) not in self._done:
             self._done.add((serial, owner))
             self._world.trace.add_event(LockDeleted(self._world.now, owner, *self._asked[serial]))
             self._world.lose_state((owner,), f"{owner}'s lock was deleted")

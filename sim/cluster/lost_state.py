@@ -39,9 +39,9 @@ class LostState:
             has_log = any(hasattr(world.nodes[server].disk.image, "log") for server in world.servers)
             self._is_hidden = has_log and world.servers != world.contenders
 
-    def note_violation(self, property: str) -> None:
+    def note_violation(self, property: str, nodes: tuple[str, ...]) -> None:
         """Take note of a violation, which may show that the loss is no longer hidden."""
-        if property in OF_CONSENSUS:
+        if property in OF_CONSENSUS and set(nodes) <= set(self._world.servers):
             self._is_hidden = False
 
     def find_excuse(self, property: str | None, nodes: tuple[str, ...]) -> str:

@@ -111,6 +111,7 @@ class Wipe(Fault):
                 on.hold(("down", node.name), node.start)
             node.crash("wipe")
             node.disk.erase(world.roles[node.name].storage)
+            world.trace.emit("wiped", node.name)
         if any(decides_with_disk(world.protocol, world.roles[name]) for name in on.targets):
             world.lose_state(on.targets, self.describe_event(on))
 

@@ -4,14 +4,24 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from math import inf
 from typing import Any
 
 # Values below 1000 are rounded to units, values below 10,000 to tens, and so on.
 _THOUSANDS: list[int] = [10**digits for digits in range(3, 20)]
-_COUNTS = ("client_timeout_ns", "ok", "fail", "info", "good", "attempts", "early", "early_good", "lost_later")
+_COUNTS = (
+    "client_timeout_ns",
+    "ok",
+    "fail",
+    "info",
+    "good",
+    "attempts",
+    "early",
+    "early_good",
+    "lost_uncounted",
+)
 _UNITS: list[int] = [10**digits for digits in range(18)]
 
 
@@ -33,7 +43,7 @@ class OperationTally:
     `until_ns` are not counted, so that the totals do not depend on how long a run is extended.
     Those invoked before `from_ns`, when the first leader was ready, are `early`. They have no latency.
     If the run `has_warm_up`, those invoked in it are not counted, and none of the others is early.
-    `lost_later` is the number of lost writes that were confirmed after `until_ns`, and so are not counted.
+    `lost_uncounted` is the number of lost writes that were confirmed in the warm-up or after `until_ns`.
     """
 
     client_timeout_ns: int
@@ -45,7 +55,7 @@ class OperationTally:
     latencies: dict[int, int] = field(default_factory=dict)
     early: int = 0
     early_good: int = 0
-    lost_later: int = 0
+    lost_uncounted: int = 0
     from_ns: float = field(default=0, compare=False)
     until_ns: float = field(default=inf, compare=False)
     has_warm_up: bool = field(default=False, compare=False)
@@ -110,6 +120,10 @@ class OperationTally:
         """Record that a leader is ready. Only the first time counts."""
         self.from_ns = min(self.from_ns, at_ns)
 
+    def on_lost(self, confirmed_ns: Iterable[int]) -> None:
+        """Take note of the times at which writes were confirmed that turned out to be lost."""
+        self.lost_uncounted += sum(not 0 <= at_ns <= self.until_ns for at_ns in confirmed_ns)
+
     def failed_fraction(self, lost: int = 0) -> float | None:
         """Return the fraction of operations that were not good or were `lost`, or None if there were none.
 
@@ -118,7 +132,7 @@ class OperationTally:
         good, ended = self.good, self.ended
         if ended > self.early:
             good, ended = good - self.early_good, ended - self.early
-        return 1 - max(0, good - (lost - self.lost_later)) / ended if ended else None
+        return 1 - max(0, good - (lost - self.lost_uncounted)) / ended if ended else None
 
     @property
     def ended(self) -> int:

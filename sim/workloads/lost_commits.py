@@ -52,6 +52,7 @@ class LostCommits:
             if (client, value) not in kept
         )
         if victims:
+            world.tally.on_lost(at_ns for _, at_ns in victims)
             node, detail = world.leader() or world.servers[0], "acknowledged, and missing from the final log"
             world.trace.add_observation(
                 AnomalyDetected(

@@ -41,7 +41,19 @@ class LostWrites(AnomalyChecker):
         super().__init__(world, (*UPDATES_LOST, LOST_WRITE_PERIOD))
         self._positions: defaultdict[tuple[NodeId, int], list[Position]] = defaultdict(list)
         self._confirmations: defaultdict[NodeId, list[_Confirmation]] = defaultdict(list)
+        self._holders: dict[NodeId, Any] = {}  # the latest process of each contender, unless wiped since
+        self._was_wiped = False
         world.trace.listen("written", self._on_written)
+        world.trace.listen("started", self._on_started)
+        world.trace.listen("wiped", self._on_wiped)
+
+    def _on_started(self, node: NodeId, incarnation: int) -> None:
+        if node in self.world.contenders:
+            self._holders[node] = self.world.nodes[node].process
+
+    def _on_wiped(self, node: NodeId) -> None:
+        if self._holders.pop(node, None) is not None:
+            self._was_wiped = True
 
     def _on_written(self, node: NodeId, client: NodeId, serial: int, position: Position) -> None:
         self._positions[client, serial].append(position)
@@ -54,10 +66,11 @@ class LostWrites(AnomalyChecker):
     def close(self) -> None:
         """Count each unbroken series of lost writes that one primary confirmed."""
         self.measure("lost_write_period", 0)
-        final = self._find_final_position()
+        finals = self._list_final_positions()
 
         def term_if_lost(write: _Confirmation) -> int | None:
-            return None if any(map(final.includes, write.positions)) else write.term
+            is_kept = any(final.includes(position) for final in finals for position in write.positions)
+            return None if is_kept else write.term
 
         for node, confirmations in self._confirmations.items():
             for term, group in groupby(confirmations, term_if_lost):
@@ -67,17 +80,17 @@ class LostWrites(AnomalyChecker):
                     detail = f"confirmed until {times[-1] / SECOND:.1f} s"
                     self.count("updates_lost", node, node, term, detail, len(times), times[0], victims)
                     self.measure("lost_write_period", times[-1] - times[0])
-                    self.world.tally.lost_later += sum(at_ns > self.world.tally.until_ns for at_ns in times)
+                    self.world.tally.on_lost(times)
 
-    def _find_final_position(self) -> Position:
-        """Return the position of the final primary or, without one, that of the newest confirmed write."""
+    def _list_final_positions(self) -> list[Position]:
+        """Return the position of the final primary or, without one, those that a successor could have."""
         if (leader := self.world.leader()) is not None:
-            process: Any = self.world.nodes[leader].process
-            position: Position = process.position
-            return position
+            return [self._holders[leader].position]
+        if self._was_wiped:
+            return [process.position for process in self._holders.values()]
         writes = [write for of_node in self._confirmations.values() for write in of_node]
         newest = max(writes, key=lambda write: (write.term, write.at_ns), default=None)
-        return Position() if newest is None else newest.positions[-1]
+        return [] if newest is None else [newest.positions[-1]]
 
 
 class DatabaseClient(StickyClient):

@@ -128,12 +128,10 @@ HELD_OUT = {
     "N16": SourceMutant(
         "redlock",
         "A node persists a key only when its value changes, so a restart forgets the extensions.",
-        RedisNode._answer,
-        "self.key = key\n"
-        "            self._dirty = True\n"
-        '            if self.parameters.persistence == "always":',
+        RedisNode._write,
+        'self.key = key\n        self._dirty = True\n        if self.parameters.persistence == "always":',
         "old, self.key = self.key, key\n"
-        "            self._dirty = True\n"
-        '            if self.parameters.persistence == "always" and key.value != old.value:',
+        "        self._dirty = True\n"
+        '        if self.parameters.persistence == "always" and key.value != old.value:',
     ),
 }

@@ -68,12 +68,12 @@ def struck_a_single_leader(metrics: Metrics) -> bool:
 
 
 def test_matrix_has_every_protocol_workload_and_kind_of_fault() -> None:
-    """Only the two repairs are left out, and the fault that needs a hosted service."""
+    """Left out are the two repairs, the fault that needs a hosted service, and those that lose state."""
     kinds = {matrix.kind_of(entry) for name in ("raft", "etcd-cluster") for entry in matrix.faults(name)}
 
     assert {*SYSTEMS, *matrix.WITHOUT_A_SINGLE_LEADER} == set(registry.BUILT_IN)
     assert {None, *(workload["name"] for workload in matrix.workloads("raft"))} == set(generated.WORKLOADS)
-    assert set(FAULTS) - kinds == {"restart", "heal", "lose"}
+    assert set(FAULTS) - kinds == {"restart", "heal", "lose", "wipe", "delete_lock"}
 
 
 # The election time equals the measure of the conformance tool ---------------------------------------

@@ -15,7 +15,7 @@ from protocols.zookeeper import messages as zookeeper
 from sim.trace.records import Message
 from tests.support.paths import ROOT
 
-ONLY_PARTS = {"KeyValue", "WatchEvent", "Compare", "Vote", "Segment"}
+ONLY_PARTS = {"KeyValue", "WatchEvent", "Compare", "DeleteLockKeys", "Vote", "Segment"}
 """The classes that a trace never shows as a message: parts of messages, and their envelopes."""
 
 

@@ -190,7 +190,8 @@ def test_a_new_leader_with_a_lower_token_is_not_stale(fenced: bool) -> None:
 
     assert list(result.leaderships["term"])[:3] == [1, 2, 1]
     assert result.metrics["stale_writes"] == 0
-    assert bool(result.metrics["detail.writes.refused"]) == fenced
+    assert not result.metrics["detail.writes.refused"]
+    assert ("tokens-started-again" in codes(result)) == fenced
 
 
 @pytest.mark.parametrize(
@@ -246,6 +247,22 @@ def test_sentinel_loses_all_writes_with_the_volume_of_its_master() -> None:
     operations = [record for record in result.details if type(record) is Operation]
     acknowledged = [each for each in operations if each.outcome == "ok" and each.completed_at_ns < 5 * SECOND]
     assert result.metrics["lost_writes"] == len(acknowledged) > 0
+
+
+def test_writes_that_no_node_has_any_more_are_lost_without_a_new_primary() -> None:
+    faults = [{"at": "5s", "wipe": "contenders"}]
+
+    result = run(faults, protocol="redis-sentinel", workload=WRITES)
+
+    acknowledged = [each for each in result.details if type(each) is Operation and each.outcome == "ok"]
+    assert result.metrics["lost_writes"] == len(acknowledged) > 0
+
+
+def test_the_lost_writes_of_the_warm_up_are_not_among_the_failed_requests() -> None:
+    """The requests of 3 s are lost, and those of at most 1.5 s more fail."""
+    result = run(ALL_WIPED, warm_up="30s", workload=WRITES | {"rate": "20/s"})
+
+    assert 0.2 < (result.metrics["failed_writes"] or 0) < 0.55
 
 
 # The search -----------------------------------------------------------------------------------------
