@@ -397,7 +397,8 @@ def _caveats(facts: Facts) -> Iterator[Finding]:
 
 def model_limit(deviation: MetDeviation) -> Finding:
     """Return the warning of one of `RunEnded.deviations`."""
-    return Finding(MODEL_LIMIT, {"name": deviation.name, "notice": deviation.warning})
+    fields = {"name": deviation.name, "notice": deviation.warning, "hides": deviation.hides}
+    return Finding(MODEL_LIMIT, fields)
 
 
 def report_unmet(outcome: ConditionOutcome) -> Finding:

@@ -170,12 +170,14 @@ def judge(
     preconditions: Sequence[Condition],
     expect: Sequence[Condition] | None,
     among_many: bool = False,
+    estimated: Sequence[str] = (),
 ) -> Verdict:
     """Apply the rules described in `Verdict` to the metrics of a run.
 
     A right-censored duration can still decide an expectation: "< 1s" is false for a run that ended after 20 s
     without a leader. If `expect` is None, the expectations are unknown and the run cannot pass. If the run is
-    `among_many`, conditions on percentiles are left to their `Summary`.
+    `among_many`, conditions on percentiles are left to their `Summary`. The metrics that are `estimated` from
+    the run must be as free of hidden harm as those that `expect` limits.
 
     Raises:
         KeyError: A condition names an unknown metric.
@@ -194,7 +196,8 @@ def judge(
     verdicts = [(_verdict_on(finding, stated, unexpected), finding) for finding in findings]
     # A run that shows the harm which its scenario expects does not claim to be safe.
     if all(verdict != "unsafe_as_expected" for verdict, _ in verdicts):
-        for warning, doubt in _find_hidden_harm(metrics.facts.end, stated):
+        limited = [condition.metric for condition in stated if condition.is_limit]
+        for warning, doubt in _find_hidden_harm(metrics.facts.end, [*limited, *estimated]):
             verdicts[findings.index(warning)] = doubt.verdict, doubt
     verdicts.sort(key=lambda pair: rank_of(pair[0]))
     status = decide(verdict for verdict, _ in verdicts) if verdicts else "pass"
@@ -223,14 +226,13 @@ def would_matter(harm: Harm | None, limited: Iterable[str]) -> bool:
     return harm is not None
 
 
-def _find_hidden_harm(end: RunEnded, stated: Sequence[Condition]) -> Iterator[tuple[Finding, Finding]]:
+def _find_hidden_harm(end: RunEnded, limited: Sequence[str]) -> Iterator[tuple[Finding, Finding]]:
     """Yield the warning of each deviation that keeps a run from passing, and the finding that replaces it."""
-    limited = [condition.metric for condition in stated if condition.is_limit]
     hiding = [deviation for deviation in end.deviations if would_matter(deviation.hides, limited)]
     accept = ", ".join((*end.accepted, *(deviation.name for deviation in hiding)))
     for deviation in hiding:
         warning = model_limit(deviation)
-        fields = {**warning.fields, "hides": deviation.hides, "accept": accept}
+        fields = {**warning.fields, "accept": accept}
         yield warning, Finding(HARM_NOT_SIMULATED, fields)
 
 

@@ -47,6 +47,7 @@ class Condition:
     """When a deviation matters. All parts must hold; the head of `accuracy.yaml` describes them."""
 
     settings: Mapping[str, list[object]] = field(default_factory=dict)
+    unstated: list[str] = field(default_factory=list)
     narrower_than: Mapping[str, str] = field(default_factory=dict)
     run: list[Trait] = field(default_factory=list)
     fault: list[Kind] = field(default_factory=list)

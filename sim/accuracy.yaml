@@ -21,6 +21,7 @@
 # All parts of a condition must hold. sim/accuracy.py lists their values.
 #
 #   settings         for each parameter, or for `preset`, the values of which it has one
+#   unstated         the parameters that the scenario does not state; one that repeats the default is stated
 #   narrower_than    for each parameter that is a range, a duration that its width is below
 #   run              what the run had, such as clients or the loss of a quorum
 #   fault            the kinds of disturbance of which one occurred; the remaining keys are about that one
@@ -330,7 +331,7 @@ protocols:
           90 s. Its preset stops at once, unless `grace_period` is set.
         name: vault-drain
         when: {fault: [pause, freeze, partition], of: leader, election: [during, after],
-          settings: {preset: [vault], grace_period: [0]}}
+          settings: {preset: [vault]}, unstated: [grace_period]}
         hides: split brain
         warning: The simulated Vault stops as soon as it learns of its loss, whereas a real one finishes its requests,
           for up to 90 s. Set grace_period to the time that yours take.
@@ -417,7 +418,7 @@ protocols:
           The default gives 1.5 s.
         name: vault-setup
         when: {fault: [crash, power_off, stop, pause, freeze, partition, transfer], of: leader,
-          election: [during, after], settings: {setup_time: [1000000000]}}
+          election: [during, after], unstated: [setup_time]}
         hides: outages
         warning: The failover time assumes that Vault becomes the active node 1 s after its election. With many mounts
           that takes several seconds. Set protocol.setup_time to what your logs show.

@@ -32,12 +32,13 @@ from analysis.render import (
     by_severity,
     rank_of,
 )
+from analysis.render.finding import MODEL_LIMIT
 from analysis.summary.figures import count_runs_with_rejections, lacks_failover
 from analysis.summary.findings import has_unfenced_pause, is_lack_of_evidence
 from analysis.summary.goal import Goal
 from analysis.summary.layout import comparison_table
 from analysis.summary.summary import SUMMARY_METRICS, Summary, estimate_as_dict
-from analysis.verdict import Judged, decide
+from analysis.verdict import Judged, decide, would_matter
 from sim.interface import Argument
 from sim.trace.expectation import PERCENTILES
 from sim.trace.wording import join_words
@@ -56,7 +57,8 @@ class Comparison(Judged, Displayed):
     Every configuration is shown. One with a `Summary.disqualification`, such as a run that was unsafe or did
     not recover, is not ranked. Nor does `compare` rank one with fenced split brain, because a second leader
     lowers the downtime. It names no winner where a protocol was not tested. A downtime that the scenario's
-    duration has cut short can lose, but neither win nor tie.
+    duration has cut short can lose, but neither win nor tie. The same holds for a goal that a known deviation
+    of the model could flatter, unless the scenario accepts that deviation.
 
     Configurations are tied if their figures print alike, or if the difference is not significant.
     For a mean from 100 runs on, that is judged by the 95 % confidence
@@ -180,7 +182,7 @@ class Comparison(Judged, Displayed):
             return []  # the protocol that was not tested may be the best
         goal = self._goal
         ranked = sorted(filter(self.is_ranked, group), key=lambda summary: goal.value(summary) or 0)
-        best = [s for s in ranked if not goal.is_worse(s, ranked[0]) and not goal.is_cut_short(s)]
+        best = [s for s in ranked if self._is_tie(s, ranked[0])]
         if self._is_unfair(group):
             return []
         # Of two that tie, one with further warnings, such as missed jobs, is the worse.
@@ -284,6 +286,13 @@ class Comparison(Judged, Displayed):
             yield Finding("goal-not-measured", {"goal": self.goal}, place=place)
         if cut_short := [s for s in self.summaries if self.is_ranked(s) and self._goal.is_cut_short(s)]:
             yield Finding("outage-outlasts-duration", place=self._describe(cut_short))
+        flattered: dict[tuple[str, str], list[Summary]] = {}
+        for summary in filter(self.is_ranked, self.summaries):
+            for limit in self._find_flattering(summary):
+                flattered.setdefault((limit.fields["name"], limit.fields["hides"]), []).append(summary)
+        for (name, hides), summaries in flattered.items():
+            fields = {"name": name, "hides": hides, "goal": self._goal.label}
+            yield Finding("goal-beyond-model", fields, place=self._describe(summaries))
 
     # The answer ---------------------------------------------------------------------------------
 
@@ -402,8 +411,10 @@ class Comparison(Judged, Displayed):
         if kept := [s for s in self.summaries if self.is_ranked(s) and lacks_failover(s)]:
             yield (
                 f"For {self._describe(kept)}, the leader was not replaced, so the safety of a failover was "
-                "not tested. The fault and the duration must outlast the timeout for that."
+                "not tested."
             )
+            if any(row["hits"] and not row["at_once"] for summary in kept for row in summary.rows("faults")):
+                yield "The fault and the duration must outlast the timeout for that."
         if self.best and self._runs < FEWEST_FOR_A_MEAN:
             yield (
                 f'After only {format_count(self._runs, "run")} each, "none" can hide a true rate of up to '
@@ -516,7 +527,13 @@ class Comparison(Judged, Displayed):
         return [other for other in others if best and self._is_tie(other, best[0])]
 
     def _is_tie(self, summary: Summary, best: Summary) -> bool:
-        return not (self._goal.is_worse(summary, best) or self._goal.is_cut_short(summary))
+        is_only_bound = self._goal.is_cut_short(summary) or self._find_flattering(summary)
+        return not (is_only_bound or self._goal.is_worse(summary, best))
+
+    def _find_flattering(self, summary: Summary) -> list[Finding]:
+        """Return the warnings of the deviations that could make the goal look better than it is."""
+        limits = (finding for finding in summary.findings if finding.code == MODEL_LIMIT)
+        return [limit for limit in limits if would_matter(limit.fields.get("hides"), [self._goal.metric])]
 
     def _describe_exclusions(self, group: Sequence[Summary]) -> Iterator[str]:
         """Yield why some configurations of a group, or all, have no rank."""
@@ -524,8 +541,11 @@ class Comparison(Judged, Displayed):
             yield f"The runs leave {self._describe(untested)} untested: {self._reasons(untested)}."
         elif self._is_unfair(group):
             yield "The protocol with the lowest downtime does not elect sooner, so there is no winner."
-        elif any(map(self.is_ranked, group)) and not self._best_of(group):
-            yield f"The lowest {self._goal.label} is only a lower bound. Lengthen the duration."
+        elif (ranked := list(filter(self.is_ranked, group))) and not self._best_of(group):
+            if self._find_flattering(min(ranked, key=lambda summary: self._goal.value(summary) or 0)):
+                yield f"The lowest {self._goal.label} may be due to a known deviation of the model."
+            else:
+                yield f"The lowest {self._goal.label} is only a lower bound. Lengthen the duration."
         if excluded := [s for s in group if not self.is_ranked(s) and s not in untested]:
             yield f"These findings rule out {self._describe(excluded)}: {self._reasons(excluded)}."
 

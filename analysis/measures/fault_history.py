@@ -88,6 +88,7 @@ class ListedFault:
     name: str
     action: str
     random: bool
+    at_once: bool
     occurrences: int
     hits: int
     last_ns: int | None
@@ -109,6 +110,7 @@ def list_faults(start: RunStarted, occurrences: Sequence[FaultStarted]) -> Itera
             name=start.faults[index] if index < len(start.faults) else records[0].noun,
             action=records[0].action if records else "",
             random=index in start.random_faults or any(record.random for record in records),
+            at_once=any(record.at_once for record in records),
             occurrences=len(records),
             hits=sum(not record.missed for record in records),
             last_ns=records[-1].at_ns if records else None,

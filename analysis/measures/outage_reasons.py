@@ -19,6 +19,11 @@ class OutageReason(StrEnum):
     STALLED = "leader stalled"  # there is a leader, but its writes take longer than the client timeout
     FAILING = "no service"  # clients reach an effective leader, but requests fail or deliveries are overdue
 
+    @property
+    def column(self) -> str:
+        """The column of a run with the part of its outages' downtime that has this reason."""
+        return f"{self.name.lower()}_downtime_s"
+
 
 def find_reason(
     cluster: State, reached: float, stalled: Collection[str], stale: Collection[str]

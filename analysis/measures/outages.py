@@ -35,8 +35,17 @@ class Outage:
     fault: FaultStarted | None
     cause: str
     leader_change: bool
-    reason: OutageReason | None = None
-    reason_downtime_ns: int = 0
+    parts: tuple[tuple[OutageReason, int], ...] = ()  # each reason with its downtime, the largest first
+
+    @property
+    def reason(self) -> OutageReason | None:
+        """The reason for the largest part of the downtime, other than a pending election."""
+        return self.parts[0][0] if self.parts else None
+
+    @property
+    def reason_downtime_ns(self) -> int:
+        """The downtime that `reason` accounts for."""
+        return self.parts[0][1] if self.parts else 0
 
     @property
     def duration_ns(self) -> int:
@@ -49,9 +58,10 @@ class Outage:
         return self.unserved < 0.9
 
     @property
-    def main_reason(self) -> OutageReason | None:
-        """The `reason`, if it accounts for most of the downtime."""
-        return self.reason if 2 * self.reason_downtime_ns > self.downtime_ns else None
+    def main_parts(self) -> list[tuple[OutageReason, int]]:
+        """The `parts` of over a tenth of the downtime, if together they account for most of it."""
+        notable = [(reason, part_ns) for reason, part_ns in self.parts if 10 * part_ns > self.downtime_ns]
+        return notable if 2 * sum(part_ns for _, part_ns in notable) > self.downtime_ns else []
 
 
 def find_outages(
@@ -82,7 +92,6 @@ def find_outages(
                 fault = None
         whole_downtime_ns = measure_downtime_ns(timeline, from_ns, to_ns)
         reasons = measure_downtime_by_reason(timeline, from_ns, min(to_ns, start.duration_ns))
-        reason = max(filter(None, reasons), key=reasons.__getitem__, default=None)
         yield Outage(
             from_ns,
             to_ns,
@@ -92,8 +101,7 @@ def find_outages(
             fault=fault,
             cause=history.name_cause(fault, latest_ns),
             leader_change=is_within,
-            reason=reason,
-            reason_downtime_ns=reasons[reason] if reason else 0,
+            parts=tuple((reason, part_ns) for reason, part_ns in reasons.most_common() if reason),
         )
 
 

@@ -263,7 +263,7 @@ harm-not-simulated:
   about: >-
     The run met a condition under which the real system can do harm that its model omits, so a pass could be
     false. What is unsafe always matters. Outages matter only if `expect:` limits a figure such as downtime or
-    the number of elections. If you have ruled the harm out, or will test it on the real system, name the
+    the number of elections, and in `year`. If you have ruled the harm out, or will test it on the real system, name the
     deviation under `accept:`, or pass `--set accept=NAME`. It is then the warning `model-limit`.
 needs-workload:
   severity: inconclusive
@@ -621,9 +621,19 @@ model-limit:
   many: "In {runs:,} of {total:,} runs: {notice}"
   about: >-
     The run met a condition under which the model is known to differ from the real system, and the warning says
-    which figure is off. It changes neither the verdict nor a ranking, so confirm that figure on the real system
-    before you rely on it. A deviation that could make a pass false is `harm-not-simulated` instead, unless the
-    scenario accepts it. `leadersim show PROTOCOL -v` lists the deviations.
+    which figure is off. It does not change the verdict, so confirm that figure on the real system
+    before you rely on it. A deviation that could make a pass false is `harm-not-simulated` instead, and one that
+    could make a ranking false adds `goal-beyond-model`, unless the scenario accepts it.
+    `leadersim show PROTOCOL -v` lists the deviations.
+goal-beyond-model:
+  severity: warning
+  title: figures that the model could flatter
+  one: >-
+    The model's deviation {name} could hide {hides}, so its {goal} can lose a ranking, but not win it. To rank by
+    the model alone, add {name} to the scenario's `accept:`.
+  about: >-
+    The runs met a condition under which the real system can do worse than its model. The figure by which `compare`
+    or `tune` ranks is then only a bound, so the configuration is neither the winner nor recommended.
 outage-outlasts-duration:
   severity: warning
   title: outages beyond the duration
@@ -1562,6 +1572,16 @@ imprecise-estimate:
   about: >-
     Some confidence intervals are notably wider than `--relative-error` asks for. Four times as many
     incidents halve their width.
+repair-assumed:
+  severity: warning
+  title: nodes that do not rejoin
+  one: >-
+    The cluster went on without {nodes:and}, which did not rejoin. The estimate assumes that somebody repairs that
+    at once, because each incident starts from a healthy cluster. Otherwise such losses add up, and a lasting
+    outage is far more likely.
+  about: >-
+    When an incident had ended, a node was still down or no longer a member, such as one that exits when it finds its
+    disk empty. `leadersim run` with several such faults shows what happens if nobody repairs it.
 uncertain-rates:
   severity: note
   title: uncertain fault rates

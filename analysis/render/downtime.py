@@ -50,9 +50,9 @@ def downtime_of(outage: Outage) -> str:
 
 
 def remarks_on(outage: Outage) -> Iterator[str]:
-    """Yield the main reason for an outage's downtime, and its length if that is notably more."""
-    if reason := outage.main_reason:
-        yield part_of(outage.downtime_ns, outage.reason_downtime_ns, reason)
+    """Yield the main reasons for an outage's downtime, and its length if that is notably more."""
+    for reason, part_ns in outage.main_parts:
+        yield part_of(outage.downtime_ns, part_ns, reason)
     length = format_duration(outage.duration_ns)
     if not outage.recovered:
         yield f"it had not ended after {length}, when the simulation stopped"

@@ -6,7 +6,6 @@ tables from that. A metric that is declared with a `label` needs no entry here.
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
@@ -51,10 +50,7 @@ def _downtime_by_reason(runs: Runs) -> Iterator[tuple[OutageReason, Distribution
     """Yield each reason that accounts for a notable part of the downtime, with that part in each run."""
     total = sum(runs.values("downtime").values())
     for reason, (label, _) in REASONS.items():
-        by_seed: Counter[int] = Counter()
-        for row in runs.rows("outages"):
-            if row["reason"] == reason and row["reason_downtime_s"]:
-                by_seed[row["seed"]] += row["reason_downtime_s"]
+        by_seed = {seed: part for seed, part in runs.values(reason.column).items() if part}
         if sum(by_seed.values()) > total / 20:
             yield reason, Distribution(label, "seconds", {seed: [Observed(t)] for seed, t in by_seed.items()})
 

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Iterator
 from analysis.measures.clipping import measure_clipping
 from analysis.measures.columns import AT_LEAST, Row, Rows, table_rows
 from analysis.measures.metrics import METRICS, Metrics
+from analysis.measures.outage_reasons import OutageReason
 from analysis.render import Finding, Severity
 from analysis.verdict import Verdict
 from sim.errors import TraceError
@@ -45,6 +46,9 @@ def rows_of(metrics: Metrics, verdict: Verdict, names: Iterable[str], tables: It
         "period_end_s": facts.availability.to_ns / 1e9,
         **measure_clipping(facts)._asdict(),
     }
+    parts = [part for outage in facts.outages for part in outage.parts]
+    for reason in OutageReason:
+        run[reason.column] = sum(part_ns for each, part_ns in parts if each is reason) / 1e9
     for name in names:
         run[name] = metrics[name]
         if name in METRICS and METRICS[name].censored:

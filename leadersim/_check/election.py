@@ -17,6 +17,7 @@ system, and durations are nanoseconds. An election with the status `ok` has all 
 
 Kubernetes also has `release_on_cancel`, which overrides the preset.
 Consul also has `raft_prevote_disabled` if a file sets it, and likewise Vault on Consul `raft_multiplier`.
+Vault also has `setup_time`, or on Consul `grace_period`, if the user states it.
 
 No field contains text from a file other than the names of objects, hosts and settings.
 """

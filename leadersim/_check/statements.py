@@ -54,6 +54,8 @@ class Settings(Model):
     cleanup_dead_servers: bool | None = None
     min_quorum: Amount | None = None
     performance_multiplier: Count | None = None
+    setup_time: Duration | None = None
+    grace_period: Duration | None = None
     session_ttl: PositiveDuration | None = None
     lock_wait_time: PositiveDuration | None = None
     # Patroni
@@ -107,7 +109,8 @@ class Statement:
     def parse(cls, text: str) -> Statement:
         """Return the statement in a text such as `shop/manager.lease_duration=60s`, or raise UserError."""
         path, _, written = text.partition("=")
-        election, _, key = path.strip().rpartition(".")
+        # The warnings of the models name a setting as `run` takes it.
+        election, _, key = path.strip().removeprefix("protocol.").rpartition(".")
         origin = Argument.SETTINGS.given(text)
         if not written:
             raise UserError(f"{origin}: expected [ELECTION.]KEY=VALUE, such as lease_duration=60s")

@@ -24,7 +24,7 @@ from leadersim._run.replay_command import origin, quoted
 from leadersim._year.estimator import StratumSample, Yearly, needed, prediction_interval, yearly
 from leadersim._year.findings import of_estimates, of_incidents, of_missed_faults, verdict
 from leadersim._year.runner import IncidentRunner
-from leadersim._year.strata import Incidents, measure, metric_of
+from leadersim._year.strata import REPAIR_ASSUMED, Incidents, measure, metric_of
 from leadersim._year.table import table
 from protocols.api import SECOND
 from sim.errors import UserError
@@ -199,7 +199,8 @@ class Year(Judged, Displayed):
         """The worst verdict of any incident, however rare: "fail", "inconclusive" or "pass".
 
         Incidents are judged like runs without `expect:`. A year is inconclusive if a fault never hit a node,
-        if it was interrupted, or if its scenario has `expect:` or `liveness:`, which it cannot check.
+        if it was interrupted, or if its scenario has `expect:` or `liveness:`, which it cannot check. So
+        it is if a known deviation of the model could hide downtime, unless `accept:` names that.
         """
         return verdict(self.rows, self.findings)[0]
 
@@ -273,16 +274,19 @@ class Year(Judged, Displayed):
         return Answer(title, subject, figures, (), self.findings, conclusion, self._steps(deciding))
 
     def _conclusion(self, status: str, deciding: Finding | None) -> Conclusion:
+        caveat = ""
+        if any(finding.code == REPAIR_ASSUMED for finding in self.findings):
+            caveat = " This holds only if each node that does not rejoin is repaired at once."
         if status == "pass":
             incidents = format_count(len(self.rows), "simulated incident")
             text = f"Nothing unsafe happened in {incidents}."
             if deciding is not None:
                 text = f"Nothing unsafe happened in {incidents}, but there are warnings."
-            return Conclusion(status, LABELS[status], text)
+            return Conclusion(status, LABELS[status], text + caveat)
         text = ""
         if deciding is not None and "per_year" in deciding.fields:
             text = f"Such incidents happen about {format_frequency(deciding.fields['per_year'])}."
-        return Conclusion(status, LABELS[status], text, deciding)
+        return Conclusion(status, LABELS[status], (text + caveat).strip(), deciding)
 
     def _steps(self, deciding: Finding | None) -> list[Step]:
         if deciding is None or deciding.seed is None or not self.scenario._file:

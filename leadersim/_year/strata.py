@@ -6,13 +6,14 @@ An incident is determined by its number, so it is the same run in any process an
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
 
 from analysis.findings import ANOMALY_CODES
 from analysis.measures.availability import measure_downtime_ns
 from analysis.measures.columns import AT_LEAST, Row, Rows
+from analysis.measures.facts import Facts
 from analysis.measures.metrics import HEADLINE_ANOMALIES, METRICS, Metrics, anomaly_metric
 from analysis.render import Finding, Severity
 from analysis.render.finding import HARM_NOT_SIMULATED
@@ -25,13 +26,14 @@ from leadersim._run.loading import from_dict
 from leadersim._year.arrivals import QUIET, SEVERAL, YEAR_S, Arrivals, Band, Strike, causes_of
 from leadersim._year.slow_fsyncs import with_slow_fsyncs
 from protocols.api import MS, SECOND
+from sim.cluster.caveats import qualify_end
 from sim.errors import UserError
 from sim.rng.distributions import Histogram
 from sim.rng.streams import Seed
 from sim.run import simulate, topology_of
 from sim.scenario import Scenario
 from sim.syntax.quantities import write_duration
-from sim.trace.records import AnomalyDetected, AnomalyTotal
+from sim.trace.records import AnomalyDetected, AnomalyTotal, Exited, NodeAssessed, RunEnded
 
 RECOVERY_NS = 60 * SECOND
 """The minimum time that a cluster gets to recover after a fault."""
@@ -57,8 +59,9 @@ AFTER_ANOMALIES = (
 """The figures that every incident has and that are less severe than anomalies, the most severe first."""
 _ABOUT_ONE_RUN = (*UNTESTED, "safety-not-guaranteed", "reads-not-guaranteed")
 """Warnings about what one run shows. The estimates over all incidents take their place."""
-_NOTES = ("fault-effect", "worst-case-drift")
-"""The notes that say what was simulated, and so apply to the estimates too."""
+_NOTES = ("fault-effect", "worst-case-drift", "state-lost", "failover-impossible")
+"""The notes that say what was simulated or explain its harm, and so apply to the estimates too."""
+REPAIR_ASSUMED = "repair-assumed"
 _SPOILING = (HARM_NOT_SIMULATED, "workload-overloaded", "guarantee-not-checked")
 """The inconclusive findings that no other incident can settle, because they make the figures wrong."""
 VIOLATIONS = (
@@ -226,13 +229,16 @@ def measure(incidents: Incidents, number: int, who: str = "") -> Rows:
     """
     for recovery_factor in (1, LONGER):
         values, first_ns = incidents.scenario(number, recovery_factor, who)
-        run = simulate(from_dict(values), number, digest=False)
-        metrics = Metrics(run)
+        metrics = _simulate(incidents, from_dict(values), number)
         timeline = metrics.facts.timeline
         is_split = bool(metrics["detail.at_end.split_brain"])
         # `not_recovered` leaves out the clients that a partition cuts off, whose outage goes on too.
         is_down = timeline.moments[-1].served < 1
-        if not (is_split or is_down or metrics["detail.at_end.pending_writes"]):
+        # A cluster that stays down is reported as such, and all its nodes may lack a quorum.
+        absent = [] if is_down else _find_absent(metrics.facts, incidents.lead_ns)
+        given_up = {record.node for record in metrics.facts.of(Exited) if record.restart_after_ns < 0}
+        may_rejoin = not given_up.issuperset(absent)
+        if not (is_split or is_down or may_rejoin or metrics["detail.at_end.pending_writes"]):
             break
     # One of several faults may well find its target gone already.
     missed = bool(metrics["detail.missed_faults"]) and len(values["faults"]) == 1 + len(incidents.handover)
@@ -250,6 +256,8 @@ def measure(incidents: Incidents, number: int, who: str = "") -> Rows:
         **_judged(metrics, figures),
         **figures,
     }
+    if absent:
+        row["findings"].append(Finding(REPAIR_ASSUMED, {"nodes": absent}, number))
     censored = []
     if is_split:
         censored.append("split_brain_time")
@@ -262,6 +270,23 @@ def measure(incidents: Incidents, number: int, who: str = "") -> Rows:
     return {"runs": [row]}
 
 
+def _simulate(incidents: Incidents, scenario: Scenario, number: int) -> Metrics:
+    """Simulate an incident. Its deviations and notes leave out the handover of the warm-up."""
+    run = simulate(scenario, number, digest=False)
+    if incidents.handover and type(run.records[-1]) is RunEnded:
+        end = qualify_end(topology_of(scenario), run.records, incidents.lead_ns - SETTLED_NS)
+        run = replace(run, records=[*run.records[:-1], end])
+    return Metrics(run)
+
+
+def _find_absent(facts: Facts, since_ns: int) -> list[str]:
+    """Return the nodes that took part at `since_ns`, and are down or no longer members when the run ends."""
+    assessed = facts.of(NodeAssessed)
+    before = {record.node: record.has_quorum for record in assessed if record.at_ns < since_ns}
+    after = {record.node: record.has_quorum for record in assessed}
+    return [node for node, had_quorum in before.items() if had_quorum and not after[node]]
+
+
 def _judged(metrics: Metrics, figures: Row) -> Row:
     """Return the `findings` of an incident, its `verdict`, the `reason` for that, and `violations`.
 
@@ -269,7 +294,7 @@ def _judged(metrics: Metrics, figures: Row) -> Row:
     start-up, which the figures leave out, and warnings about what the run tested, which only all incidents
     together can settle.
     """
-    start, verdict = metrics.facts.start, judge(metrics, (), ())
+    start, verdict = metrics.facts.start, judge(metrics, (), (), estimated=["downtime"])
     summary = Summary("incident", start.protocol).add(rows_of(metrics, verdict, SUMMARY_METRICS, TABLES))
     absent = {metric_of(name) for name, value in figures.items() if not value}
     findings = [

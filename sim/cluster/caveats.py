@@ -76,7 +76,14 @@ def add_caveats(cluster: Cluster) -> list[Record]:
     topology, records = cluster.topology, cluster.trace.events
     if not records or type(records[-1]) is not RunEnded:  # an exception has ended it
         return records
-    run, scenario = _History(topology, records), topology.scenario
+    idle_faults = tuple(find_idle_faults(cluster, topology.scenario.faults))
+    return [*records[:-1], replace(qualify_end(topology, records), idle_faults=idle_faults)]
+
+
+def qualify_end(topology: Topology, records: Sequence[Record], since_ns: float = -inf) -> RunEnded:
+    """Return the last record with the `deviations` and `notes`. Faults before `since_ns` do not count."""
+    run, scenario, end = _History(topology, records, since_ns), topology.scenario, records[-1]
+    assert type(end) is RunEnded
     met: dict[str, MetDeviation] = {}
     for deviation in accuracy.list_deviations(scenario.protocol.name):
         if deviation.when is not None and run.meets(deviation.when):
@@ -91,22 +98,17 @@ def add_caveats(cluster: Cluster) -> list[Record]:
         if disturbance.fault is not None:
             notes += find_notes(scenario, start, disturbance.fault, disturbance.targets, has_stale_writes)
             notes += find_idle_stall(start, disturbance.fault, disturbance.targets, was_blocked)
-    ended = replace(
-        records[-1],
-        deviations=tuple(met.values()),
-        accepted=scenario.accept,
-        notes=tuple(dict.fromkeys(notes)),
-        idle_faults=tuple(find_idle_faults(cluster, scenario.faults)),
+    return replace(
+        end, deviations=tuple(met.values()), accepted=scenario.accept, notes=tuple(dict.fromkeys(notes))
     )
-    return [*records[:-1], ended]
 
 
 class _History:
     """What the conditions of deviations ask about one run."""
 
-    def __init__(self, topology: Topology, records: Sequence[Record]) -> None:
+    def __init__(self, topology: Topology, records: Sequence[Record], since_ns: float) -> None:
         self.disturbances = list(_background(topology))
-        self._topology, self._end_ns = topology, records[-1].at_ns
+        self._topology, self._since_ns, self._end_ns = topology, since_ns, records[-1].at_ns
         self._traits = set(_traits(topology))
         self._leaders: set[str] = set()
         self._reasons_to_follow: set[str] = set()
@@ -137,8 +139,9 @@ class _History:
                 self._elections_ns.append(record.at_ns)
             case Followed():
                 self._leaders.discard(record.node)
-                self._reasons_to_follow.add(record.reason)
-            case FaultStarted(missed=False):
+                if record.at_ns >= self._since_ns:
+                    self._reasons_to_follow.add(record.reason)
+            case FaultStarted(missed=False) if record.at_ns >= self._since_ns:
                 self._strike(record)
             case FaultEnded():
                 self._end((record.fault, record.targets), record.at_ns)
@@ -202,6 +205,8 @@ class _History:
         if when.fault and not any(self._matches(disturbance, when) for disturbance in self.disturbances):
             return False
         if any(self._setting(name) not in values for name, values in when.settings.items()):
+            return False
+        if any(name in self._topology.scenario.written["protocol"] for name in when.unstated):
             return False
         for name, width in when.narrower_than.items():
             low_ns, high_ns = self._setting(name)

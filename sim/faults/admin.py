@@ -55,7 +55,8 @@ class Transfer(Fault):
     category = "admin"
     planned = True
     at_once, command = True, api.TransferLeadership
-    hint = " (Raft: leadership_transfer)"
+    enabled_by = "leadership_transfer"
+    hint = "; to shut a leader down gracefully, use `stop`"
     transfer: Targets = Field(description="node that hands over: leader, or service leader")
     to: Targets | None = Field(None, description="next leader (default: the leader chooses)")
 
@@ -106,7 +107,7 @@ class Members(Fault):
     category = "admin"
     planned = True
     at_once, command = True, api.ChangeMembers
-    hint = " (Raft: membership)"
+    enabled_by = "membership"
     members: _Membership = Field(description="the change")
 
     @model_validator(mode="after")
@@ -202,10 +203,13 @@ def _send(on: ActiveFault, command: object) -> None:
 def _check(on: ActiveFault, process: api.Process) -> None:
     """Reject an unsupported command whose target is only known at run time, such as "that node"."""
     if not supports(process, on.fault.command):
-        protocol = on.world.protocol.name
-        raise UserError(
-            f"{on.fault.name}: a {protocol} process does not support this admin command{on.fault.hint}"
-        )
+        protocol, advice = on.world.protocol.name, advise_on_command(on.fault, on.world.parameters)
+        raise UserError(f"{on.fault.name}: a {protocol} process does not support this admin command{advice}")
+
+
+def advise_on_command(fault: Fault, parameters: object) -> str:
+    """Return what to append to the error for an admin command that a protocol does not support."""
+    return f"; it needs protocol.{fault.enabled_by}" if hasattr(parameters, fault.enabled_by) else fault.hint
 
 
 def supports(process: api.Process, command: object) -> bool:

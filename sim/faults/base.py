@@ -138,7 +138,8 @@ class Fault(Model):
         heals: Whether the `heal` fault ends it.
         at_once: Whether it is instantaneous. Then it accepts no `for` and is never undone.
         command: For an admin command, the message class or method name that targets must support.
-        hint: Text to append to the error for a protocol that does not support `command`.
+        enabled_by: The parameter with which some protocols support `command`.
+        hint: Text to append to the error for a protocol that has neither `command` nor that parameter.
         example: An entry of `faults:` in YAML, which `leadersim show` prints.
 
     Example:
@@ -198,6 +199,7 @@ class Fault(Model):
     heals: ClassVar[bool] = False
     at_once: ClassVar[bool] = False
     command: ClassVar[Any] = None
+    enabled_by: ClassVar[str] = ""
     hint: ClassVar[str] = ""
     example: ClassVar[str] = ""
 

@@ -14,7 +14,7 @@ from dataclasses import is_dataclass
 from protocols import api
 from protocols import registry as protocols
 from protocols.api import ProtocolSpec
-from sim.faults.admin import DeleteLock, supports
+from sim.faults.admin import DeleteLock, advise_on_command, supports
 from sim.faults.base import Fault
 from sim.faults.daemons import ProcessFault
 from sim.faults.network import ResetConnections
@@ -104,7 +104,8 @@ def check_admin_commands(faults: tuple[Fault, ...], protocol: ProtocolBlock, con
     errors = [
         (
             (index, fault.name),
-            f"a {protocol.name} process with these settings does not support this admin command{fault.hint}",
+            f"a {protocol.name} process with these settings does not support this admin command"
+            + advise_on_command(fault, protocol.parameters),
         )
         for index, fault in commands.items()
         if not all(

@@ -82,7 +82,10 @@ def test_a_deviation_has_a_valid_condition_or_says_why_it_needs_none(name: str) 
         CONDITION.validate_python(asdict(when))
         assert when.fault or not (when.of or when.election or when.longer_than or when.followed_within)
         assert set(when.settings.get("preset", ())) <= {preset.name for preset in spec.presets}
-        for setting in {*when.settings, *when.narrower_than, when.longer_than} - {"", "preset"}:
+        for setting in {*when.settings, *when.unstated, *when.narrower_than, when.longer_than} - {
+            "",
+            "preset",
+        }:
             assert hasattr(spec.parameters(), setting)
 
 

@@ -159,6 +159,8 @@ def _read_vault(document: ConfigDocument) -> Iterator[Draft]:
         joined = len(block.all("retry_join"))
         if joined:  # an even number suggests that a server lists only the others
             draft.count(joined if joined % 2 else joined + 1, "minimum")
+        usual_ns = VAULT.parameters().setup_time  # no file has it, so only `--set` can
+        draft.optional["setup_time"] = FileSetting("setup_time", usual_ns, "duration", _HCL)
         yield _read(draft, [document], key, kind)
     elif kind == "consul":
         yield _read_vault_on_consul(draft, document, key)
@@ -186,6 +188,7 @@ def _read_vault_on_consul(draft: Draft, document: ConfigDocument, key: str) -> D
             draft.ignore(misplaced, f"it is outside the {key} consul block")
     for (*_, name), unit in _OF_SERVERS.items():
         draft.optional[name] = FileSetting(name, getattr(usual, name), unit, template)
+    draft.optional["grace_period"] = FileSetting("grace_period", 0, "duration", template)  # only from `--set`
     draft.verify = lambda draft: draft.validate(lambda **values: lock.check(replace(usual, **values)))
     return draft
 

@@ -247,8 +247,7 @@ def _complete(
 
     `tags` replaces those of `member`, whose nodes do not show the quotes that make any tag true.
     """
-    from leadersim._hosted.patroni import SPEC  # imported late: few files need it
-    from leadersim._hosted.patroni.config import Rejected
+    from leadersim._hosted.patroni.config import Rejected, read_config  # imported late: few files need it
 
     if _is_template(dynamic) or any(UNKNOWN in key for key in dynamic.keys):
         draft.refuse(
@@ -271,10 +270,9 @@ def _complete(
     if member:
         bootstrap = replace(member["bootstrap"], keys=member["bootstrap"].keys | {"dcs": dynamic})
         tree = ConfigNode(keys=member.keys | {"bootstrap": bootstrap})
-    assert SPEC.read_config is not None
     try:
         content = _to_python(tree) | ({"tags": tags} if tags else {})
-        written = dict(SPEC.read_config(content, ("store",))["config"].written)
+        written = dict(read_config(content, ("store",), is_parsed_file=True)["config"].written)
     except ValueError as error:
         unread = (
             entry.node.location for key, entry in entries.items() if key in _TIMERS and not entry.node.count

@@ -79,6 +79,8 @@ class Vault(Consul):
 
     def assumptions(self) -> list[str]:
         """Return the releases, and the part of the failover time that depends on the data."""
+        if "setup_time" in self.values:
+            return super().assumptions()
         setup = f"{format_seconds(self.parameters.setup_time / SECOND)} for the setup of a new active node"
         return [*super().assumptions(), setup]
 

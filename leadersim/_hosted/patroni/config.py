@@ -145,12 +145,15 @@ _FILE: Table = {
 # Reading --------------------------------------------------------------------------------------------
 
 
-def read_config(source: str | Mapping[str, Any], overridden: Container[str] = ()) -> dict[str, Any]:
+def read_config(
+    source: str | Mapping[str, Any], overridden: Container[str] = (), is_parsed_file: bool = False
+) -> dict[str, Any]:
     """Return the parameters that a patroni.yml or the output of `patronictl show-config` sets.
 
     Args:
-        source: The text of the file, or its content as a mapping.
+        source: The text of the file, or some settings as a mapping with the same structure.
         overridden: The names of the parameters that the scenario sets itself.
+        is_parsed_file: Whether a mapping is a whole file, and so should have all that Patroni needs to start.
 
     Raises:
         ValueError: Patroni rejects the file, or it describes a cluster that cannot be simulated. The message
@@ -171,7 +174,8 @@ def read_config(source: str | Mapping[str, Any], overridden: Container[str] = ()
     # A tag that is false matters only in that it overrides a priority.
     if tags := {name: tag for name, tag in tags.items() if tag is not False or _PRIORITIES[name] in tags}:
         used["tags"] = tags
-    remarks = [] if is_dynamic or earlier is not None else _remarks_on_file(document)
+    is_file = is_parsed_file or isinstance(source, str)
+    remarks = _remarks_on_file(document) if is_file and not is_dynamic and earlier is None else []
     remarks += _remarks_on_settings(document, used) if earlier is None else []
     names = [name.removeprefix("bootstrap.dcs.") for name in unused] if is_dynamic else unused
     if misplaced := [

@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from leadersim._hosted.patroni.parameters import PatroniParameters
-from protocols.quorum_rules import ClusterView, Obstacle, QuorumRules, SynchronousStandbys
+from protocols.quorum_rules import ClusterView, ElectionBlocked, Obstacle, QuorumRules, SynchronousStandbys
 from sim.trace.wording import join_words
 
 _SAFETY_MARGIN = 5  # the default of watchdog.safety_margin, in seconds
@@ -48,6 +48,15 @@ class PatroniRules(QuorumRules):
             member in view.running and view.is_connected(node, member) for member in view.contenders
         )
         return (self.parameters.failsafe_mode and reaches_all) or self.has_quorum(view, node)
+
+    def election_blocked(self, view: ClusterView) -> ElectionBlocked | None:
+        """Return why nobody can be promoted, or None. It names the members that lack a program."""
+        blocked = super().election_blocked(view)
+        lacking = [node for node in view.contenders if node in view.running and node in view.without_daemon]
+        if blocked == ElectionBlocked("no candidate") and lacking:
+            reason = f"Patroni or PostgreSQL is down or paused on {join_words(lacking)}"
+            return ElectionBlocked("no candidate", f"No member can be promoted, because {reason}.")
+        return blocked
 
     def explain_ineligibility(self, view: ClusterView, node: str) -> str:
         """Return why Patroni does not promote a member, or ""."""
@@ -96,10 +105,20 @@ class PatroniRules(QuorumRules):
         )
 
     def _explain_no_standby(self, sync: SynchronousStandbys) -> str:
-        return (
-            f"The primary {sync.primary} had no synchronous standby when it failed. Patroni promotes no "
-            "other, which may lack commits."
+        sentences = [f"The primary {sync.primary} had no synchronous standby when it failed."]
+        tag, tagged = _find_tag(self.parameters, "nosync", "sync_priority"), f"n{self.parameters.nodes}"
+        if tag and tagged != sync.primary:
+            sentences.append(f"The tag {tag} keeps {tagged} from becoming one.")
+        sentences.append(
+            "Patroni promotes no other, which may lack commits, so an operator must promote one by hand "
+            "(`patronictl failover`)."
         )
+        if not self.parameters.synchronous_mode_strict:
+            sentences.append(
+                "Setting synchronous_mode_strict does not change that; it only prevents commits that no "
+                "standby has."
+            )
+        return " ".join(sentences)
 
     def _advise(self, sync: SynchronousStandbys) -> str:
         """Return the setting that helps, unless there were too few standbys even for its present value."""
@@ -110,16 +129,22 @@ class PatroniRules(QuorumRules):
 
 
 def quorum_rules(parameters: PatroniParameters) -> PatroniRules:
-    """Return the rules for these settings. A tag may forbid a promotion; see `Tags._bool_tag`."""
+    """Return the rules for these settings. A tag may forbid a promotion."""
     if _lacks_watchdog(parameters):
         members = tuple(f"n{number}" for number in range(1, parameters.nodes + 1))
         setting = "a required watchdog whose timeout is below loop_wait"
         return PatroniRules(never_elected=members, setting=setting, parameters=parameters)
-    tags = parameters.config.written.get("tags", {}) if parameters.config else {}
-    is_barred = tags.get("nofailover", tags.get("failover_priority", 1) <= 0)
-    tag = "nofailover" if "nofailover" in tags else "failover_priority 0"
-    members = (f"n{parameters.nodes}",) if is_barred else ()
+    tag = _find_tag(parameters, "nofailover", "failover_priority")
+    members = (f"n{parameters.nodes}",) if tag else ()
     return PatroniRules(never_elected=members, setting=tag, parameters=parameters)
+
+
+def _find_tag(parameters: PatroniParameters, flag: str, priority: str) -> str:
+    """Return the tag that bars the last member, or "". The flag overrides the priority (`Tags._bool_tag`)."""
+    tags = parameters.config.written.get("tags", {}) if parameters.config else {}
+    if flag in tags:
+        return flag if tags[flag] else ""
+    return f"{priority} 0" if tags.get(priority, 1) <= 0 else ""
 
 
 def _lacks_watchdog(parameters: PatroniParameters) -> bool:

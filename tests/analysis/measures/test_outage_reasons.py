@@ -114,3 +114,23 @@ def test_an_ordinary_failover_has_no_reason(protocol: Any, workload: Any, fault:
     outage, *_ = run(protocol, workload, fault).metrics.facts.outages
 
     assert (outage.reason, outage.reason_downtime_ns) == (None, 0)
+
+
+def test_an_outage_with_two_reasons_shows_both() -> None:
+    """The only server is down from 4 s to 10 s, and both contenders from 9 s to 13 s."""
+    result = run(
+        LOCK,
+        None,
+        {"crash": "servers", "restart_after": "6s"},
+        {"at": "9s", "crash": ["n1", "n2"], "restart_after": "4s"},
+    )
+    (outage,) = result.metrics.facts.outages
+
+    assert [reason for reason, _ in outage.main_parts] == [
+        OutageReason.NO_CANDIDATE,
+        OutageReason.NO_ELECTION,
+    ]
+    assert outage.reason_downtime_ns == 4 * SECOND
+    assert result.summary.values(OutageReason.NO_ELECTION.column) == {
+        1: (9 * SECOND - outage.from_ns) / SECOND
+    }

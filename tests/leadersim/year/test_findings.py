@@ -249,3 +249,44 @@ def test_an_incident_is_inconclusive_if_its_figures_do_not_describe_the_system(
     (row,) = measure(Incidents.of(scenario), 1)["runs"]
 
     assert (row["verdict"], row["reason"]) == ("inconclusive", code)
+
+
+def first_incident(protocol: Any, fault: dict[str, Any], **parts: Any) -> dict[str, Any]:
+    """Return the row of the first incident of a year with one fault."""
+    written = {"duration": "1h", "protocol": protocol, "faults": [{"rate": "2/year", **fault}], **parts}
+    (row,) = measure(Incidents.of(leadersim.load(written)), 1)["runs"]
+    return row
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("accept", "verdict"), [([], "inconclusive"), (["packet-loss"], "pass")])
+def test_hidden_outages_matter_because_a_year_estimates_downtime(accept: list[str], verdict: str) -> None:
+    row = first_incident("etcd-cluster", {"degrade": {"loss": "20%"}, "for": "2s"}, accept=accept)
+
+    assert row["verdict"] == verdict
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("protocol", "fault", "absent"),
+    [
+        ("etcd-cluster", {"wipe": "n2", "restart_after": "5s"}, [["n2"]]),
+        ("etcd-cluster", {"crash": "n2", "restart_after": "5s"}, []),
+        # Autopilot removes the server, and adds it again when it returns.
+        ("consul-cluster", {"power_off": "n2", "restart_after": "2min"}, []),
+    ],
+)
+def test_a_node_that_does_not_rejoin_is_assumed_to_be_repaired(
+    protocol: str, fault: dict[str, Any], absent: list[list[str]]
+) -> None:
+    findings = first_incident(protocol, fault)["findings"]
+
+    assert [each.fields["nodes"] for each in findings if each.code == "repair-assumed"] == absent
+
+
+@pytest.mark.slow
+def test_the_notes_are_about_the_users_fault_and_not_about_the_warm_up() -> None:
+    """The warm-up stops a leader of ZooKeeper, which by default does not hand over."""
+    findings = first_incident("zookeeper", {"delete_lock": "leader"}, workload=STORE)["findings"]
+
+    assert [each.code for each in findings if not each.is_serious] == ["state-lost"]

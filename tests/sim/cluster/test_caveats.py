@@ -89,6 +89,7 @@ LOSS = "network: {loss: 10%}"
 READS = "workload: {name: database-primary, rate: 2/s, reads: 50%}"
 FENCED = "workload: {name: external-store, rate: 1/s, fenced: true}"
 LONG_JOB = "{name: shedlock, interval: 2s, lock_at_most_for: 1s, job_duration: %s}"
+VAULT_CRASH = "duration: 40s, faults: [{at: 15s, crash: leader}], expect: {failover_time: < 30s}"
 HIDDEN = "harm-not-simulated"
 
 
@@ -109,6 +110,8 @@ HIDDEN = "harm-not-simulated"
         ("bully", LOSS + ", expect: {detail.leaderships: < 99, split_brain_time: '>= 0'}", "pass", []),
         (ETCD, fault("stop: leader") + ", expect: {handover_time: < 1s}", "inconclusive", ["instant-stop"]),
         (ETCD, fault("stop: leader") + ", expect: {leader_changes: 1}", "pass", []),
+        ("vault-cluster", VAULT_CRASH, "inconclusive", ["vault-setup"]),
+        ("{name: vault-cluster, setup_time: 1s}", VAULT_CRASH, "pass", []),  # the default, but stated
         (LONG_JOB % "3s", LOSS + ", expect: {split_brain_time: [1ms, 1min]}", "unsafe_as_expected", []),
     ],
 )
@@ -153,9 +156,9 @@ def test_one_list_of_accepted_deviations_serves_a_comparison() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("grace_period", "names"), [("0s", ["vault-drain"]), ("1s", [])])
-def test_vault_needs_the_time_that_its_requests_take(grace_period: str, names: list[str]) -> None:
-    vault = f"{{name: consul-lock, preset: vault, lock_delay: 60s, grace_period: {grace_period}}}"
+@pytest.mark.parametrize(("stated", "names"), [("", ["vault-drain"]), (", grace_period: 0s", [])])
+def test_vault_needs_the_time_that_its_requests_take(stated: str, names: list[str]) -> None:
+    vault = f"{{name: consul-lock, preset: vault, lock_delay: 60s{stated}}}"
     result = run(vault, fault("isolate: leader, for: 15s", "100s"))
 
     assert fields_of(result, HIDDEN, "name") == names
@@ -232,13 +235,13 @@ def test_a_trace_keeps_the_warning_without_its_scenario(tmp_path: Path) -> None:
     assert fields_of(leadersim.read(tmp_path), "model-limit", "name") == ["instant-stop"]
 
 
-def test_a_limit_of_the_model_qualifies_a_tie_and_does_not_break_it() -> None:
+def test_an_accepted_limit_of_the_model_qualifies_a_tie_and_does_not_break_it() -> None:
     """Neither protocol has any downtime, and only etcd's model has a limit here."""
     scenario = yaml.safe_load(
         f"{{duration: 5s, protocol: raft, {fault('disk: {of: all, fsync: 1ms}, for: 1s')}}}"
     )
     comparison = leadersim.compare(
-        scenario | {"workload": "database-primary"}, ["raft", ETCD], seeds=2, jobs=1
+        scenario | {"workload": "database-primary", "accept": "slow-disk"}, ["raft", ETCD], seeds=2, jobs=1
     ).summary
 
     assert isinstance(comparison, Comparison)
@@ -247,6 +250,19 @@ def test_a_limit_of_the_model_qualifies_a_tie_and_does_not_break_it() -> None:
     documents = [comparison.as_dict(), *(summary.as_dict() for summary in comparison.summaries)]
     conclusions = [document["text"]["conclusion"]["text"] for document in documents]
     assert ["limit of the model" in text for text in conclusions] == [True, False, True]
+
+
+@pytest.mark.parametrize(("rival", "best"), [("raft", ["raft"]), ("hashicorp-raft", [])])
+def test_a_downtime_that_the_model_could_flatter_does_not_win(rival: str, best: list[str]) -> None:
+    """No protocol has any downtime, but those of etcd and hashicorp/raft could have on a slow disk."""
+    keys = f"{fault('disk: {of: all, fsync: 1ms}, for: 1s')}, workload: database-primary"
+    scenario = yaml.safe_load(f"{{duration: 5s, protocol: raft, {keys}}}")
+    comparison = leadersim.compare(scenario, [rival, ETCD], seeds=1, jobs=1).summary
+
+    assert isinstance(comparison, Comparison)
+    assert [summary.protocol for summary in comparison.best] == best
+    assert comparison.ok == bool(best)
+    assert [f.fields["name"] for f in comparison.findings if f.code == "goal-beyond-model"] == ["slow-disk"]
 
 
 @pytest.mark.slow
@@ -262,9 +278,8 @@ def test_a_year_passes_only_if_the_hidden_harm_is_accepted(accept: str, status: 
 def test_a_year_keeps_each_limit_and_each_note() -> None:
     restart = "{rate: 5/year, crash: all, restart_after: 1s}"
     faults = f"[{{rate: 5/year, stop: leader, restart_after: 1s}}, {{rate: 5/year, {STALL}}}, {restart}]"
-    year = leadersim.year(
-        yaml.safe_load(f"{{duration: 5s, protocol: {ETCD}, faults: {faults}}}"), max_incidents=63, jobs=1
-    )
+    scenario = yaml.safe_load(f"{{duration: 5s, protocol: {ETCD}, accept: instant-stop, faults: {faults}}}")
+    year = leadersim.year(scenario, max_incidents=63, jobs=1)
 
     assert {each.fields["name"] for each in year.findings if each.code == "model-limit"} >= {
         "instant-stop",

@@ -42,8 +42,9 @@ def test_a_transfer_whose_target_matches_no_node_has_no_effect() -> None:
 @pytest.mark.parametrize(
     ("protocol", "command", "hint"),
     [
-        ({"name": "raft"}, {"transfer": "leader"}, " (Raft: leadership_transfer)"),
-        ({"name": "raft"}, {"members": {"remove": "n3"}}, " (Raft: membership)"),
+        ({"name": "raft"}, {"transfer": "leader"}, "; it needs protocol.leadership_transfer"),
+        ({"name": "consul-lock"}, {"transfer": "leader"}, "; to shut a leader down gracefully, use `stop`"),
+        ({"name": "raft"}, {"members": {"remove": "n3"}}, "; it needs protocol.membership"),
         ({"name": "kubernetes"}, {"campaign": "a contender"}, ""),
         ({"name": "etcd"}, {"campaign": ["s1", "n1"]}, ""),
     ],

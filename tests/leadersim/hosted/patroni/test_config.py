@@ -263,3 +263,8 @@ def test_a_round_trip_beyond_the_election_timeout_of_etcd_is_named(latency: str,
     far = load({"duration": "60s", "protocol": "patroni"}, {"latency": latency})
 
     assert any(each.code == "timeout-below-round-trip" for each in notices_of(far)) == is_named
+
+
+def test_only_a_file_can_lack_what_patroni_needs_to_start() -> None:
+    assert read_config("tags: {nofailover: true}")["config"].written["notices"]
+    assert not read_config({"tags": {"nofailover": True}})["config"].written["notices"]

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from leadersim import Result, run
-from leadersim._hosted.patroni.parameters import PatroniParameters
+from leadersim._hosted.patroni.parameters import PatroniConfig, PatroniParameters
 from leadersim._hosted.patroni.quorum_rules import quorum_rules
 from protocols.quorum_rules import ClusterView, SynchronousStandbys
 from sim.trace.records import ElectionAssessed
@@ -106,3 +106,25 @@ def test_a_leader_is_still_owed_while_an_eligible_member_runs(
     view = ClusterView(MEMBERS, ("s1",), [{"s1"}], {"s1", *running.split()}, synchronous=synchronous)
 
     assert rules.must_recover(view) == must_recover
+
+
+@pytest.mark.parametrize(
+    ("settings", "without_daemon", "named"),
+    [
+        ({"config": PatroniConfig({"tags": {"nosync": True}})}, (), "tag nosync keeps n2"),
+        ({"config": PatroniConfig({"tags": {"sync_priority": 0}})}, (), "tag sync_priority 0 keeps n2"),
+        ({}, (), "by hand"),
+        ({}, (), "synchronous_mode_strict"),
+        ({}, ("n2",), "down or paused on n2"),
+    ],
+)
+def test_the_only_standby_is_refused_with_a_reason(
+    settings: dict[str, Any], without_daemon: tuple[str, ...], named: str
+) -> None:
+    rules = quorum_rules(PatroniParameters(nodes=2, synchronous_mode="true", **settings))
+    view = ClusterView(MEMBERS[:2], ("s1",), [{"s1"}], {"s1", "n2"}, without_daemon=without_daemon)
+    view.synchronous = SynchronousStandbys("n1", (), 0)
+    blocked = rules.election_blocked(view)
+
+    assert blocked is not None
+    assert named in blocked.explanation
