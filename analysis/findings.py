@@ -149,7 +149,8 @@ def _find_lost_state(facts: Facts) -> Iterator[Finding]:
     if not losses or losses[0].must_be_tolerated or not all(each.broken_assumption for each in violations):
         return
     harms_ns = [
-        *(record.at_ns for record in (*violations, *facts.of(AnomalyDetected))),
+        *(violation.at_ns for violation in violations),
+        *(anomaly.at_ns for anomaly in facts.of(AnomalyDetected)),
         *(incident.from_ns for incident in facts.split_brain),
         *(outage.to_ns for outage in facts.outages if not outage.recovered),
     ]

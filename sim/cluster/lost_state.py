@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 OF_CONSENSUS = LOST_COMMIT | {"election_safety"}
 """The properties that rest on no timing: one leader in each term, and that no commit is lost."""
 _OF_SESSIONS = ("session_lifetime", "ephemeral_lifetime")
-_DEMANDED = (*OF_CONSENSUS, "exclusive_leadership", "linearizability")
+_DEMANDED = OF_CONSENSUS | {"exclusive_leadership", "linearizability"}
 """The properties that `must_tolerate` demands. Those of the mechanism, as of votes on disk, cannot hold."""
 
 

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import asyncio
 import sys
-import time  # noqa: TID251  the hosted version, which is the clock of the node
 from collections.abc import Callable
 from functools import partial
 from importlib import import_module
@@ -259,7 +258,7 @@ def _list_owners(server: Any, command: DeleteLock) -> dict[str, NodeId]:
     """Return who wrote each key last. Unless the command names the lock, only keys that expire can be it."""
     owners = {}
     for database in server.dbs.values():
-        database.time = time.time()
+        database.time = program().wall() / SECOND
         for key, writer in getattr(database, "writers", {}).items():
             item = database.get(key)
             if item is not None and (item.expireat is not None or command.prefix):

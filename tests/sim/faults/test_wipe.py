@@ -200,7 +200,7 @@ def test_a_new_leader_with_a_lower_token_is_not_stale(fenced: bool) -> None:
 def test_a_loss_does_not_excuse_what_it_cannot_cause(harmless: dict[str, str]) -> None:
     """A leader of etcd 3.4 whose disk hangs revokes live leases."""
     protocol = {"name": "etcd", "preset": "etcd-3.4", "ttl": "10s", "servers": 5}
-    faults = [
+    faults: list[dict[str, Any]] = [
         {"at": "3s", **harmless},
         {"at": "15s", "disk": {"of": "service leader", "stall": True}, "for": "25s"},
         {"at": "15.1s", "stop": "a follower", "restart_after": "1s"},
