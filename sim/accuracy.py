@@ -17,7 +17,7 @@ from sim.trace.records import Harm
 
 Kind = Literal[
     "crash", "power_off", "wipe", "stop", "restart", "pause", "freeze", "reset_connections", "transfer",
-    "clock", "disk", "partition", "slow disk", "heavy loss", "long latency",
+    "clock", "disk", "partition", "slow disk", "idle slow disk", "heavy loss", "long latency",
 ]  # fmt: skip
 """The key of a fault, or something that faults and settings can both bring about."""
 Target = Literal["leader", "follower", "contender", "server", "store"]
@@ -26,6 +26,7 @@ Election = Literal["during", "after"]
 """Whether the next leader was elected while a disturbance lasted, or only after its end."""
 Trait = Literal[
     "clients",
+    "no clients",
     "reads",
     "fenced",
     "rejected writes",

@@ -31,6 +31,7 @@
 #   followed_within  the time after its end within which another fault struck
 #
 # Loss is heavy from 5 % on, or if a leader was replaced under it without another fault. A latency is long from 25 ms on.
+# A slow disk is idle if none of the servers that the fault hit had anything to write while it lasted.
 
 general:
   - text: Hosted programs use the simulated TCP too, which has neither fast retransmission nor congestion control.
@@ -137,8 +138,14 @@ protocols:
         hides: a slow handover
         warning: The handover time is too short if clients are connected. Real etcd first drains their connections,
           which can take 5 s and two election timeouts.
-      - &etcd-disk
-        text: Only the fsync of the write-ahead log takes time. The backend's commit, compaction and defragmentation do
+      - &idle-cluster
+        text: Without a workload that writes to the log, the servers use their disks only for elections. Real ones
+          nearly always have something to write.
+        name: idle-disk
+        when: {fault: [idle slow disk], of: server, run: [no clients]}
+        hides: any harm
+        warning: The slow disk held up no write, and so tested nothing. Use the workload database-primary.
+      - text: Only the fsync of the write-ahead log takes time. The backend's commit, compaction and defragmentation do
           not, whereas a real member applies no entry while its backend waits for the disk.
         name: slow-disk
         when: {fault: [slow disk], of: server, run: [clients]}
@@ -184,7 +191,31 @@ protocols:
         hides: outages
         warning: Under heavy packet loss the downtime is too optimistic. The simulated servers exchange datagrams, and
           keep their own leader more often than real ones over TCP.
-      - *etcd-disk
+      - &idle-etcd
+        text: Unless `write_interval` is set, only the contenders write to etcd, and their renewals touch no disk. A
+          real etcd nearly always has other clients that write.
+        name: idle-disk
+        when: {fault: [idle slow disk], of: server, settings: {write_interval: [0]}}
+        hides: any harm
+        warning: "The slow disk held up no write, and so tested nothing. If other clients write to your etcd, add
+          `write_interval: 1s` to the protocol."
+      - &etcd-renewals
+        text: A member passes on renewals whatever its disk does. In 1 of 12 trials, a real follower whose disk hung
+          (3.6.18) passed on no more, and its client lost its lease. The reason is not known, and it did not recur in
+          six more trials of that release.
+        name: slow-disk
+        when: {fault: [slow disk], of: server, longer_than: election_timeout}
+        hides: outages
+        warning: A leader may lose its lease more often than here. A real etcd member whose disk is slow can fail
+          renewals that the simulated one answers, and it applies entries later.
+      - &etcd-backend
+        text: Only the fsync of the write-ahead log takes time, whereas a real member applies no entry while its backend
+          waits for the disk. A real leader first applies what is committed, and fails a renewal if that takes a second.
+        name: slow-disk
+        when: {fault: [slow disk], of: server, election: [during]}
+        hides: outages
+        warning: An election while the disk is slow may be too short. A real etcd member also waits for the fsyncs of
+          its backend before it applies an entry.
       - *etcd-wiped-pair
       - *tcp
       - &half-open
@@ -207,11 +238,6 @@ protocols:
       - text: Requests time out after `request_timeout`, as in etcdctl. clientv3 has no timeout unless its caller sets
           one.
         no_warning: It is a setting of the scenario.
-      - text: A member renews leases whatever its backend does. A real leader first applies what is committed, and
-          fails the renewal if its backend holds that up for a second. Also, in 1 of 12 trials a follower whose disk
-          hung (3.6.18) passed on no more renewals, and its client lost its lease. The reason is not known.
-        no_warning: With the default timers, a leader that waits a second for its disk is being replaced anyway. The
-          follower's failure did not recur in six more trials of that release.
       - text: On SIGTERM a contender revokes its lease. For a program without a signal handler, use the `crash` fault.
         no_warning: The scenario chooses between the two faults.
       - text: A contender whose session ends competes again in the same process, whereas etcdctl exits.
@@ -231,7 +257,9 @@ protocols:
     agreement: These unsafe recipes run on the server model of `etcd`, but were not measured themselves.
     deviations:
       - *etcd-members
-      - *etcd-disk
+      - *idle-etcd
+      - *etcd-renewals
+      - *etcd-backend
       - *tcp
       - *half-open
       - *half-open-leader
@@ -243,6 +271,7 @@ protocols:
     compared_with: [real code]
     agreement: It agrees with hashicorp/raft 1.8.0 in 27 of 28 combinations of settings and faults.
     deviations:
+      - *idle-cluster
       - &hashicorp-loss
         text: Packet loss was compared only on the simulated TCP, which has neither fast retransmission nor congestion
           control. For etcd, that TCP gives too few elections under heavy loss, so this model is probably too
@@ -279,6 +308,7 @@ protocols:
       Consul 1.22.0, and the median times to that and to a new leader are within 3 s, except as noted below. Only the
       duration of a graceful leave was fitted.
     deviations:
+      - *idle-cluster
       - *hashicorp-loss
       - *hashicorp-back-off
       - *hashicorp-disk
@@ -298,6 +328,14 @@ protocols:
       machine dies or is partitioned, at three settings of the TTL and the lock-delay. So is the time for which a
       partitioned holder goes on leading. Later releases were read (1.21), and not measured.
     deviations:
+      - &idle-service
+        text: Only the contenders write to the servers, and their renewals touch no disk. Real servers nearly always
+          have other clients that write.
+        name: idle-disk
+        when: {fault: [idle slow disk], of: server}
+        hides: any harm
+        warning: "The slow disk held up no write, and so tested nothing. A standby writes when it starts, so add
+          `crash: a follower` with `restart_after: 100ms` early in that time."
       - text: The servers have the deviations of `hashicorp-raft`, and always exchange datagrams among themselves.
           Under heavy packet loss they keep their leader more often than real ones. Their first election takes no
           time.
@@ -394,6 +432,7 @@ protocols:
     agreement: Only the library was compared; see hashicorp-raft. The product's settings were read in its source
       code, and the product itself was never run.
     deviations:
+      - *idle-cluster
       - *hashicorp-loss
       - *hashicorp-back-off
       - *hashicorp-disk
@@ -410,6 +449,7 @@ protocols:
       Vault 1.21.4 when the active one is killed, paused or stopped, or steps down once or twice. Autopilot removes
       the same servers, within 10 s of the real times. Partitions and the promotion of a new server were not measured.
     deviations:
+      - *idle-cluster
       - *hashicorp-loss
       - *hashicorp-back-off
       - *hashicorp-disk
@@ -437,6 +477,7 @@ protocols:
       within 5 %, except for timeout ranges of 5 ms or less, where it is up to about a fifth faster. Of the real
       programs, only PySyncObj was compared with it, by its preset.
     deviations:
+      - *idle-cluster
       - text: PySyncObj uses TCP, and its preset does not.
         name: packet-loss
         when: {fault: [heavy loss], of: server, settings: {preset: [pysyncobj-0.3]}}
@@ -466,6 +507,7 @@ protocols:
     agreement: Median failover times are within 2 % of ZooKeeper 3.8.0, when its leader is killed or paused. The time that a
       server takes to change its role was fitted to other trials. Network partitions were not measured.
     deviations:
+      - *idle-cluster
       - &zookeeper-disk
         text: A server has one thread, so a stalled disk also delays its pings.
         name: slow-disk
@@ -493,6 +535,7 @@ protocols:
       lead as with kazoo and Curator 5.9.0, within half a second, and the holder does not notice. Other recipes and faults
       were not measured.
     deviations:
+      - *idle-service
       - &zookeeper-servers
         text: The servers have the deviations of `zookeeper-ensemble`.
         no_warning: Those that can affect a client are repeated here.
@@ -519,6 +562,7 @@ protocols:
   zk-create-watch zk-naive-create:
     agreement: These recipes run on the server model of `zookeeper`, but were not measured themselves.
     deviations:
+      - *idle-service
       - *zookeeper-servers
       - *zookeeper-wiped
       - *zookeeper-disk

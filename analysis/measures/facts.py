@@ -100,7 +100,13 @@ class Facts:
     @property
     def unseen_faults(self) -> list[FaultSpan]:
         """The occurrences of faults whose harm only requests or writes can show, such as loss or latency."""
-        struck = [span for span in self.faults if not span.start.missed]
+        # No request waits for the disk of a server that only elects, so no workload would show more of it.
+        electors = set(self.start.election_servers) - {*self.start.contenders, *self.start.resources}
+        struck = [
+            span
+            for span in self.faults
+            if not (span.start.missed or (span.start.category == "disk" and span.hits_only(electors)))
+        ]
         # A primary that has lost its replicas can keep its role, and refuse all writes.
         may_refuse = self.start.replication and not self.has_workload
         return [

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Sequence, Set
 from dataclasses import dataclass
 
 from sim.trace.records import (
@@ -61,6 +61,10 @@ class FaultSpan:
     def description(self) -> str:
         """The user's name for the fault, or else what happened."""
         return self.start.description or self.start.event
+
+    def hits_only(self, nodes: Set[str]) -> bool:
+        """Return whether it has targets, and all are among these nodes."""
+        return bool(self.start.targets) and nodes >= set(self.start.targets)
 
 
 def fault_spans(records: Sequence[Record]) -> list[FaultSpan]:
@@ -148,6 +152,22 @@ class FaultHistory:
         elif not suspects and not self._start.background_faults:
             suspects = [span.start for span in self._select_in_effect(recent_ns, to_ns)]
         return suspects[-1] if len({suspect.fault for suspect in suspects}) == 1 else None
+
+    def find_suspect_of_loss(self, leader: str, from_ns: int, to_ns: int) -> FaultStarted | None:
+        """Return the suspect for the silence of a leader between two times, as `find_suspect` does.
+
+        A leader needs its servers but no standby, so a standby that was down or cut off does not clear a
+        fault that slowed the servers down, such as a stalled disk.
+        """
+        servers = set(self._start.election_servers)
+        standbys = set(self._start.contenders) - servers - {leader}
+        spans = self.select_started(0, to_ns)
+        relevant = [span for span in spans if not (span.is_in_timeline and span.hits_only(standbys))]
+        suspect = FaultHistory(self._start, relevant).find_suspect(from_ns, to_ns)
+        slowing = (span.start for span in relevant if span.can_silence and not span.is_in_timeline)
+        if suspect and suspect in slowing and not servers.isdisjoint(suspect.targets):
+            return suspect
+        return self.find_suspect(from_ns, to_ns)
 
     def find_lone_clock_fault(self, at_ns: int) -> FaultStarted | None:
         """Return the only fault so far if it hit a clock, which stays wrong and can delay a later job."""

@@ -9,6 +9,7 @@ The first of these rules that applies decides:
    that it needs, or the start of the fault if that is later.
 
 The first two rules also give the cause. Under the last, a fault is named only if it is the single suspect.
+Beside a fault that slows the servers down, the failure of a standby is no suspect.
 """
 
 from __future__ import annotations
@@ -61,7 +62,7 @@ class Onsets:
         # If a leader was lost before the first fault, later losses need not be due to faults either.
         if not self._history.has_hit(self._timeline.replacements[0].lost_ns):
             return onset
-        fault = self._history.find_suspect(onset.at_ns, replacement.lost_ns)
+        fault = self._history.find_suspect_of_loss(replacement.old.node, onset.at_ns, replacement.lost_ns)
         struck_ns = self._history.find_earliest_cause_ns(
             replacement.old.node, onset.at_ns, replacement.lost_ns
         )

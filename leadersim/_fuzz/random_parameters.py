@@ -17,7 +17,7 @@ from sim.steps.observation import observe
 COUNTS = (1, 2, 3, 5, 10)
 """Values for count settings. Tiny logs, snapshots and batches make a short run reach their limits."""
 NODES = (2, 3, 3, 3, 4, 5)
-NEVER_SAMPLED = ("unsafe",)
+NEVER_SAMPLED = ("unsafe", "write_interval")
 SPREAD = 2.5
 """The factor by which tightened durations may differ from their middle."""
 LARGE_COUNT = 50

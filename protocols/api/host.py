@@ -257,6 +257,7 @@ NOTES: dict[str, tuple[str, ...]] = {
     "znode_removed": ("path", "session", "deleted"),  # deleted: explicitly, not by expiry
     "session_heard": ("session", "client"),  # and answered it, without waiting for the leader to renew it
     "session_renewed": ("session", "length"),  # the leader extended it to `length` ns from now
+    "session_renewed_in_stall": ("session",),  # for its own client, although it has long waited for its disk
     "session_inherited": ("session", "length"),  # a new leader lets it last for `length` ns from now
     "session_expired": ("session",),  # the leader found it expired, and will close it
     "session_revoked": ("session", "by"),  # the leader closed it, because another server found it expired

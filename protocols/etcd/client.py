@@ -93,6 +93,7 @@ class EtcdClient:
         self._connections = Connections(host, self._on_payload, self._on_closed)
         # gRPC's round-robin order is random, whatever the order of the configured endpoints.
         self._endpoints = [Endpoint(name) for name in host.random.sample(servers, len(servers))]
+        self._ready: set[NodeId] = set()  # the members that were connected at the last pick
         self._pending: dict[int, PendingCall] = {}
         self._watches: dict[int, ClientWatch] = {}
         self._serial = 0
@@ -224,6 +225,12 @@ class EtcdClient:
             for endpoint in connected
             if endpoint.connection is not None and endpoint.connection.opened
         ]
+        # gRPC builds a new picker, in a random order, whenever the established connections change. The member
+        # that granted a client's first lease is therefore as likely as any other to get its keep-alives.
+        if (names := {endpoint.name for endpoint in ready}) != self._ready:
+            self._ready = names
+            self.host.random.shuffle(self._endpoints)
+            ready.sort(key=self._endpoints.index)
         chosen = next(iter(ready or connected), None)
         if chosen is not None:
             self._endpoints.remove(chosen)

@@ -70,6 +70,13 @@ class EtcdParameters(RaftParameters):
     membership: str = inherit("membership", internal=True)
     voters: int = inherit("voters", internal=True)
     learners: int = inherit("learners", internal=True)
+    write_interval: int = parameter(
+        0,
+        "duration",
+        "How often other clients write to etcd; 0 means never. Renewals touch no disk, so a slow disk may "
+        "hold up nothing without such writes.",
+        minimum=0,
+    )
     ensure_leadership: str = parameter(
         "when_stalled",
         "text",

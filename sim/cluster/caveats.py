@@ -18,7 +18,7 @@ from protocols.api import MS
 from sim import accuracy
 from sim.accuracy import Condition, Election, Target, Trait
 from sim.cluster.cluster import Cluster
-from sim.cluster.fault_notes import find_idle_stall, find_notes
+from sim.cluster.fault_notes import find_notes
 from sim.cluster.idle_faults import find_idle_faults
 from sim.cluster.topology import Topology
 from sim.engine.network.spec import LinkSpec
@@ -32,7 +32,7 @@ from sim.syntax.quantities import duration
 from sim.syntax.selectors import list_candidates
 from sim.trace.records import (
     Crashed,
-    DiskBlocked,
+    DiskWritten,
     ElectionAssessed,
     FaultEnded,
     FaultStarted,
@@ -69,6 +69,7 @@ class _Disturbance:
     from_ns: int = 0
     to_ns: float = inf
     fault: Fault | None = None
+    idle_until_ns: float = 0  # when the servers whose disks it slows down next wrote
 
 
 def add_caveats(cluster: Cluster) -> list[Record]:
@@ -91,13 +92,11 @@ def qualify_end(topology: Topology, records: Sequence[Record], since_ns: float =
             met.setdefault(deviation.name, MetDeviation(deviation.name, deviation.warning, hides))
     judged = records if topology.group.resources else ()  # only a store judges writes
     has_stale_writes = any(type(record) is WriteJudged and record.is_stale for record in judged)
-    was_blocked = any(type(record) is DiskBlocked for record in records)
     start = get_start(records)
     notes: list[str] = []
     for disturbance in run.disturbances:
         if disturbance.fault is not None:
             notes += find_notes(scenario, start, disturbance.fault, disturbance.targets, has_stale_writes)
-            notes += find_idle_stall(start, disturbance.fault, disturbance.targets, was_blocked)
     return replace(
         end, deviations=tuple(met.values()), accepted=scenario.accept, notes=tuple(dict.fromkeys(notes))
     )
@@ -107,6 +106,7 @@ class _History:
     """What the conditions of deviations ask about one run."""
 
     def __init__(self, topology: Topology, records: Sequence[Record], since_ns: float) -> None:
+        self._writes = [record for record in records if type(record) is DiskWritten]
         self.disturbances = list(_background(topology))
         self._topology, self._since_ns, self._end_ns = topology, since_ns, records[-1].at_ns
         self._traits = set(_traits(topology))
@@ -165,8 +165,12 @@ class _History:
         kinds, targets = {record.action} - {"partition"}, self._targets(record.targets)
         if isinstance(fault, Wipe):
             kinds.add("crash")
+        idle_until_ns = 0.0
         if isinstance(fault, DiskFault) and fault.disk.delays_writes:
             kinds.add("slow disk")
+            idle_until_ns = self._find_first_write_ns(record)
+            if fault.disk.next_fsync is not None and idle_until_ns < inf:  # it waits for that write
+                idle_until_ns = 0
         if isinstance(fault, Degrade):
             kinds.update(_kinds_of(LinkSpec(**fault.degrade.changes())))
             sources, sinks = (list_candidates(end, group) for end in fault.selectors)
@@ -174,8 +178,16 @@ class _History:
         to_ns = record.at_ns if record.at_once else inf
         self._begin(
             (record.fault, record.targets),
-            _Disturbance(frozenset(kinds), targets, record.at_ns, to_ns, fault),
+            _Disturbance(frozenset(kinds), targets, record.at_ns, to_ns, fault, idle_until_ns),
         )
+
+    def _find_first_write_ns(self, record: FaultStarted) -> float:
+        """Return when the first of the servers that a disk fault has hit wrote, or infinity."""
+        servers = set(record.targets).intersection(self._topology.group.servers)
+        later = (
+            write.at_ns for write in self._writes if write.node in servers and write.at_ns >= record.at_ns
+        )
+        return next(later, inf)
 
     def _begin(self, key: object, disturbance: _Disturbance) -> None:
         self.disturbances.append(disturbance)
@@ -223,6 +235,8 @@ class _History:
         kinds = disturbance.kinds
         if "loss" in kinds and self._has_deposed(disturbance):
             kinds |= {"heavy loss"}
+        if "slow disk" in kinds and disturbance.idle_until_ns >= disturbance.to_ns:
+            kinds |= {"idle slow disk"}
         if kinds.isdisjoint(when.fault) or (when.of and when.of not in disturbance.targets):
             return False
         length_ns = min(disturbance.to_ns, self._end_ns) - disturbance.from_ns
@@ -265,6 +279,7 @@ def _traits(topology: Topology) -> tuple[Trait, ...]:
     has_clients = bool(group.clients) and not group.resources
     traits: dict[Trait, bool] = {
         "clients": has_clients,
+        "no clients": not has_clients,
         "reads": has_clients and bool(getattr(topology.workload_parameters, "reads", 0)),
         "fenced": bool(group.resources) and topology.scenario.is_fenced,
         "hosted": protocol.is_hosted,

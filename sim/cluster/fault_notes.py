@@ -72,16 +72,6 @@ def _late_writes(fault: Fault, targets: Set[str]) -> Iterator[str]:
             )
 
 
-def find_idle_stall(start: RunStarted, fault: Fault, targets: Set[str], was_blocked: bool) -> Iterator[str]:
-    """Yield a clause if the disk of a separate server stalled, and no save of the run `was_blocked`."""
-    is_stall = isinstance(fault, DiskFault) and fault.disk.stall
-    if is_stall and not was_blocked and "server" in targets and start.servers != start.contenders:
-        yield (
-            "the stalled disk had no effect, because the server had nothing to write meanwhile. If "
-            "yours has other clients that write, cause a write during the stall, as by restarting a node"
-        )
-
-
 def _idle_disks(spec: ProtocolSpec, start: RunStarted, targets: Set[str]) -> Iterator[str]:
     """Yield a clause if the contenders whose disks are slow have no writes, or only those of elections."""
     hits_others = "store" in targets or ("server" in targets and start.servers != start.contenders)

@@ -27,9 +27,9 @@ class Disk:
     """The durable state of a node, and its pending writes."""
 
     __slots__ = (
-        "_block", "_fsync", "_generation", "_interrupted", "_kernel", "_lied", "_next", "_once_ns", "_stalls",
-        "_syncing", "_write", "blocked", "corrupt", "durable", "flawless", "fsyncs", "full", "image",
-        "instant", "lying",
+        "_block", "_fsync", "_generation", "_interrupted", "_kernel", "_lied", "_next", "_on_write",
+        "_once_ns", "_stalls", "_syncing", "_write", "blocked", "corrupt", "durable", "flawless", "fsyncs",
+        "full", "image", "instant", "lying",
     )  # fmt: skip
 
     def __init__(self, kernel: Kernel, image: Storage) -> None:
@@ -48,6 +48,7 @@ class Disk:
         self._interrupted = False  # the current fsync is waiting for a stall to end
         self._generation = 0
         self._block: list[int] = []
+        self._on_write: Callable[[], None] | None = None  # see `watch`
         self.instant = self.flawless = True
 
     def set_speed(self, write: Distribution, fsync: Distribution, seed: Seed, stream: str) -> None:
@@ -81,10 +82,20 @@ class Disk:
         """Write `record` on the slow path. `durable` is called when its fsync completes."""
         if self.full:
             raise DiskFull
+        if self._on_write is not None:
+            self._on_write()
+            self._on_write = None
         if self._syncing:
             self._next.append(record)
         else:
             self._sync([record])
+
+    def watch(self, on_write: Callable[[], None]) -> None:
+        """Make a call when a write next waits for the disk, which may be now. It replaces an earlier one."""
+        if self._syncing:
+            on_write()
+        else:
+            self._on_write = on_write
 
     def _sync(self, records: list[object]) -> None:
         self._syncing = records

@@ -11,11 +11,11 @@ from pydantic import Field, model_validator
 
 from sim.faults.base import ActiveFault, Fault, Resource
 from sim.faults.wording import describe_selector, with_duration
-from sim.rng.distributions import Distribution, get_for_node
+from sim.rng.distributions import Constant, Distribution, get_for_node
 from sim.syntax.base import Model, RateError, SignedDuration, validation_error
 from sim.syntax.distributions import DurationDistribution, FsyncDistribution
 from sim.syntax.selectors import Nodes, Targets
-from sim.trace.records import ClockChanged, FaultStarted
+from sim.trace.records import ClockChanged, DiskWritten, FaultStarted
 from sim.trace.wording import name_parts
 
 if TYPE_CHECKING:
@@ -60,7 +60,7 @@ class _ToDisks(_OneOf):
     @property
     def delays_writes(self) -> bool:
         """Whether the fault makes the disk slow, rather than wrong."""
-        return self.kind in ("stall", "fsync", "next_fsync")
+        return self.kind in ("stall", "fsync", "next_fsync") and self.fsync != Constant(0)
 
 
 _DISK_WORDS = {  # for each kind: the name of the fault, and what the disk did
@@ -101,6 +101,8 @@ class DiskFault(Fault):
         """Apply the fault to the disk of each target."""
         for node in on.nodes:
             disk, name = node.disk, node.name
+            if self.disk.delays_writes:
+                disk.watch(partial(self._record_write, on, name))
             match self.disk.kind:
                 case "stall":
                     disk.stall()
@@ -130,6 +132,10 @@ class DiskFault(Fault):
                     disk.corrupt = True
                     on.hold(("corrupt", name), partial(setattr, disk, "corrupt", False))
             disk.assess()
+
+    @staticmethod
+    def _record_write(on: ActiveFault, node: str) -> None:
+        on.world.trace.add_observation(DiskWritten(on.world.now, node))
 
     @staticmethod
     def _set_fsync(on: ActiveFault, node: Node, when: str, fsync: Distribution | None) -> None:

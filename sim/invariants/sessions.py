@@ -123,6 +123,9 @@ class SessionLifetime(Invariant):
     lead, so the server is checked directly, against its own monotonic clock however much that drifts. A new
     leader owes each session the time that remains on its predecessor's clock. It may renew a session that
     its predecessor found expired, because that decision may have been lost.
+
+    A deposed leader must not go on renewing a session that its successor has expired. That is checked only
+    while its disk stalls. One that was paused or cut off cannot know better until its next timer or message.
     """
 
     name = "session_lifetime"
@@ -131,6 +134,8 @@ class SessionLifetime(Invariant):
     _deadlines: defaultdict[str, dict[int, int | None]] = field(default_factory=lambda: defaultdict(dict))
     _newest: tuple[int, str] | None = None  # the term and name of the newest leader
     _clients: dict[int, str] = field(default_factory=dict)  # by session
+    _terms: dict[str, int] = field(default_factory=dict)  # the last in which each server led
+    _expired_by: dict[int, tuple[int, str]] = field(default_factory=dict)  # the newest term and its leader
 
     def has_checked(self) -> bool:
         """Return whether any leader has kept the deadline of a session."""
@@ -148,11 +153,12 @@ class SessionLifetime(Invariant):
             previous = self._newest[1]
             offset = self.view.clock(node) - self.view.clock(previous)
             inherited = {key: at + offset for key, at in self._deadlines[previous].items() if at is not None}
-        self._deadlines[node] = inherited
+        self._deadlines[node], self._terms[node] = inherited, term
         self._newest = max(self._newest or (term, node), (term, node))
 
     def on_session_inherited(self, node: str, session: int, duration: int) -> None:
         """Check that the new leader's deadline is not earlier than the one that the client was given."""
+        self._expired_by.pop(session, None)
         deadline, planned = self._deadlines[node].get(session), self.view.clock(node) + duration
         if deadline is not None and planned < deadline:
             evidence = (
@@ -168,6 +174,17 @@ class SessionLifetime(Invariant):
         deadlines[session] = self.view.clock(node) + duration
         forget_oldest(deadlines)
 
+    def on_session_renewed_in_stall(self, node: str, session: int) -> None:
+        """Check that no newer leader has expired the session."""
+        term, successor = self._expired_by.get(session, (0, ""))
+        if term > self._terms.get(node, 0):
+            client = self._clients.get(session, "a client")
+            evidence = (
+                f"the deposed leader {node} still renewed the session of {client}, which had expired at the "
+                f"new leader {successor}"
+            )
+            self.report((node, session), (node, successor), evidence)
+
     def on_session_expired(self, node: str, session: int) -> None:
         """Check that the session's deadline has passed."""
         deadlines = self._deadlines[node]
@@ -177,6 +194,9 @@ class SessionLifetime(Invariant):
             self.report((node, session), (node,), evidence)
         deadlines[session] = None
         forget_oldest(deadlines)
+        leader = self._terms.get(node, 0), node
+        self._expired_by[session] = max(leader, self._expired_by.get(session, leader))
+        forget_oldest(self._expired_by)
 
     def on_session_revoked(self, node: str, session: int, by: str) -> None:
         """Check that a deposed leader has not ended a session before the deadline of its successor."""

@@ -423,6 +423,21 @@ def test_a_fault_of_the_store_or_a_standby_does_not_hide_that_cause(harmless: di
     assert leadersim.run(scenario).metrics.facts.leader_changes[0].onset_ns == 15e9
 
 
+@pytest.mark.parametrize("restart_at", ["4.1s", "13s"], ids=["within the stall", "outlasting it"])
+def test_the_restart_of_a_standby_does_not_clear_a_stalled_disk(restart_at: str) -> None:
+    """The deposed leader of etcd 3.4 revokes all leases when its disk returns, at 14 s."""
+    scenario = {
+        "duration": "20s",
+        "protocol": {"name": "etcd", "preset": "etcd-3.4", "ttl": "3s", "write_interval": "1s"},
+        "faults": [
+            {"at": "4s", "disk": {"of": "service leader", "stall": True}, "for": "10s"},
+            {"at": restart_at, "crash": "a follower", "restart_after": "3s"},
+        ],
+    }
+
+    assert {change.cause for change in leadersim.run(scenario).metrics.facts.leader_changes} == {"disk"}
+
+
 @pytest.mark.parametrize(
     ("faults", "lost", "cause"),
     [

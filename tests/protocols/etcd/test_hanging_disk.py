@@ -6,6 +6,7 @@ import pytest
 
 import leadersim
 from leadersim._run.loading import load
+from protocols.etcd.client import Endpoint, EtcdClient
 from tests.support.scenarios import scenario_file
 
 
@@ -17,6 +18,26 @@ def test_a_stalled_leader_revokes_live_leases_only_before_the_fix(preset: str, v
 
     assert {violation.property for violation in result.violations} == violated
     assert bool(result.metrics["leader_changes"]) == bool(violated)
+
+
+def hang(preset: str, seed: int) -> leadersim.Result:
+    """Run a single contender on a busy etcd, whose leader's disk hangs for good."""
+    protocol = {"name": "etcd", "preset": preset, "nodes": 1, "ttl": "3s", "write_interval": "1s"}
+    stall = {"at": "4s", "disk": {"of": "service leader", "stall": True}}
+    return leadersim.run({"duration": "14s", "protocol": protocol, "faults": [stall]}, seed=seed)
+
+
+def test_a_stalled_leader_renews_an_expired_lease_only_before_the_fix() -> None:
+    """In the seeds in which the holder renews at that member, it loses its role only with the fix."""
+    before = [hang("etcd-3.4", seed) for seed in range(6)]
+    blamed = [
+        seed for seed, result in enumerate(before) if result.verdict.unexpected == ("session_lifetime",)
+    ]
+
+    assert blamed
+    after = hang("etcd-3.5", blamed[0])
+    assert not after.violations
+    assert after.metrics["leadership_lost"] > before[blamed[0]].metrics["leadership_lost"] == 0
 
 
 def test_a_follower_whose_disk_hangs_starts_no_election() -> None:
@@ -33,3 +54,20 @@ def test_a_follower_whose_disk_hangs_starts_no_election() -> None:
     }
 
     assert leadersim.run(scenario).metrics["leadership_lost"] == 0
+
+
+def test_the_member_that_granted_the_first_lease_may_get_its_keep_alives(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """The client that asks etcd's leader tends to win, so otherwise few holders would meet its stall."""
+    picks: dict[EtcdClient, list[Endpoint | None]] = {}
+    pick = EtcdClient._pick
+
+    def record_pick(client: EtcdClient) -> Endpoint | None:
+        picks.setdefault(client, []).append(pick(client))
+        return picks[client][-1]
+
+    monkeypatch.setattr(EtcdClient, "_pick", record_pick)
+    leadersim.run({"duration": "4s", "protocol": {"name": "etcd", "nodes": 15}, "nodes": {"start": "3s"}})
+
+    assert any(grant is stream for grant, stream, *_ in picks.values())

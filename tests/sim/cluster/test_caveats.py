@@ -90,6 +90,10 @@ READS = "workload: {name: database-primary, rate: 2/s, reads: 50%}"
 FENCED = "workload: {name: external-store, rate: 1/s, fenced: true}"
 LONG_JOB = "{name: shedlock, interval: 2s, lock_at_most_for: 1s, job_duration: %s}"
 VAULT_CRASH = "duration: 40s, faults: [{at: 15s, crash: leader}], expect: {failover_time: < 30s}"
+BUSY_ETCD = "{name: etcd, write_interval: 500ms}"
+SERVER_STALL = "disk: {of: service leader, stall: true}, for: 500ms"
+SLOW_FSYNCS = "disk: {of: service leader, fsync: 900ms}, for: 2s"
+STANDBY_RESTART = "{at: %s, crash: a follower, restart_after: 100ms}"
 HIDDEN = "harm-not-simulated"
 
 
@@ -99,6 +103,22 @@ HIDDEN = "harm-not-simulated"
         ("zookeeper-ensemble", READS, "inconclusive", ["linearizable-reads"]),
         (LONG_JOB % "3s", FENCED, "inconclusive", ["no-fencing-token"]),
         (LONG_JOB % "500ms", FENCED, "pass", []),
+        ("etcd", fault(SERVER_STALL), "inconclusive", ["idle-disk"]),
+        ("etcd", fault("disk: {of: servers, fsync: 20s}, for: 1s"), "inconclusive", ["idle-disk"]),
+        ("etcd", fault("disk: {of: servers, next_fsync: 1s}, for: 1s"), "inconclusive", ["idle-disk"]),
+        (
+            "etcd",
+            f"faults: [{{at: 3s, {SERVER_STALL}}}, {STANDBY_RESTART % '5s'}]",
+            "inconclusive",
+            ["idle-disk"],
+        ),
+        ("etcd", f"faults: [{{at: 3s, {SERVER_STALL}}}, {STANDBY_RESTART % '3.1s'}]", "pass", []),
+        ("zookeeper", fault(SERVER_STALL), "inconclusive", ["idle-disk"]),
+        ("zookeeper", f"faults: [{{at: 3s, {SERVER_STALL}}}, {STANDBY_RESTART % '3.1s'}]", "pass", []),
+        ("consul-lock", f"faults: [{{at: 3s, {SERVER_STALL}}}, {STANDBY_RESTART % '3.1s'}]", "pass", []),
+        (ETCD, fault(STALL), "inconclusive", ["idle-disk"]),
+        (BUSY_ETCD, fault(SERVER_STALL), "pass", []),
+        (BUSY_ETCD, fault(SLOW_FSYNCS) + ", expect: {downtime: < 1s}", "inconclusive", ["slow-disk"]),
         (ETCD, LOSS, "pass", []),
         (ETCD, LOSS + ", expect: safety", "pass", []),
         (ETCD, LOSS + ", expect: {split_brain_time: 0, detail.violations: 0}", "pass", []),
@@ -200,8 +220,6 @@ def test_patroni_remembers_the_dcs_of_its_file(section: str, store: str) -> None
         ("lock-server", fault("isolate: leader, for: 60s", "2min") + ", " + STORE, "shorter isolation"),
         ("lock-server", fault("isolate: followers, for: 60s", "2min") + ", " + STORE, ""),
         ("lock-server", fault("isolate: leader, for: 5s", "20s") + ", " + STORE, ""),
-        ("etcd", fault("disk: {of: servers, stall: true}, for: 1s"), "nothing to write"),
-        ("etcd", "faults: [{at: 0s, disk: {of: servers, stall: true}, for: 3s}]", ""),
         ("lock-server", fault("freeze: r1, for: 1s") + ", " + STORE, "frozen store"),
         ("lock-server", fault("freeze: leader, for: 1s") + ", " + STORE, ""),
     ],
@@ -226,6 +244,10 @@ def test_the_note_on_unseen_harm_names_the_faults_that_can_cause_it() -> None:
     result = run("raft", f"faults: [{slow}, {{at: 3s, crash: leader}}]")
 
     assert fields_of(result, "only-leadership-measured", "causes") == [["slow switch"]]
+
+
+def test_no_workload_is_advised_for_the_disk_of_a_server_that_only_elects() -> None:
+    assert fields_of(run(BUSY_ETCD, fault(SERVER_STALL)), "only-leadership-measured", "causes") == []
 
 
 def test_a_trace_keeps_the_warning_without_its_scenario(tmp_path: Path) -> None:

@@ -106,6 +106,8 @@ def test_ephemeral_lifetime_fires(events: list[Event]) -> None:
 RENEWED, EXPIRED = ("session_renewed", "s1", 7, 50), ("session_expired", "s1", 7)
 TAKEOVER = [("clock", "s1", 120), ("clock", "s2", 1000), ("service_led", "s2", 2)]
 """s2 takes over when 30 ns remain, so the session lasts until 1030 on its clock."""
+EXPIRED_AT_S2 = [*TAKEOVER, ("clock", "s2", 1030), ("session_expired", "s2", 7)]
+IN_STALL = ("session_renewed_in_stall", "s1", 7)
 
 
 @pytest.mark.parametrize(
@@ -120,13 +122,23 @@ TAKEOVER = [("clock", "s1", 120), ("clock", "s2", 1000), ("service_led", "s2", 2
             [*TAKEOVER, ("session_inherited", "s2", 7, 29)],
             ["the new leader s2 shortened session 7 by 1e-09 s"],
         ),
-        ([*TAKEOVER, ("clock", "s2", 1030), ("session_expired", "s2", 7)], []),
+        (EXPIRED_AT_S2, []),
         (
             [*TAKEOVER, ("clock", "s2", 1028), ("session_expired", "s2", 7)],
             ["s2 expired session 7 2e-09 s early"],
         ),
         ([*TAKEOVER, ("service_led", "s3", 1), ("session_expired", "s3", 7)], []),  # of an older term
         ([("session_expired", "s2", 7), RENEWED], []),  # a deposed leader can close nothing
+        ([*TAKEOVER, IN_STALL], []),
+        ([*EXPIRED_AT_S2, RENEWED], []),  # after a pause it cannot know better
+        (
+            [*EXPIRED_AT_S2, IN_STALL],
+            [
+                "the deposed leader s1 still renewed the session of a client, which had expired at the new "
+                "leader s2"
+            ],
+        ),
+        ([*EXPIRED_AT_S2, ("service_led", "s3", 3), ("session_inherited", "s3", 7, 50), IN_STALL], []),
     ],
 )
 def test_a_session_lasts_as_long_as_its_leader_said(events: list[Event], evidence: list[str]) -> None:

@@ -8,6 +8,7 @@ faults:
   - {at: 15s, disk: {of: service leader, stall: true}, for: 25s}
   # An idle leader never touches its log, so a standby gives etcd something to write.
   - {at: 15.1s, stop: a follower, restart_after: 1s}
+accept: [slow-disk]
 preconditions: [detail.leaderships >= 1]
 expect:
   leader_changes: 0

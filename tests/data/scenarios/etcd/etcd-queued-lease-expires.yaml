@@ -3,7 +3,7 @@ schema: 2
 name: etcd-queued-lease-expires
 description: A candidate's lease expires while it waits. When the leader resigns it wins anyway, and so does the next in the queue.
 duration: 20s
-seed: 5  # partitions the second in the queue, whose watch and keep-alives use different members, and which gives up late
+seed: 2  # partitions the second in the queue, whose watch and keep-alives use different members, and which gives up late
 # The leader resigns 15.7 s after it was elected.
 protocol: {name: etcd, preset: etcd-3.5, nodes: 3, servers: 3, ttl: 5s, hold_for: 15700ms}
 network: {latency: {uniform: [200us, 1ms]}}
