@@ -34,7 +34,7 @@ def test_etcd_election_lists_the_settings_of_etcd_and_its_client() -> None:
 
     assert {setting["name"] for setting in described["parameters"]} == {
         *("servers", "heartbeat_interval", "election_timeout", "pre_vote"),
-        *("lease_checkpoint_interval", "ensure_leadership"),
+        *("lease_checkpoint_interval", "ensure_leadership", "write_interval"),
         *("nodes", "recipe", "ttl", "request_timeout", "keep_alive_time", "keep_alive_timeout"),
         "initial_cluster_state",
     }

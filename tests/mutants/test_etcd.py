@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from contextlib import nullcontext
 from typing import Any
-from unittest.mock import patch
+from unittest.mock import Mock, patch
 
 import pytest
 
@@ -236,7 +236,9 @@ def test_e07_an_old_leader_must_not_answer_keep_alives(ensure: str, leaders: int
     """A stuck old leader keeps its client leading for ever (etcd 15247). CheckQuorum is off for that."""
     # The clients start at different members, so that not all of them watch through the one that is cut off.
     orders = [["s1", "s2", "s3"], ["s2", "s3", "s1"], ["s3", "s1", "s2"]]
-    with patch("protocols.common.randomness.Random.sample", side_effect=orders):
+    with patch.multiple(
+        "protocols.common.randomness.Random", sample=Mock(side_effect=orders), shuffle=Mock()
+    ):
         bench = led_by_n1(ensure_leadership=ensure, check_quorum=False)
     # Client and leader are together, and apart from all others, which go on elsewhere.
     client = bench.contender("n1").client
