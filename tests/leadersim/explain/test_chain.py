@@ -48,7 +48,7 @@ faults:
   - {at: 0s, degrade: {message: close, latency: 5s}, for: 12s}
 """
 WAITER_DIES = """
-seed: 3  # the queue is n1, n2, n3
+nodes: {start: {n2: 3s, n3: 4s}}  # the queue is n1, n2, n3
 duration: 20s
 protocol: {name: etcd, nodes: 3, ttl: 10s, deadline: request, ensure_leadership: always}
 network: {latency: 1ms}
