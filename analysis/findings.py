@@ -26,6 +26,7 @@ from protocols.api import SECOND
 from sim.accuracy import NOTABLE_DRIFT_PPB
 from sim.trace.expectation import PERCENTILES, VIOLATION_PREFIX
 from sim.trace.records import (
+    LOST_COMMIT,
     AnomalyDetected,
     BoundMeasured,
     ErrorLogged,
@@ -71,6 +72,7 @@ def _find_all(
     yield from _exceptions(facts)
     yield from _anomalies(metrics)
     yield from _find_lost_commit(facts)
+    yield from _find_repeated_terms(metrics)
     yield from _split_brain(metrics)
     yield from _find_exceeded_assumptions(facts)
     if overload := _find_overload(facts):  # it also explains why a cluster does not recover
@@ -148,10 +150,12 @@ def _find_lost_state(facts: Facts) -> Iterator[Finding]:
     losses, violations = facts.of(StateLost), facts.of(Violated)
     if not losses or losses[0].must_be_tolerated or not all(each.broken_assumption for each in violations):
         return
+    # A split brain that another fault has caused, such as a later pause, is not the loss's.
+    causes = {None, "wipe", "delete_lock"}
     harms_ns = [
-        *(violation.at_ns for violation in violations),
-        *(anomaly.at_ns for anomaly in facts.of(AnomalyDetected)),
-        *(incident.from_ns for incident in facts.split_brain),
+        *(each.at_ns for each in violations if each.property in LOST_COMMIT | {"election_safety"}),
+        *(each.at_ns for each in facts.of(AnomalyDetected) if each.anomaly == "updates_lost"),
+        *(each.from_ns for each in facts.split_brain if (each.fault and each.fault.action) in causes),
         *(outage.to_ns for outage in facts.outages if not outage.recovered),
     ]
     if any(at_ns >= losses[0].at_ns for at_ns in harms_ns):
@@ -205,6 +209,10 @@ def _anomalies(metrics: Metrics) -> Iterator[Finding]:
             yield Finding(ANOMALY_CODES[metric], fields, metric=metric)
     if not counts and (count := metrics["detail.anomalies"]):
         yield Finding("anomaly", {"count": count}, metric="detail.anomalies")
+
+
+def _find_repeated_terms(metrics: Metrics) -> Iterator[Finding]:
+    """Yield a term with two leaders, and a token that a store rejects because it has been used before."""
     if count := metrics["same_term"]:
         yield Finding("same-term", {"count": count}, metric="same_term")
     if write := next((write for write in metrics.facts.of(WriteJudged) if write.is_locked_out), None):

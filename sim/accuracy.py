@@ -36,6 +36,7 @@ Trait = Literal[
     "two leaders",
     "no leader",
     "stepped down",
+    "stalled at the end",
     "shared machine reset",
 ]
 """What a run had. "clients" write to the cluster itself, and "no leader" is about the end of the run."""

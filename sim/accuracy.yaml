@@ -125,7 +125,7 @@ protocols:
         when: {fault: [wipe], of: server, run: [no quorum], settings: {initial_cluster_state: [existing]}}
         hides: a lasting outage
         warning: The outage may never end. Two empty members of etcd that start together can wait for each other without
-          limit, so start them one by one.
+          limit. If a member with the data is left, start them one by one.
       - text: A starting member does not advance its election ticks, so the first election is up to one timeout late.
         name: late-first-election
         when: {fault: [crash, power_off, stop, restart], election: [after]}
@@ -199,6 +199,12 @@ protocols:
         hides: any harm
         warning: "The slow disk held up no write, and so tested nothing. If other clients write to your etcd, add
           `write_interval: 1s` to the protocol."
+      - text: A run ends after its duration, even if a disk still hangs.
+        name: unfinished-stall
+        when: {run: [stalled at the end], settings: {ensure_leadership: [never]}}
+        hides: any harm
+        warning: A disk still hung when the run ended. In this release of etcd, a deposed leader revokes all leases when
+          its disk returns, so let the run go on until after the stall.
       - &etcd-renewals
         text: A member passes on renewals whatever its disk does. In 1 of 12 trials, a real follower whose disk hung
           (3.6.18) passed on no more, and its client lost its lease. The reason is not known, and it did not recur in
@@ -594,6 +600,13 @@ protocols:
       `WAIT`, append-only files, TILT and packet loss were read in the source code, and not
       measured.
     deviations:
+      - &no-data
+        text: Without a workload the database is empty.
+        name: no-data
+        when: {fault: [wipe], of: leader, run: [no clients]}
+        hides: any harm
+        warning: No client wrote, so the run cannot show which writes are lost with the primary's disk. Use the workload
+          database-primary.
       - text: Every process has its own machine, unless `machines` lists a sentinel with a Redis server.
         no_warning: Only the scenario can say which processes share a machine.
       - text: The sentinels know all replicas and each other from the start, and monitor one master. Addresses never
@@ -635,6 +648,7 @@ protocols:
       - text: PostgreSQL is a model of version 15. Its bandwidth is unlimited and it never recycles WAL. Its lag, and
           the times to promote, stop, recover and rewind, are settings.
         no_warning: The scenario sets these times, and the figures hold for them.
+      - *no-data
       - text: Faults of PostgreSQL's disk have no effect.
         name: postgres-disk
         when: {fault: [disk, slow disk], of: contender}

@@ -295,8 +295,11 @@ def lost_write_period(facts: Facts) -> Value:
 
 @metric("same_term", unit="count")
 def same_term(facts: Facts) -> Value:
-    """Terms with two leaders, simultaneous or not; always a bug."""
-    claims = {(led.term, led.node) for led in facts.of(Led)}
+    """Terms with two leaders, simultaneous or not: a bug, unless state was lost."""
+    # A lock that was created anew repeats its tokens, which matters only to a store that checks them.
+    start = facts.start
+    is_only_token = start.servers != start.contenders and not (start.fenced and start.resources)
+    claims = {(led.rank if is_only_token else led.term, led.node) for led in facts.of(Led)}
     leaders_by_term = Counter(term for term, _ in claims)
     return sum(count > 1 for count in leaders_by_term.values())
 
@@ -404,8 +407,10 @@ def writes_accepted(facts: Facts) -> Value:
 
 @metric("detail.writes.refused", unit="count")
 def writes_refused(facts: Facts) -> Value:
-    """Writes that stores refused because they had the fencing token of an earlier leader."""
-    refused = sum(not (write.accepted or write.is_locked_out) for write in facts.of(WriteJudged))
+    """Writes that stores refused because of an old fencing token."""
+    # A leader that is locked out goes on writing for as long as the run is extended.
+    counted = (w for w in facts.of(WriteJudged) if not w.is_locked_out or w.at_ns <= facts.start.duration_ns)
+    refused = sum(not write.accepted for write in counted)
     return refused if refused or facts.start.resources else None
 
 

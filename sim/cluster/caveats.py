@@ -32,6 +32,7 @@ from sim.syntax.quantities import duration
 from sim.syntax.selectors import list_candidates
 from sim.trace.records import (
     Crashed,
+    DiskBlocked,
     DiskWritten,
     ElectionAssessed,
     FaultEnded,
@@ -111,6 +112,7 @@ class _History:
         self._topology, self._since_ns, self._end_ns = topology, since_ns, records[-1].at_ns
         self._traits = set(_traits(topology))
         self._leaders: set[str] = set()
+        self._stalled: set[str] = set()  # the nodes that wait for a stalled disk
         self._reasons_to_follow: set[str] = set()
         self._elections_ns: list[int] = []
         self._faults_ns: list[int] = []
@@ -123,6 +125,8 @@ class _History:
             self._traits.add("stepped down")
         if not self._leaders:
             self._traits.add("no leader")
+        if self._stalled:
+            self._traits.add("stalled at the end")
 
     def _apply(self, record: Record) -> None:
         match record:
@@ -147,6 +151,10 @@ class _History:
                 self._end((record.fault, record.targets), record.at_ns)
 
     def _note_trait(self, record: Record) -> None:
+        if type(record) is DiskBlocked and record.blocked:
+            self._stalled.add(record.node)
+        elif isinstance(record, DiskBlocked | Crashed):
+            self._stalled.discard(record.node)
         match record:
             case ElectionAssessed(blocked="no quorum" | "no server") if self._elections_ns:
                 self._traits.add("no quorum")

@@ -32,17 +32,25 @@ class LostState:
     def add(self, nodes: tuple[str, ...], event: str) -> None:
         """Record a loss, as in `StateLost`."""
         world = self._world
-        if not self._of_contenders and not set(nodes).isdisjoint(world.contenders):
-            self._of_contenders = event
+        has_log = any(hasattr(world.nodes[server].disk.image, "log") for server in world.servers)
+        is_replicated = has_log and world.servers != world.contenders
+        if not set(nodes).isdisjoint(world.contenders):
+            self._of_contenders = self._of_contenders or event
         if not self._of_servers and not set(nodes).isdisjoint(world.servers):
-            self._of_servers = event
-            has_log = any(hasattr(world.nodes[server].disk.image, "log") for server in world.servers)
-            self._is_hidden = has_log and world.servers != world.contenders
+            self._of_servers, self._is_hidden = event, is_replicated
+            self._let_terms_start_again(world.servers)
+        if not is_replicated or world.protocol.replication:  # the revisions of a log outlast a deleted key
+            self._let_terms_start_again(world.contenders)
 
     def note_violation(self, property: str, nodes: tuple[str, ...]) -> None:
         """Take note of a violation, which may show that the loss is no longer hidden."""
-        if property in OF_CONSENSUS and set(nodes) <= set(self._world.servers):
+        if self._is_hidden and property in OF_CONSENSUS and set(nodes) <= set(self._world.servers):
             self._is_hidden = False
+            self._let_terms_start_again(self._world.contenders)
+
+    def _let_terms_start_again(self, nodes: tuple[str, ...]) -> None:
+        for name in nodes:
+            self._world.nodes[name].terms.may_start_again = True
 
     def find_excuse(self, property: str | None, nodes: tuple[str, ...]) -> str:
         """Return the loss that excuses a violation by these nodes, or "". None stands for some property."""

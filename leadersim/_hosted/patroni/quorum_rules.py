@@ -61,7 +61,7 @@ class PatroniRules(QuorumRules):
     def explain_ineligibility(self, view: ClusterView, node: str) -> str:
         """Return why Patroni does not promote a member, or ""."""
         sync, mode = view.synchronous, self.parameters.synchronous_mode
-        if sync and node != sync.primary:
+        if sync and node != sync.primary and view.obstacles.get(node) != "no data":
             if mode == "true" and node not in sync.standbys:
                 return self._explain_asynchronous(view, sync)
             if mode == "quorum" and not self._has_votes(view, sync, node):

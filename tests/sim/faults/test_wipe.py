@@ -12,7 +12,7 @@ from protocols import registry
 from protocols.api import SECOND
 from protocols.raft.autopilot import AUTOPILOT_INTERVAL, STABILIZATION_TIME
 from sim.errors import UserError
-from sim.trace.records import MembersChanged, Operation, Started, StateLost, Violated
+from sim.trace.records import Led, MembersChanged, Operation, Started, StateLost, Violated
 from tests.support.faults import at, of, scenario, times_ms, world
 
 WRITES = {"name": "database-primary", "rate": "5/s", "reads": "0%"}
@@ -190,7 +190,7 @@ def test_a_new_leader_with_a_lower_token_is_not_stale(fenced: bool) -> None:
 
     assert list(result.leaderships["term"])[:3] == [1, 2, 1]
     assert result.metrics["stale_writes"] == 0
-    assert not result.metrics["detail.writes.refused"]
+    assert (result.metrics["detail.writes.refused"] or 0) <= 2 * 10 * fenced, "not those of the extended run"
     assert ("tokens-started-again" in codes(result)) == fenced
 
 
@@ -263,6 +263,50 @@ def test_the_lost_writes_of_the_warm_up_are_not_among_the_failed_requests() -> N
     result = run(ALL_WIPED, warm_up="30s", workload=WRITES | {"rate": "20/s"})
 
     assert 0.2 < (result.metrics["failed_writes"] or 0) < 0.55
+
+
+def test_deleting_the_lease_of_a_dead_holder_does_no_harm() -> None:
+    faults = [{"at": "5s", "power_off": "leader"}, {"at": "7s", "delete_lock": "contenders"}]
+
+    result = run(faults, protocol="kubernetes", duration="15s")
+
+    assert (result.status, result.metrics["leader_changes"]) == ("pass", 1)
+
+
+def test_a_deleted_key_does_not_make_the_revisions_of_etcd_start_again() -> None:
+    """A waiter whose key is gone may lead with its old token. It is then the stale one."""
+    faults = [
+        {"at": "3s", "delete_lock": "contenders"},
+        {"at": "4s", "crash": "leader", "restart_after": "1s"},
+    ]
+
+    result = run(faults, protocol={"name": "etcd", "ttl": "5s"}, duration="20s")
+
+    assert not any(record.term_offset for record in result.records if type(record) is Led)
+
+
+def test_a_harmless_deletion_is_not_named_beside_a_later_pause() -> None:
+    faults = [{"at": "3s", "delete_lock": "a follower"}, {"at": "20s", "isolate": "leader", "for": "40s"}]
+    protocol = {"name": "zookeeper", "recipe": "kazoo"}  # its holder leads on while it is disconnected
+
+    result = run(faults, protocol=protocol, duration="50s")
+
+    assert result.status == "fail"
+    assert "state-lost" not in codes(result)
+
+
+def test_a_wiped_primary_without_writes_proves_nothing() -> None:
+    result = run([{"at": "3s", "wipe": "leader", "restart_after": "1s"}], protocol="redis-sentinel")
+
+    assert result.status == "inconclusive"
+
+
+def test_a_stall_of_old_etcd_that_outlasts_the_run_proves_nothing() -> None:
+    protocol = {"name": "etcd", "preset": "etcd-3.4", "write_interval": "1s"}
+
+    result = run([{"at": "3s", "disk": {"of": "service leader", "stall": True}}], protocol=protocol)
+
+    assert result.status == "inconclusive"
 
 
 # The search -----------------------------------------------------------------------------------------
