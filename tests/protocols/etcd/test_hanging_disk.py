@@ -37,7 +37,8 @@ def test_a_stalled_leader_renews_an_expired_lease_only_before_the_fix() -> None:
     assert blamed
     after = hang("etcd-3.5", blamed[0])
     assert not after.violations
-    assert after.metrics["leadership_lost"] > before[blamed[0]].metrics["leadership_lost"] == 0
+    assert before[blamed[0]].metrics["leadership_lost"] == 0
+    assert after.metrics["leadership_lost"]
 
 
 def test_a_follower_whose_disk_hangs_starts_no_election() -> None:
