@@ -5,7 +5,7 @@ start: 14:00:00
 duration: 6min
 protocol: {name: etcd, nodes: 3, servers: 3, ttl: 15s}
 network: {latency: {uniform: [1ms, 3ms]}}
-workload: {name: job-scheduler, interval: 2s, work: 1500ms, fenced: true}
+workload: {name: job-scheduler, interval: 2s, work: 1500ms, catch_up: 5min, fenced: true}
 faults:
   - {at: "14:01:00", disk: {of: service leader, stall: true}, for: 40s, description: EBS volume stalls}
   - {at: "14:01:20", degrade: {loss: 20%}, for: 2min, description: top-of-rack switch drops packets}
