@@ -10,8 +10,9 @@ constraints: ## renew constraints.txt after a change of the dependencies; UPGRAD
 	cd .. && $(BIN)/uv pip compile pyproject.toml --all-extras --universal --python-version 3.11 --no-annotate --quiet \
 	  $(if $(UPGRADE),--upgrade) --custom-compile-command 'make -C tools constraints' --output-file constraints.txt
 
-matrix: installed ## compare digests across Pythons, with oldest and newest dependencies
-	cd .. && $(BIN)/python -m tools.matrix
+matrix: installed ## test each supported Python, or only PYTHONS=3.11, with the oldest and the newest libraries
+	cd .. && $(PIP) uv
+	cd .. && $(BIN)/python -m tools.matrix $(PYTHONS)
 
 notebooks: installed ## renew the outputs of the notebooks (two minutes)
 	cd .. && $(BIN)/python -m tools.notebooks

@@ -4,11 +4,16 @@ permissions:
   contents: read
 jobs:
   all:
+    strategy:
+      fail-fast: false
+      matrix:
+        python: ["3.11", "3.15"]  # the oldest and the newest that are supported
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v4
+        with: {persist-credentials: false}
       - uses: actions/setup-python@v5
-        with: {python-version: "3.11"}
+        with: {python-version: "${{ matrix.python }}"}
       - run: make lint
       - run: make -C tools wheel
       - run: make -C page browser
@@ -27,6 +32,7 @@ jobs:
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v4
+        with: {persist-credentials: false}
       - uses: actions/setup-python@v5
         with: {python-version: "3.13"}
       - run: python -m pip install --constraint constraints.txt --editable . pytest pytest-xdist hypothesis ipython matplotlib-inline
