@@ -847,10 +847,10 @@ reads-not-checked:
 state-lost:
   severity: note
   title: lost state
-  one: Before this, {events:and}. A protocol relies on its stored state, so it is not blamed for what followed.
+  one: Before this, {events:and}. Lost state can break a correct protocol, so this run does not prove a bug.
   many: >-
-    In {runs:,} of {total:,} runs the harm followed a loss of state; for example, {events:and}. A protocol relies on its
-    stored state, so it is not blamed.
+    In {runs:,} of {total:,} runs the harm followed a loss of state; for example, {events:and}. Lost state can break a
+    correct protocol, so those runs do not prove a bug.
   about: >-
     A wiped disk or a deleted lock makes a cluster forget votes, commits or its leader. The run is unsafe if that does
     harm, but cannot show whether the protocol has a bug; to see that, leave the fault out. `must_tolerate: {lost_state: true}` blames the protocol all the same.
