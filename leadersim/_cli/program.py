@@ -29,11 +29,11 @@ from sim.interface import command_line
 COMMANDS = {
     # Help section -> command -> summary. A command is the function of that name in commands/NAME.py.
     "Measure": {
-        "check": "Check your own configuration: Kubernetes, etcd, ZooKeeper, Consul.",
-        "run": "Run a scenario: failover time, split brain, invariant violations.",
         "compare": "Compare protocols under the same faults and seeds.",
+        "run": "Run a scenario: election time, split brain and availability.",
         "tune": "Search a grid of settings, such as timeouts, for the best one.",
         "year": "Estimate downtime and split brain per year from fault rates.",
+        "check": "Check your own configuration: Kubernetes, etcd, ZooKeeper, Consul.",
     },
     "Find bugs": {
         "fuzz": "Inject random faults, and shrink any counterexample.",
@@ -52,7 +52,11 @@ HELP = """\
 Usage: leadersim COMMAND SCENARIO [OPTIONS]
 
 Simulate leader election under faults, deterministically. SCENARIO is a YAML
-file, a directory, or the name of an example.
+file, a directory, or the name of an example. Start with one of these:
+
+  leadersim compare comparison --seeds 10 --protocol raft,lease,zookeeper
+  leadersim run leader-crash                     # or your own scenario
+  leadersim fuzz leadersim.examples.raft:SPEC    # or your own protocol
 
 {commands}
 Common options (all of them: leadersim help COMMAND)
@@ -64,9 +68,7 @@ Common options (all of them: leadersim help COMMAND)
   --json    -v, --verbose    -q, --quiet    --jobs N
 
 Exit codes: 0 passed, 1 failed, 2 invalid input, 3 inconclusive, 4 not finished,
-70 internal error, 130 interrupted. See also --version and --completion SHELL.
-
-Start here:  leadersim check FILE, or leadersim run leader-crash"""
+70 internal error, 130 interrupted. See also --version and --completion SHELL."""
 
 
 class _Commands(click.Group):

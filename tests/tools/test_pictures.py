@@ -25,8 +25,11 @@ def read_recipe(file: str) -> list[str]:
     return shlex.split(re.findall(r"leadersim (compare comparison .*)", text)[0].replace("out/", ""))
 
 
-def test_the_demo_is_the_command_of_the_readme() -> None:
-    assert read_recipe("Makefile") == read_recipe("README.md")
+def test_the_demo_and_the_help_begin_with_the_command_of_the_readme() -> None:
+    command = read_recipe("README.md")
+
+    assert read_recipe("Makefile")[: len(command)] == command
+    assert read_recipe("leadersim/_cli/program.py") == command
 
 
 @pytest.mark.slow
@@ -37,7 +40,7 @@ def test_the_comparison_is_current_and_its_page_has_a_run_of_each_row(
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("COLUMNS", "80")
 
-    assert status([*read_recipe("README.md"), "--jobs", "1"]) == 0
+    assert status([*read_recipe("Makefile"), "--jobs", "1"]) == 0
     now, committed = (
         re.findall(r">([^<]+)</text>", (folder / "comparison.svg").read_text("utf-8"))
         for folder in (tmp_path, FOLDER)

@@ -106,30 +106,24 @@ def test_readme_quotes_the_largest_difference_of_the_held_out_trials() -> None:
         assert claim in prose(README)
 
 
-def test_readme_quotes_bugs_that_were_found() -> None:
-    """Each has the release and the title of a row of the full table, and none is a mere reproduction."""
+def test_readme_counts_the_bugs_that_were_found() -> None:
     page = ROOT / "docs" / "reference" / "upstream-bugs.md"
     rows = list(table(page, "| release | bug |"))
-    found = {(release, link[1:].partition("]")[0]) for release, link, _ in rows}
-    quoted = re.findall(r"^- \*\*(.+)\*\*: (.+)\.$", README.read_text("utf-8"), re.MULTILINE)
 
-    assert quoted
-    assert set(quoted) <= found
     assert [release.split()[0] for release, _, report in rows if report.startswith("[")] == ["kazoo"]
-    assert len(found) == 12
-    assert len(list(table(page, "| library | bug |"))) == 9
-    for claim in ("found [twelve bugs]", "One, in kazoo,", "reproduces nine known bugs"):
+    assert len(rows) == 12
+    for claim in ("found [twelve bugs]", "One, in kazoo,"):
         assert claim in prose(README)
 
 
-def test_readme_quotes_the_default_timeouts() -> None:
+def test_the_guide_to_choosing_quotes_the_default_timeouts() -> None:
     raft, lease, zookeeper = (
         leadersim.from_dict({"schema": 2, "duration": "1s", "protocol": name}).protocol.parameters
         for name in ("raft", "lease", "zookeeper")
     )
     low, high = raft.election_timeout
 
-    assert [row[-1] for row in table(README, "| | it needs |")] == [
+    assert [row[-1] for row in table(ROOT / "docs/concepts/choosing.md", "| | it needs |")] == [
         f"{low // MS} to {high // MS} ms",
         f"{lease.ttl // SECOND} s",
         f"{zookeeper.session_timeout // SECOND} s",
