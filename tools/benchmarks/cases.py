@@ -1,4 +1,4 @@
-"""The benchmarks and their limits.
+"""The benchmarks and their limits, which are ratios and counts, so that they hold on any machine.
 
 Each case takes a number of rounds and yields measurements. Because the machine may be busy, the variants of
 a case alternate in one process, each round gives a ratio of two times, and the median ratio is reported.
@@ -23,7 +23,6 @@ from functools import partial
 from heapq import heappop, heappush
 from importlib.util import find_spec
 from itertools import count, pairwise
-from os import getloadavg
 from pathlib import Path
 from threading import Thread
 from typing import Any
@@ -42,6 +41,7 @@ from sim.engine.kernel import Kernel
 from sim.run import build, simulate
 from tests.e2e.conftest import CHROMIUM, FLAGS
 from tests.support.scenarios import LONG_LEADER_CRASH
+from tools.benchmarks import large_sweep
 from tools.benchmarks.floor import record, replay
 
 
@@ -107,6 +107,12 @@ def scenario(duration: str, rate: str | None = None, raft: Sequence[str] = (), *
 def crash_trial(**more: Any) -> dict[str, Any]:
     """Return a trial of two simulated seconds in which the leader is killed after one."""
     return scenario("2s", faults=[{"at": "1s", "crash": "leader"}], **more)
+
+
+def _ten_trials() -> Callable[[], object]:
+    """Return the work of ten crash trials, as a yardstick for what has no floor."""
+    trial = from_dict(crash_trial())
+    return lambda: [simulate(trial, seed) for seed in range(10)]
 
 
 def ready(document: Mapping[str, Any]) -> Topology:
@@ -192,12 +198,11 @@ def writes(rounds: int) -> Iterator[Measurement]:
 
 
 def heartbeats(rounds: int) -> Iterator[Measurement]:
-    """Five nodes that only send heartbeats: simulated seconds per second of CPU."""
+    """Five nodes that only send heartbeats, against the floor."""
     layout = ready(scenario("60s"))
-    timings = Turns({"digest": lambda: simulate(layout.scenario, 1)}, rounds)
-    yield Measurement(
-        "heartbeats only, simulated seconds per second", 60 / timings.median("digest"), ">= 700"
-    )
+    roots = record(layout, 1)
+    timings = Turns({"floor": lambda: replay(roots), "digest": lambda: simulate(layout.scenario, 1)}, rounds)
+    yield Measurement("heartbeats only / floor", timings.ratio("digest", "floor"))
 
 
 def trials(rounds: int) -> Iterator[Measurement]:
@@ -252,6 +257,7 @@ def services(rounds: int) -> Iterator[Measurement]:
     """Ten minutes without traffic: three servers and three clients of each service, against three of Raft."""
     protocols: dict[str, dict[str, Any]] = {
         "Raft": {"name": "raft", "heartbeat_interval": "100ms", "election_timeout": ["1s", "2s"]},
+        "etcd's Raft": {"name": "etcd-cluster", "preset": "etcd-3.5"},
         "etcd": {"name": "etcd", "preset": "etcd-3.5", "servers": 3},
         "ZooKeeper": {"name": "zookeeper", "servers": 3},
     }
@@ -263,8 +269,8 @@ def services(rounds: int) -> Iterator[Measurement]:
     timings = Turns(
         {name: partial(simulate, layout.scenario, 1, "off") for name, layout in layouts.items()}, rounds
     )
-    for name in ("etcd", "ZooKeeper"):
-        yield Measurement(f"idle {name} / idle Raft", timings.ratio(name, "Raft"), "<= 2")
+    for name, base in ("etcd's Raft", "Raft"), ("etcd", "etcd's Raft"), ("ZooKeeper", "Raft"):
+        yield Measurement(f"idle {name} / idle {base}", timings.ratio(name, base), "<= 2")
 
 
 def memory(rounds: int) -> Iterator[Measurement]:
@@ -284,17 +290,21 @@ def _peak(duration: str) -> int:
 
 
 def command_line(rounds: int) -> Iterator[Measurement]:
-    """CPU time of `leadersim --help`, and of a run of the README's scenario, against a start of Python."""
+    """CPU time of `leadersim --help`, and of a short and a long run, against a start of Python."""
     python = _cpu_s(rounds, "-c", "pass")
-    helped, ran = (
-        _cpu_s(rounds, "-m", "leadersim", *words) for words in (["--help"], ["run", str(LONG_LEADER_CRASH)])
+    libraries = _cpu_s(rounds, "-c", "import click, numpy, pydantic.main, rich.console, simpy, yaml")
+    helped, short, long = (
+        _cpu_s(rounds, "-m", "leadersim", *words)
+        for words in (["--help"], ["run", "leader-crash"], ["run", str(LONG_LEADER_CRASH)])
     )
     yield Measurement("leadersim --help / starting Python", helped / python, "<= 10")
-    yield Measurement("leadersim run leader-crash-30s / starting Python", ran / python, "<= 60")
+    yield Measurement("leadersim run leader-crash / importing its libraries", short / libraries)
+    yield Measurement("leadersim run leader-crash-30s / starting Python", long / python, "<= 60")
 
 
 def check(rounds: int) -> Iterator[Measurement]:
-    """CPU time and memory of `leadersim check` on the default configuration of four systems."""
+    """CPU time and memory of `leadersim check` on the defaults of four systems, against a run."""
+    run_s = _cpu_s(rounds, "-m", "leadersim", "run", "leader-crash")
     files = {
         "etcd.conf.yml": ("heartbeat-interval: 100\nelection-timeout: 1000", 10),
         "kubernetes.yaml": (
@@ -306,11 +316,12 @@ def check(rounds: int) -> Iterator[Measurement]:
         "consul.hcl": ("server = true", 20),
     }
     with tempfile.TemporaryDirectory() as folder, patch.dict(os.environ, LEADERSIM_CACHE_DIR=folder):
-        for name, (text, limit_s) in files.items():
+        for name, (text, limit) in files.items():
             Path(folder, name).write_text(text)
             before_s = _children_s()
             _python("-m", "leadersim", "check", str(Path(folder, name)), "--members", "3", "--jobs", "1")
-            yield Measurement(f"check {name}, CPU seconds", _children_s() - before_s, f"<= {limit_s}")
+            ratio = (_children_s() - before_s) / run_s
+            yield Measurement(f"check {name} / run leader-crash", ratio, f"<= {limit}")
     peak_mb = resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss / 1024
     yield Measurement("largest child process so far, MB", peak_mb, "<= 500")
 
@@ -350,8 +361,8 @@ def drags(rounds: int) -> Iterator[Measurement]:
     """A fault is dragged in `leadersim play`, a run of 60 s with five nodes: when the lanes have followed."""
     playground = shipped("five-nodes-and-a-store")
     setup = playground.start()["setup"]
-    run = Turns({"run": lambda: playground.draw(setup)}, rounds)
-    yield Measurement("run and drawing for the page, ms of CPU", 1000 * run.median("run"), "<= 100")
+    run = Turns({"run": lambda: playground.draw(setup), "trials": _ten_trials()}, rounds)
+    yield Measurement("run and drawing for the page / crash trial", run.ratio("run", "trials") * 10, "<= 20")
     if find_spec("playwright") is None or CHROMIUM is None:
         print("drags: left out, there is no browser (make -C page browser)", file=sys.stderr)
         return
@@ -373,7 +384,7 @@ def drags(rounds: int) -> Iterator[Measurement]:
                 time.sleep(0.01)
         took = statistics.median(page.evaluate("found"))
         server.shutdown()
-    yield Measurement(f"from drag to redraw, ms (50 drags, load {getloadavg()[0]:.1f})", took, "<= 150")
+    yield Measurement("from drag to redraw / run and drawing", took / 1000 / run.median("run"), "<= 3.5")
 
 
 # Sweeps --------------------------------------------------------------------------------------------
@@ -390,7 +401,6 @@ def sweep(rounds: int) -> Iterator[Measurement]:
 
     timings = Turns({"loop": loop, "sweep": lambda: _sweep(runs)}, rounds)
     yield Measurement("sweep on one core / plain loop", timings.ratio("sweep", "loop"), "<= 1.1")
-    yield Measurement("sweep on one core, rows a second", runs / timings.median("sweep"))
 
 
 def _sweep(runs: int, jobs: int = 1, **more: Any) -> None:
@@ -398,14 +408,31 @@ def _sweep(runs: int, jobs: int = 1, **more: Any) -> None:
 
 
 def sweep_on_two_cores(rounds: int) -> Iterator[Measurement]:
-    """Two processes against one, and the seconds of 10,000 runs with their files: needs two free cores."""
-    variants = {"one": lambda: _sweep(2000), "two": lambda: _sweep(2000, jobs=2)}
+    """Two processes against one, and with the sweep's files against without. It needs two free cores."""
+
+    def save() -> None:
+        with tempfile.TemporaryDirectory() as folder:
+            _sweep(2000, jobs=2, out=Path(folder) / "sweep")
+
+    variants = {"one": lambda: _sweep(2000), "two": lambda: _sweep(2000, jobs=2), "saved": save}
     timings = Turns(variants, min(rounds, 3), time.perf_counter)
     yield Measurement("sweep on one core / on two", timings.ratio("one", "two"), ">= 1.7")
-    with tempfile.TemporaryDirectory() as folder:
-        start = time.perf_counter()
-        _sweep(10_000, jobs=2, out=Path(folder) / "sweep")
-        yield Measurement("10,000 crash trials on two cores, seconds", time.perf_counter() - start, "<= 20")
+    yield Measurement("sweep on two cores, saved / not saved", timings.ratio("saved", "two"), "<= 1.25")
+
+
+def analysis(rounds: int) -> Iterator[Measurement]:
+    """All tables and summaries of a sweep with a million rows, against reading its files with pyarrow."""
+    with tempfile.TemporaryDirectory() as name:
+        folder = Path(name)
+        large_sweep.write(folder)
+        variants = {
+            "read": partial(large_sweep.read, folder),
+            "analyse": partial(large_sweep.analyse, folder),
+        }
+        timings = Turns(variants, min(rounds, 3), time.process_time)
+    yield Measurement("analysing a million rows / reading them", timings.ratio("analyse", "read"))
+    peak_mb = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
+    yield Measurement("memory of this process so far, MB", peak_mb, "<= 2000")
 
 
 def sweep_memory(rounds: int) -> Iterator[Measurement]:
@@ -486,10 +513,8 @@ def hosted(rounds: int) -> Iterator[Measurement]:
         loaded = from_dict(scenario(duration, protocol=protocol, network=network))
         return lambda: [simulate(loaded, seed) for seed in range(seeds)]
 
-    trial = from_dict(crash_trial())
-    variants = {"idle": runs("IDLE", "2s", 10), "raft": lambda: [simulate(trial, seed) for seed in range(10)]}
+    variants = {"idle": runs("IDLE", "2s", 10), "raft": _ten_trials()}
     turns = Turns(variants, rounds, cpu_with_fork_servers)
-    yield Measurement("hosted run that does nothing, ms of CPU", 100 * turns.median("idle"))
     yield Measurement("hosted run that does nothing / crash trial of Raft", turns.ratio("idle", "raft"))
     if find_spec("simloop") is None:
         print("hosted lock service / simloop: skipped; `pip install simloop` needs Python 3.12 or later")
@@ -511,20 +536,23 @@ def hosted_libraries(rounds: int) -> Iterator[Measurement]:
         return lambda: [simulate(loaded, seed) for seed in range(seeds)]
 
     for library, module in ("kazoo", "kazoo_election"), ("redis-py", "redis_threads"):
-        variants = {"short": runs(module, "30s", 10), "long": runs(module, "10min", 1)}
+        variants = {"short": runs(module, "30s", 10), "long": runs(module, "10min", 1), "raft": _ten_trials()}
         turns = Turns(variants, rounds, cpu_with_fork_servers)
-        yield Measurement(f"hosted {library}, 30 s, ms of CPU", 100 * turns.median("short"))
-        yield Measurement(f"hosted {library}, 10 min, ms of CPU", 1000 * turns.median("long"))
+        yield Measurement(f"hosted {library}, 30 s / crash trial", turns.ratio("short", "raft"))
+        yield Measurement(f"hosted {library}, 10 min / crash trial", 10 * turns.ratio("long", "raft"))
 
 
 def fuzzing(rounds: int) -> Iterator[Measurement]:
-    """How many leaders a search elects under faults. Its cases differ widely, so it needs many."""
+    """What a search spends on each election. Its cases differ widely, so it needs many."""
+    trial_s = Turns({"trials": _ten_trials()}, rounds).median("trials") / 10
     for protocol in "redlock", "etcd", "zookeeper", "raft":
-        stats = leadersim.fuzz(protocol, seconds=4 * rounds).stats
-        yield Measurement(f"fuzz {protocol}, elections per CPU second", stats.elections / stats.cpu_s)
+        stats = leadersim.fuzz(protocol, seconds=2 * rounds).stats
+        yield Measurement(
+            f"fuzz {protocol}, one election / crash trial", stats.cpu_s / stats.elections / trial_s
+        )
 
 
 CASES: tuple[Callable[[int], Iterator[Measurement]], ...] = (
     kernel, writes, heartbeats, trials, calls, services, hosted, hosted_libraries, memory, command_line,
-    check, fuzzing, drags, sweep, sweep_on_two_cores, sweep_memory, sweep_on_dask,
+    check, fuzzing, drags, sweep, sweep_on_two_cores, sweep_memory, sweep_on_dask, analysis,
 )  # fmt: skip

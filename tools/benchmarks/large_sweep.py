@@ -1,20 +1,17 @@
-"""The analysis of ten thousand runs, a million rows, stays within ten seconds and two gigabytes."""
+"""A saved sweep of ten thousand runs with a million made-up rows, and two ways to read it."""
 
 from __future__ import annotations
 
-import subprocess
-import sys
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 import pyarrow as pa
 import pyarrow.parquet as pq
-import pytest
 
+from analysis import tables
 from leadersim._sweep import plan
 from leadersim._sweep.store import schema
-from tests.support.paths import ROOT
 
 RUNS, PARTS = 10_000, 20
 SIZES = {
@@ -24,19 +21,21 @@ SIZES = {
     "leaderships": 280_000,
     "outages": 220_000,
 }
-WHOLE = """
-import resource, sys, time
-begun = time.process_time()
-from analysis import tables as frames
-names = ("runs", "leader_changes", "split_brain", "outages", "leaderships")
-tables = [getattr(frames, name)(sys.argv[1]) for name in names]
-runs, changes = tables[:2]
-frames.durations(changes)
-frames.phases(frames.failover_phases(changes))
-frames.availability(runs)
-used = resource.getrusage(resource.RUSAGE_SELF)
-print(sum(map(len, tables)), time.process_time() - begun, used.ru_maxrss / 1e6)
-"""
+
+
+def analyse(folder: Path) -> None:
+    """Read the tables of the sweep, and compute everything that the analysis offers for one."""
+    frames = {name: getattr(tables, name)(folder) for name in SIZES}
+    assert sum(map(len, frames.values())) == sum(SIZES.values())
+    tables.durations(frames["leader_changes"])
+    tables.phases(tables.failover_phases(frames["leader_changes"]))
+    tables.availability(frames["runs"])
+
+
+def read(folder: Path) -> None:
+    """Only read the files into DataFrames."""
+    for name in SIZES:
+        pq.read_table(folder / name).to_pandas()
 
 
 def values(name: str, kind: pa.DataType, seeds: Any, part: int, rng: Any) -> Any:
@@ -76,17 +75,3 @@ def write(folder: Path) -> None:
             ]
             name = f"{part % 2:04d}-{first:09d}-{first + RUNS // PARTS - 1:09d}.parquet"
             pq.write_table(pa.Table.from_arrays(made, schema=layout), folder / table / name)
-
-
-@pytest.mark.soak
-def test_a_million_rows_within_ten_seconds_and_two_gigabytes(tmp_path: Path) -> None:
-    """Everything that the analysis offers for sweeps, reading included; seconds of CPU."""
-    write(tmp_path)
-    done = subprocess.run(
-        [sys.executable, "-c", WHOLE, str(tmp_path)], cwd=ROOT, capture_output=True, text=True, check=True
-    )
-    rows, seconds, gigabytes = map(float, done.stdout.split())
-
-    assert rows == 1_000_000
-    assert seconds < 10
-    assert gigabytes < 2
