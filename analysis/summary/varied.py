@@ -28,6 +28,11 @@ class Number(NamedTuple):
     unit: str = ""
 
 
+def list_settings(varied: Mapping[str, str]) -> list[str]:
+    """Return values as `--set` takes them: `network.loss=5%`."""
+    return [f"{path}={value}" for path, value in varied.items()]
+
+
 def cells(varied: Mapping[str, str], numbers: Mapping[str, Number]) -> dict[str, float | str]:
     """Return the varied values of a configuration by column: as numbers if they have one, or else as text.
 

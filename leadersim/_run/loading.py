@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from math import ceil
 from pathlib import Path
 from typing import Any
@@ -19,7 +19,7 @@ from leadersim._run.replay_command import shortest
 from leadersim._run.rules import finding_of, rules_broken_by
 from leadersim.config import Scenario
 from protocols.api import SECOND, Remark, fields_of_kind
-from sim.errors import Problem, ScenarioError
+from sim.errors import Problem, ScenarioError, UserError
 from sim.faults.base import Fault
 from sim.faults.process import PowerOff
 from sim.run import topology_of
@@ -92,6 +92,39 @@ def _is_current(scenario: Scenario) -> bool:
         return False
     kinds = [type(fault) for fault in scenario.faults]
     return all(getattr(sys.modules.get(kind.__module__), kind.__name__, kind) is kind for kind in kinds)
+
+
+def load_or_skip(
+    source: Source,
+    overrides: Sequence[str],
+    protocol: str | None,
+    trusted: Trusted,
+    skipped: list[Finding] | None,
+) -> Scenario | None:
+    """Load a scenario. If it is valid only with its own protocol, add a finding to `skipped` and return None.
+
+    Raises:
+        ScenarioError: The scenario is invalid with its own protocol too, or `skipped` is None.
+    """
+    try:
+        return load(source, overrides, protocol, trusted=trusted)
+    except ScenarioError as error:
+        if skipped is None or not protocol or error.problems[0].is_refusal:
+            raise
+        try:
+            load(source, overrides, trusted=trusted)
+        except ScenarioError:
+            raise error from None
+        fields = {"protocol": protocol, "reason": error.problems[0].message}
+        finding = Finding("scenario-skipped", fields, place=shortest(str(source)))
+        if finding not in skipped:
+            skipped.append(finding)
+        return None
+
+
+def nothing_to_run(skipped: Iterable[Finding]) -> UserError:
+    """Return the error for a command all of whose scenarios were skipped."""
+    return UserError(f"nothing to run: {' '.join(map(str, skipped))}")
 
 
 def notices_of(scenario: model.Scenario) -> tuple[Finding, ...]:

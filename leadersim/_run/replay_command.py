@@ -13,6 +13,9 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from sim.scenario import Scenario
 
+Origin = tuple[str, tuple[str, ...]]
+"""The source of a scenario on the command line, and the flags that change it."""
+
 
 def flags(protocol: str | None, overrides: Iterable[str], trust: bool = False) -> tuple[str, ...]:
     """Return the flags other than `--seed` that repeat a run. `trust` adds `--trust`."""
@@ -24,7 +27,7 @@ def flags(protocol: str | None, overrides: Iterable[str], trust: bool = False) -
     )
 
 
-def origin(scenario: Scenario) -> tuple[str, tuple[str, ...]]:
+def origin(scenario: Scenario) -> Origin:
     """Return the source and the flags that give this scenario. Without a file, the flags have all of it."""
     from sim.scenario.loading import BLANK  # late, so that the pytest plugin does not load the engine
     from sim.syntax.yaml_document import inline
@@ -37,7 +40,12 @@ def origin(scenario: Scenario) -> tuple[str, tuple[str, ...]]:
 
 def command(scenario: Scenario, seed: int) -> str:
     """Return the `leadersim run` command for a scenario and a seed, quoted for a shell."""
-    source, changes = origin(scenario)
+    return command_of(origin(scenario), seed)
+
+
+def command_of(origin: Origin, seed: int) -> str:
+    """Return the `leadersim run` command for the origin of a scenario and a seed."""
+    source, changes = origin
     return quoted(["leadersim", "run", source, "--seed", str(seed), *changes])
 
 

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import os
 from dataclasses import dataclass
-from functools import partial
+from functools import lru_cache, partial
 from itertools import zip_longest
 from typing import Any
 
 from analysis.measures import linearizability
+from analysis.render import Finding
 from analysis.result import Result
 from analysis.verdict import Judged
 from leadersim._arguments import Overrides, Source, checked
@@ -15,6 +17,7 @@ from leadersim._run import replay_command
 from leadersim._run.loading import load, notices_of
 from leadersim._run.notebook_progress import progress
 from sim import run as simulation
+from sim.cluster.topology import Topology
 from sim.engine.recorder import Level
 from sim.excerpt import excerpt
 from sim.scenario import Scenario
@@ -58,15 +61,25 @@ def run(
     """
     resolved = load(scenario, overrides, protocol)
     run_seed = resolved.seed if seed is None else seed
+    origin, notices = _describe(simulation.topology_of(resolved), os.getcwd())
     return Result(
         **vars(simulate(resolved, run_seed, trace, progress=progress)),
         preconditions=resolved.preconditions,
         expect=resolved.expect,
-        replay=replay_command.command(resolved, run_seed),
+        replay=replay_command.command_of(origin, run_seed),
         scenario=resolved,
         excerpt=partial(excerpt, resolved, run_seed),
-        notices=notices_of(resolved),
+        notices=notices,
     )
+
+
+@lru_cache(maxsize=1)
+def _describe(topology: Topology, folder: str) -> tuple[replay_command.Origin, tuple[Finding, ...]]:
+    """Return what a result says of its scenario, which would take a tenth of each short run in a loop.
+
+    `folder` is the working directory. It is part of the cache's key, since the origin has a relative path.
+    """
+    return replay_command.origin(topology.scenario), notices_of(topology.scenario)
 
 
 def simulate(scenario: Scenario, seed: int, trace: Level = "digest", **options: Any) -> Run:

@@ -14,9 +14,10 @@ from typing import TYPE_CHECKING, Any
 from analysis.grouping import group_by
 from analysis.render import Finding
 from analysis.summary.summary import Candidate, Summary
-from analysis.summary.varied import NUMBER_MAX, Number, cells
+from analysis.summary.varied import NUMBER_MAX, Number, cells, list_settings
 from leadersim._arguments import Choice, Source, parsed
 from leadersim._run import replay_command as replay
+from leadersim._run.loading import load_or_skip, nothing_to_run
 from protocols.api import SECOND
 from sim.errors import Problem, ScenarioError, UserError
 from sim.interface import Argument
@@ -160,7 +161,7 @@ def configurations(
         each_of(scenarios), protocols or [Choice("", "")], _combinations(vary or {})
     ):
         cleared = ("preconditions=[]", "expect={}") if source in unchecked else ()
-        changes = (*own, *cleared, *overrides, *settings(varied))
+        changes = (*own, *cleared, *overrides, *list_settings(varied))
         try:
             if scenario := load_or_skip(source, changes, protocol or None, trusted, skipped):
                 known = {path: numbers[path][text] for path, text in varied.items() if numbers[path]}
@@ -179,41 +180,6 @@ def configurations(
         raise nothing_to_run(skipped)
     _check(grid)
     return tuple(grid)
-
-
-def load_or_skip(
-    source: Source,
-    overrides: Sequence[str],
-    protocol: str | None,
-    trusted: Trusted,
-    skipped: list[Finding] | None,
-) -> Scenario | None:
-    """Load a scenario. If it is valid only with its own protocol, add a finding to `skipped` and return None.
-
-    Raises:
-        ScenarioError: The scenario is invalid with its own protocol too, or `skipped` is None.
-    """
-    from leadersim._run.loading import load
-
-    try:
-        return load(source, overrides, protocol, trusted=trusted)
-    except ScenarioError as error:
-        if skipped is None or not protocol or error.problems[0].is_refusal:
-            raise
-        try:
-            load(source, overrides, trusted=trusted)
-        except ScenarioError:
-            raise error from None
-        fields = {"protocol": protocol, "reason": error.problems[0].message}
-        finding = Finding("scenario-skipped", fields, place=replay.shortest(str(source)))
-        if finding not in skipped:
-            skipped.append(finding)
-        return None
-
-
-def nothing_to_run(skipped: Iterable[Finding]) -> UserError:
-    """Return the error for a command all of whose scenarios were skipped."""
-    return UserError(f"nothing to run: {' '.join(map(str, skipped))}")
 
 
 def each_of(scenarios: Iterable[Source]) -> list[Source]:
@@ -237,11 +203,6 @@ def _combinations(vary: Mapping[str, Sequence[str]]) -> list[Varied]:
     if empty is not None:
         raise UserError(f"{Argument.VARY.given(empty)}: no values, so there is nothing to run")
     return [dict(zip(vary, values, strict=True)) for values in product(*vary.values())]
-
-
-def settings(varied: Varied) -> list[str]:
-    """Return values as `--set` takes them: `network.loss=5%`."""
-    return [f"{path}={value}" for path, value in varied.items()]
 
 
 def _numbers(path: str, texts: Sequence[str]) -> dict[str, Number]:
@@ -281,7 +242,7 @@ def _text(source: Source, scenario: Scenario) -> str:
 def _refusal(protocol: str, varied: Varied, error: ScenarioError) -> Finding:
     """Return the finding for an invalid combination. `protocol` is "" for the scenario's own."""
     fields = {"protocol": protocol, "vary": varied, "reason": error.problems[0].message.removesuffix(".")}
-    return Finding("setting-refused", fields, place=" ".join([protocol, *settings(varied)]).strip())
+    return Finding("setting-refused", fields, place=" ".join([protocol, *list_settings(varied)]).strip())
 
 
 def _as_given(problem: Problem, varied: Varied, protocol: str, of_protocol: Sequence[str]) -> Problem:
@@ -291,7 +252,7 @@ def _as_given(problem: Problem, varied: Varied, protocol: str, of_protocol: Sequ
         origins[Argument.OVERRIDES.given(setting)] = Argument.PROTOCOLS.given(
             setting.removeprefix("protocol=")
         )
-    for setting in settings(varied):
+    for setting in list_settings(varied):
         origins[Argument.OVERRIDES.given(setting)] = Argument.VARY.given(setting)
     return replace(problem, file=origins.get(problem.file, problem.file))
 
@@ -301,5 +262,5 @@ def _check(grid: Sequence[Configuration]) -> None:
         raise UserError("the cross product of scenarios, protocols and values is empty")
     for first, *others in group_by(grid, attrgetter("key")).values():
         if others:
-            name = " ".join([first.scenario.name, first.label, *settings(first.varied)])
+            name = " ".join([first.scenario.name, first.label, *list_settings(first.varied)])
             raise UserError(f"two configurations would be named {name}; their rows could not be told apart")

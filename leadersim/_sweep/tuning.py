@@ -11,11 +11,12 @@ from analysis.compare.comparison import Comparison, tuning_of
 from analysis.formatting import format_duration
 from analysis.render import Finding
 from analysis.summary.summary import Candidate, Summary
+from analysis.summary.varied import list_settings
 from leadersim._arguments import Source, labelled
 from leadersim._run import replay_command as replay
 from leadersim._run.loading import load
 from leadersim._run.trials import DEPOSED_MIN, TRIALS, deposing_ns, leaders_deposed, timeout_ns
-from leadersim._sweep.grid import Configuration, settings
+from leadersim._sweep.grid import Configuration
 from protocols.api import SECOND, fields_of_kind, timeout_fields
 from protocols.common.validation import round_up
 from sim.cluster.topology import Topology
@@ -151,7 +152,7 @@ def _command(
     first, protocols = grid[0], arguments["protocols"]
     source, flags = replay.origin(first.scenario)
     pairs = zip(flags[::2], flags[1::2], strict=False)
-    changes = [value for flag, value in pairs if flag == "--set" and value not in settings(first.varied)]
+    changes = [value for flag, value in pairs if flag == "--set" and value not in list_settings(first.varied)]
     common = [change for change in changes if change.partition("=")[0] != "protocol"]
     if len(protocols) > 1 and common != changes:  # `--set protocol=` would make them all the same
         blocks = {each.label: each.scenario.as_dict()["protocol"] for each in grid}

@@ -56,6 +56,7 @@ import sys
 from leadersim._cli import status
 code = status(sys.argv[1:])
 heavy = {"simpy", "numpy", "pydantic", "yaml", "rich", "pandas", "scipy", "pyarrow", "matplotlib", "click"}
+heavy.add("leadersim._sweep")
 print("loaded:", *sorted(heavy & set(sys.modules)))
 sys.exit(code)
 """
@@ -75,12 +76,13 @@ def test_help_loads_nothing_heavy(arguments: list[str]) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("options", [[], ["--json"]])
-def test_a_single_run_loads_no_library_of_the_analysis(options: list[str]) -> None:
+def test_a_single_run_loads_nothing_that_only_sweeps_need(options: list[str]) -> None:
     """Importing them would take longer than the run."""
     command = [sys.executable, "-c", LOADED, "run", "leader-crash", *options]
     output = subprocess.check_output(command, cwd=ROOT, encoding="utf-8")
+    loaded = output.splitlines()[-1].split()
 
-    assert {"pandas", "scipy", "pyarrow", "matplotlib"}.isdisjoint(output.splitlines()[-1].split())
+    assert {"pandas", "scipy", "pyarrow", "matplotlib", "leadersim._sweep"}.isdisjoint(loaded)
 
 
 def test_version_names_what_decides_a_run() -> None:

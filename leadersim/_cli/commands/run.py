@@ -243,7 +243,7 @@ def _load_all(request: Request, skipped: list[Finding]) -> list[leadersim.Scenar
     If there are several scenarios, one that is valid only with its own protocol is added to `skipped`. For
     example, it may name a node that the other protocol does not have.
     """
-    from leadersim._sweep.grid import load_or_skip, nothing_to_run
+    from leadersim._run.loading import load_or_skip, nothing_to_run
     from sim.scenario import find
 
     files = find(request.paths)

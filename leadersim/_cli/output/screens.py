@@ -23,9 +23,9 @@ from analysis.result import Result, year_steps
 from analysis.summary.figures import availability_title
 from analysis.summary.goal import Goal
 from analysis.summary.summary import Summary
+from analysis.summary.varied import list_settings
 from analysis.sweep import conclude_unfinished, report_missing_runs
 from analysis.verdict import decide
-from leadersim._sweep.grid import settings
 
 
 def of_only_run(result: Result, verbose: bool) -> Answer:
@@ -46,7 +46,7 @@ def brief(answer: Answer, summary: Summary) -> Answer:
     """Return the verdict of an answer, its deciding finding with the configuration, and how to replay it."""
     conclusion = answer.conclusion
     if conclusion is not None and conclusion.finding is not None:
-        place = " ".join([summary.scenario, summary.protocol, *settings(summary.varied)])
+        place = " ".join([summary.scenario, summary.protocol, *list_settings(summary.varied)])
         conclusion = replace(conclusion, text="", finding=replace(conclusion.finding, place=place))
     return Answer(conclusion=conclusion, steps=[step for step in answer.steps if step.label == "replay"])
 
