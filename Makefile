@@ -29,11 +29,12 @@ lint: .venv/.installed-dev ## check format, lint, types and imports; changes not
 	$(BIN)/mypy
 	$(BIN)/lint-imports --no-logo --cache-dir .cache/import-linter
 
-fix: .venv/.installed-dev ## format, repair what can be repaired, and renew the schema and the stubs of scenarios
+fix: .venv/.installed-dev ## format, repair what can be repaired, and renew the schema, the stubs, the reference and the diagrams
 	$(BIN)/ruff check --fix .
 	$(BIN)/ruff format .
 	schema=$$($(BIN)/leadersim show schema) && printf '%s\n' "$$schema" > scenarios/scenario.schema.json
 	$(BIN)/python -m tools.stubs
+	$(BIN)/python -m tools.documents
 
 notebook: .venv/.installed-dev ## open the notebooks in JupyterLab
 	$(PIP) --editable '.[notebook]'

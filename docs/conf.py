@@ -1,4 +1,4 @@
-"""The site: `make docs` builds it from these pages, the notebooks and the code."""
+"""The site: `make docs` builds it from these pages and the notebooks."""
 
 import os
 import sys
@@ -18,26 +18,14 @@ html_js_files = ["site.js"]
 html_use_index = html_domain_indices = False  # the theme does not link to them
 html_copy_source = html_show_sphinx = html_show_copyright = False
 
-extensions = [
-    "myst_nb",
-    "sphinx.ext.autodoc",
-    "sphinx.ext.napoleon",
-    "sphinx_copybutton",
-    "reference",
-    "lanes",
-]
+extensions = ["myst_nb", "sphinx_copybutton", "repository", "lanes"]
 suppress_warnings = ["myst.xref_missing"] if os.environ.get("LEADERSIM_DRAFT") else []
-myst_enable_extensions = ["attrs_block", "colon_fence", "deflist"]
+myst_enable_extensions = ["alert"]  # only what GitHub shows too
 myst_heading_anchors = 3
 
 nb_execution_mode = "off"  # notebooks are committed with their outputs
 
 smartquotes = False  # they would change the strings and the --options that docstrings quote
-default_role = "code"
-napoleon_numpy_docstring = False
-napoleon_attr_annotations = False  # the types of attributes would be shown with their private modules
-autodoc_typehints = "signature"
-autodoc_member_order = "bysource"
 copybutton_prompt_text = r"\$ |>>> |\.\.\. "
 copybutton_prompt_is_regexp = True
 copybutton_only_copy_prompt_lines = True

@@ -1,6 +1,6 @@
 """The exceptions that leadersim raises.
 
-::
+They derive from each other as follows:
 
     LeadersimError
     +-- UserError          invalid input; the command prints one line and exits with code 2

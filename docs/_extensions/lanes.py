@@ -1,50 +1,38 @@
-"""`{lanes}`: the run of a scenario as lanes, simulated while the site is built.
+"""Replaces the image of each diagram with a player of the same run, simulated while the site is built.
 
-    ```{lanes} freeze.yaml
-    :set: workload.fenced=true
-    With a fence the store refuses what the old leader writes.
-    ```
-
-The scenario is an example, or a file that the page shows. What stands below the options is the caption.
-In a container of the class `runs`, one run is shown at a time, and `:tab:` labels the button that selects it.
+tools/documents/diagrams.py says how a page shows a diagram. Inside `<div class="runs">`, each diagram is in a
+`<details>`. The site shows one of them at a time, and the summary labels the button that selects it.
 """
 
 from __future__ import annotations
 
 import re
-import shlex
 from html import escape
 from pathlib import Path
 from typing import ClassVar
 
 from docutils import nodes
-from docutils.parsers.rst import directives
 from sphinx.application import Sphinx
 from sphinx.util.docutils import SphinxDirective
 
-import leadersim
 from analysis.render.html import render_iframe
-from leadersim._run.loading import loads
-from sim.scenario import find
+from tools.documents.diagrams import DIAGRAM, simulate
 
-FILE = re.compile(r"^`([\w./-]+)`:\n\n```\w+\n(.*?)^```$", re.MULTILINE | re.DOTALL)
-"""How a page shows a file: its name, a colon, a block."""
+FOLDED = re.compile(r"<details(?: open)?><summary>(.+)</summary>\n\n(```\{lanes\} .+\n)((?s:.+?))</details>")
 
 
 class Lanes(SphinxDirective):
-    """Runs a scenario with its own seed, or with `seed`."""
+    """The player of a run. It takes the arguments of `leadersim run`, and its content is the caption."""
 
     required_arguments = 1
+    final_argument_whitespace = True
     has_content = True
-    option_spec: ClassVar = {"seed": directives.nonnegative_int, "set": shlex.split, "tab": str}
+    option_spec: ClassVar = {"tab": str}
 
     def run(self) -> list[nodes.Node]:
-        """Return the picture and its caption."""
+        """Return the player and its caption."""
         self.env.note_reread()  # the code may have changed
-        name, page = self.arguments[0], Path(self.get_source_info()[0]).read_text("utf-8")
-        text = dict(FILE.findall(page)).get(name) or find([name])[0].read_text("utf-8")
-        scenario = loads(text, overrides=self.options.get("set", ()))
-        result = leadersim.run(scenario, seed=self.options.get("seed"))
+        result = simulate(Path(self.get_source_info()[0]), self.arguments[0])
         tab = self.options.get("tab", "")
         html = render_iframe(result.metrics, result.close_up, "cluster" if tab else "excerpt")
         if tab:
@@ -55,6 +43,12 @@ class Lanes(SphinxDirective):
 
 
 def setup(app: Sphinx) -> dict[str, bool]:
-    """Add the directive."""
+    """Add the directive, and have it take the place of the images."""
     app.add_directive("lanes", Lanes)
+    app.connect("source-read", _replace_images)
     return {"parallel_read_safe": True}
+
+
+def _replace_images(app: Sphinx, page: str, source: list[str]) -> None:
+    text = DIAGRAM.sub(r"```{lanes} \g<arguments>\n\g<caption>\n```", source[0])
+    source[0] = FOLDED.sub(r"\2:tab: \1\n\3", text)

@@ -13,6 +13,7 @@ import pytest
 
 from tests.e2e.browsing import Page
 from tests.support.paths import DOCUMENTS, ROOT
+from tools.documents.diagrams import find_diagrams
 
 pytestmark = [pytest.mark.slow, pytest.mark.browser]
 
@@ -44,11 +45,8 @@ def test_site_is_small_and_alone(site: Path) -> None:
     assert sum(file.stat().st_size for file in site.rglob("*") if file.is_file()) < 10_000_000
 
 
-def test_python_reference_shows_no_internals(site: Path) -> None:
-    """The page has nothing of pydantic, no unparsed signature, and no sentence that was taken for a type."""
-    text = (site / "reference" / "python.html").read_text("utf-8")
-
-    assert set(re.findall(r"model_config|Annotated|~typing|Return type", text)) == set()
+def test_every_diagram_becomes_a_player(site: Path) -> None:
+    assert [image.name for image in find_diagrams() if (site / "_images" / image.name).exists()] == []
 
 
 def test_pages_show_runs(browser: Any, site: Path) -> None:

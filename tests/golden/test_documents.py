@@ -7,7 +7,7 @@
 - `yaml` is loaded as a scenario, or as a change to the last scenario above it.
 - `sh` blocks, CI workflows and tables that call leadersim or pytest run in bash. pip does not.
 - There, and in indented blocks and inline code, commands of leadersim are parsed and make targets must exist.
-- `{lanes}` runs when the site is built, in tests/e2e/test_site.py.
+- The diagrams and the generated pages are checked in tests/tools/test_documents.py.
 """
 
 from __future__ import annotations
@@ -157,8 +157,7 @@ def test_every_code_block_is_of_a_kind_that_is_checked(page: Path) -> None:
         assert fence == "```", f"an indented or nested block is not checked:\n{content}"
         if (page.stem, language) == ("measure", "text"):  # the drawing of the three results
             continue
-        assert re.fullmatch(r"console|python|pycon|yaml|sh|\{\w+\}.*", language), f"not checked:\n{content}"
-        assert not language.startswith("{code"), f"not checked:\n{content}"
+        assert re.fullmatch(r"console|python|pycon|yaml|sh", language), f"not checked:\n{content}"
         if language == "console":
             assert not COMMAND.sub("", content), "a screen shows leadersim or pytest; other commands are `sh`"
 

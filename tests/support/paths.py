@@ -3,6 +3,9 @@
 from pathlib import Path
 
 ROOT = Path(__file__).parents[2]
-_IGNORED = {ROOT / line.lstrip("/") for line in (ROOT / ".gitignore").read_text("utf-8").splitlines()}
-DOCUMENTS = sorted(set((ROOT / "docs").rglob("*.md")) - _IGNORED)
-"""The pages of docs/, without those that a build of the site generates."""
+GENERATED = "<!-- Generated from the code by `make fix` (tools/documents). Do not edit. -->"
+"""The first line of a generated page."""
+DOCUMENTS = sorted(
+    page for page in (ROOT / "docs").rglob("*.md") if not page.read_text("utf-8").startswith(GENERATED)
+)
+"""The pages of docs/ that are written by hand."""
