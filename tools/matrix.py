@@ -33,7 +33,6 @@ PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
 PYTHONS = [each.rpartition(" ")[2] for each in PROJECT["classifiers"] if "Python :: 3." in each]
 EXTRAS = ("cluster", "patroni", "services")
 RESOLUTIONS = {"oldest": "lowest-direct", "newest": "highest"}
-WITHOUT_WHEELS = ("leadersim", "python-etcd", "ydiff")
 LIBRARY_TESTS = (
     "tests/analysis/plots",  # matplotlib
     "tests/analysis/report",  # Jinja2
@@ -85,7 +84,9 @@ def install(python: str, age: str) -> Path:
     folder = ROOT / ".matrix" / f"{python}-{age}"
     print(f"Installing {folder.name}", flush=True)
     run_uv("venv", "--clear", "--no-project", f"--python={python}", str(folder))
-    wheels = ["--only-binary=:all:", *(f"--no-binary={name}" for name in WITHOUT_WHEELS)]
+    # A release that is older than this Python has no wheel for it, and seldom builds. pydantic pins its core.
+    libraries = [*(Requirement(each).name for each in list_requirements()), "pydantic-core"]
+    wheels = [f"--only-binary={name}" for name in libraries]
     options = [f"--python={folder}", f"--resolution={RESOLUTIONS[age]}", *wheels]
     run_uv("pip", "install", *options, "--editable", f"{ROOT}[{','.join(EXTRAS)}]")
     run_uv("pip", "install", f"--python={folder}", "pytest", "pytest-xdist", "hypothesis")
