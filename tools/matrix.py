@@ -27,6 +27,7 @@ from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 from packaging.version import Version
 
+from leadersim._cli.output.console import Exit
 from tests.support.paths import ROOT
 
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
@@ -40,13 +41,14 @@ LIBRARY_TESTS = (
     "tests/analysis/test_confidence.py",  # scipy
     "tests/e2e/test_sweep_dask.py",  # distributed
     "tests/golden/test_screens.py",  # click and rich
-    "tests/leadersim/check/test_readers.py",  # pyhcl
+    "tests/leadersim/check/test_readers.py::test_samples_give_their_values[vault-raft.hcl]",  # pyhcl
     "tests/leadersim/check/test_several_files.py",  # python-dotenv and platformdirs
     "tests/leadersim/hosted/servers/test_answers.py",  # fakeredis, h11, jsonpatch and sqlglot
     "tests/leadersim/sweep",  # cloudpickle, filelock and pyarrow
     "tests/sim/scenario/test_guesses.py",  # pydantic and PyYAML
     "tests/sim/syntax/test_histograms.py",  # prometheus-client
 )
+TEST_TOOLS = ("asyncpg", "etcd3gw", "hypothesis", "jsonschema", "psycopg[binary]", "pytest", "pytest-xdist")
 SEED = 1
 FOLDERS = sorted(
     {path.parent for root in ("scenarios", "tests/data/scenarios") for path in (ROOT / root).rglob("*.yaml")}
@@ -89,7 +91,7 @@ def install(python: str, age: str) -> Path:
     wheels = [f"--only-binary={name}" for name in libraries]
     options = [f"--python={folder}", f"--resolution={RESOLUTIONS[age]}", *wheels]
     run_uv("pip", "install", *options, "--editable", f"{ROOT}[{','.join(EXTRAS)}]")
-    run_uv("pip", "install", f"--python={folder}", "pytest", "pytest-xdist", "hypothesis")
+    run_uv("pip", "install", f"--python={folder}", *TEST_TOOLS)
     return folder
 
 
@@ -102,13 +104,15 @@ def run_uv(*arguments: str) -> None:
 def run_scenarios(folder: Path, scenarios: Iterable[Path]) -> subprocess.CompletedProcess[str]:
     """Run scenarios in an environment, and capture a line of JSON for each."""
     command = [folder / "bin" / "leadersim", "run", *scenarios, "--seed", str(SEED), "--json"]
-    return subprocess.run(list(map(str, command)), cwd=folder, stdout=subprocess.PIPE, text=True, check=False)
+    return subprocess.run(list(map(str, command)), cwd=folder, capture_output=True, text=True, check=False)
 
 
 def read_digests(folder: Path) -> Digests:
     """Return the digest of each scenario, whatever its verdict."""
     print(f"Running the scenarios in {folder.name}", flush=True)
     done = run_scenarios(folder, (each for each in FOLDERS if each.name != "patroni"))
+    if done.returncode not in (Exit.PASS, Exit.FAIL, Exit.INCONCLUSIVE):
+        sys.exit(done.stderr)
     return {run["scenario"]: run["digest"] for run in map(json.loads, done.stdout.splitlines())}
 
 
@@ -130,11 +134,12 @@ def run_tests(folder: Path) -> list[str]:
     """Run the scenarios of Patroni and `LIBRARY_TESTS`, and return a sentence for each that fails."""
     print(f"Testing {folder.name}", flush=True)
     problems = []
-    if run_scenarios(folder, (each for each in FOLDERS if each.name == "patroni")).returncode:
-        problems.append(f"The scenarios of Patroni fail in {folder.name}.")
+    patroni = run_scenarios(folder, (each for each in FOLDERS if each.name == "patroni"))
+    if patroni.returncode:
+        problems.append(f"The scenarios of Patroni fail in {folder.name}:\n{patroni.stderr}")
     pytest = [str(folder / "bin" / "pytest"), "--quiet", "--numprocesses=auto", "--dist=worksteal"]
     # An old library may use what a newer Python, or another library, has deprecated.
-    warnings = ["-o", "filterwarnings="] if folder.name.endswith("oldest") else []
+    warnings = ["-o", "filterwarnings=ignore"] if folder.name.endswith("oldest") else []
     if subprocess.run([*pytest, *warnings, *LIBRARY_TESTS], cwd=ROOT, check=False).returncode:
         problems.append(f"Tests fail in {folder.name}.")
     return problems

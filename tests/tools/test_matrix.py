@@ -39,7 +39,7 @@ def test_a_lower_bound_that_was_not_installed_is_a_problem() -> None:
 
 
 def test_the_tests_of_the_libraries_exist() -> None:
-    assert [path for path in LIBRARY_TESTS if not (ROOT / path).exists()] == []
+    assert [path for path in LIBRARY_TESTS if not (ROOT / path.partition("::")[0]).exists()] == []
 
 
 def test_the_workflow_tests_the_oldest_and_the_newest_python() -> None:

@@ -14,6 +14,7 @@ import subprocess
 import sys
 from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from types import ModuleType, SimpleNamespace
 from typing import Any, NoReturn
 
@@ -33,6 +34,8 @@ EXEC_NS = 5 * MS
 """The time that a short program takes."""
 SPAWN_NS = 700 * MS
 """The time to start the helper that starts the postmaster: a new Python, which imports Patroni."""
+LAUNCHER_PID = 2
+"""The process ID of that helper."""
 IS_READY_TIMEOUT_S = 3
 _SETTINGS = (
     "cluster_name hot_standby hot_standby_feedback listen_addresses max_connections port wal_keep_size "
@@ -184,11 +187,12 @@ class Popen:
 
 
 class Process:
-    """Stands for `psutil.Process`. The postmaster is the only process that can be found."""
+    """Stands for `psutil.Process`. Only the postmaster can be found, and its launcher, which ends at once."""
 
     def __init__(self, pid: int) -> None:
         self.pid, self._server = pid, local_server()
-        self.send_signal(0)
+        if pid != LAUNCHER_PID:
+            self.send_signal(0)
 
     def is_running(self) -> bool:
         """Return whether this postmaster still exists."""
@@ -220,8 +224,13 @@ class Process:
         return self._server.started_at_ns / SECOND
 
     def ppid(self) -> int:
-        """Return the ID of init, which has adopted it."""
-        return 1
+        """Return the ID of the process that started it."""
+        return os.getpid() if self.pid == LAUNCHER_PID else LAUNCHER_PID
+
+    def status(self) -> str:
+        """Return its state, which is never that of a zombie."""
+        self.send_signal(0)
+        return psutil.STATUS_RUNNING
 
     def children(self, recursive: bool = False) -> list[Process]:
         """Return no backends. They end with the postmaster."""
@@ -243,15 +252,40 @@ class _ThreadPool(ThreadPoolExecutor):
     join = close
 
 
+class _PipeEnd(SimpleNamespace):
+    """One end of a pipe of multiprocessing. It is given the other methods that its user calls."""
+
+    def close(self, *_: object) -> None:
+        pass
+
+    def __enter__(self) -> None:
+        pass
+
+    __exit__ = close
+
+
 def _spawn_context(method: str) -> SimpleNamespace:
-    """Stand for multiprocessing where it starts the postmaster: the function is called in this process."""
+    """Stand for multiprocessing where it starts the launcher of the postmaster.
+
+    The launcher's function is called in this process, when Patroni asks it for the ID of the postmaster.
+    Since 4.1.6 it waits for a permission and an acknowledgement. Patroni asks only after giving the first,
+    and gives the second whenever the postmaster exists, so the launcher receives both at once.
+    """
     program().sleep(SPAWN_NS / SECOND)
-    sent: list[Any] = []
-    end = SimpleNamespace(send=sent.append, recv=sent.pop, close=lambda: None)
-    return SimpleNamespace(
-        Pipe=lambda duplex: (end, end),
-        Process=lambda target, args: SimpleNamespace(start=lambda: target(*args), join=lambda: None),
-    )
+    launchers: list[Callable[[], object]] = []
+    pids: list[int] = []
+
+    def make_process(target: Callable[..., object], args: tuple[object, ...]) -> SimpleNamespace:
+        launchers.append(partial(target, *args))
+        return SimpleNamespace(pid=LAUNCHER_PID, start=lambda: None, join=lambda: None)
+
+    def launch() -> int:
+        launchers.pop()()
+        return pids.pop()
+
+    of_patroni = _PipeEnd(recv=launch, send=lambda answer: None)
+    of_launcher = _PipeEnd(recv=lambda: True, send=pids.append, poll=lambda *timeout: True)
+    return SimpleNamespace(Pipe=lambda duplex=True: (of_patroni, of_launcher), Process=make_process)
 
 
 def _ioctl(fd: int, request: int, argument: Any, *_: Any) -> None:
