@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections import defaultdict, deque
 from collections.abc import Iterable, Iterator
-from math import inf
+from math import ceil, inf
 from typing import NamedTuple
 
 from protocols.api import MS, NodeId
@@ -48,6 +48,9 @@ def find_excess(
     which is the excess so far. Within a group, the one that starts first is also the first to be full.
     """
     shortest_ns = window_ns - round(window_ns * RATE_TOLERANCE)
+    # The cheapest candidate can stretch its window until it falls in step with any other, which meanwhile
+    # fills at most so many windows. A dearer one cannot win, and keeping it would take quadratic time.
+    max_lead = limit * (2 + ceil(OFFSET_TOLERANCE_NS / shortest_ns))
     candidates: defaultdict[int, deque[_Window]] = defaultdict(deque)
     candidates[0].append(_Window(start_ns - window_ns, limit))
     excess: list[Decision] = []
@@ -62,7 +65,7 @@ def find_excess(
             if can_end and next_ns < earliest_ns:
                 windows.append(_Window(next_ns, index + limit))
                 earliest_ns = next_ns
-            if oldest.full_at == index and not can_end:
+            if oldest.full_at == index and not can_end and cost <= len(excess) + max_lead:
                 overflowing[cost + 1] = _Window(oldest.start_ns, index + 1)
             while windows and windows[0].full_at == index:
                 windows.popleft()

@@ -34,7 +34,7 @@ def test_a_burst_may_fill_the_windows_on_both_sides_of_an_edge(burst: int, exces
     assert count_excess(Decision(SECOND // 2 + index, False, "n1", 1) for index in range(burst)) == excess
 
 
-@pytest.mark.parametrize("rate", [10, 20])
+@pytest.mark.parametrize("rate", [10, pytest.param(20, marks=pytest.mark.slow)])
 @pytest.mark.parametrize("window_s", [0.9999, 1.0001])
 def test_an_hour_at_100_ppm_has_no_anomaly(rate: int, window_s: float) -> None:
     decisions = decide((0.3 + index * window_s for index in range(3600)), rate, window_s=window_s)
