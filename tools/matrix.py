@@ -48,7 +48,9 @@ LIBRARY_TESTS = (
     "tests/sim/scenario/test_guesses.py",  # pydantic and PyYAML
     "tests/sim/syntax/test_histograms.py",  # prometheus-client
 )
-TEST_TOOLS = ("asyncpg", "etcd3gw", "hypothesis", "jsonschema", "psycopg[binary]", "pytest", "pytest-xdist")
+TEST_TOOLS = ("hypothesis", "jsonschema", "pytest", "pytest-xdist")
+CLIENTS = ("asyncpg", "etcd3gw", "psycopg[binary]", "psycopg2-binary", "SQLAlchemy[asyncio]")
+"""The libraries with which `LIBRARY_TESTS` talk to the simulated servers."""
 SEED = 1
 FOLDERS = sorted(
     {path.parent for root in ("scenarios", "tests/data/scenarios") for path in (ROOT / root).rglob("*.yaml")}
@@ -91,7 +93,7 @@ def install(python: str, age: str) -> Path:
     wheels = [f"--only-binary={name}" for name in libraries]
     options = [f"--python={folder}", f"--resolution={RESOLUTIONS[age]}", *wheels]
     run_uv("pip", "install", *options, "--editable", f"{ROOT}[{','.join(EXTRAS)}]")
-    run_uv("pip", "install", f"--python={folder}", *TEST_TOOLS)
+    run_uv("pip", "install", f"--python={folder}", *TEST_TOOLS, *CLIENTS)
     return folder
 
 
