@@ -12,7 +12,7 @@ import pytest
 from hypothesis import settings
 
 ROOT = Path(__file__).parents[1]
-collect_ignore_glob = ["data/results/*", "data/explain/*"]  # inputs of tests; many of them do not pass
+collect_ignore = ["data"]  # inputs of tests, whose scenarios the plugin would run once more
 
 # Hundreds of programs are started: each would compile all modules anew.
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)

@@ -550,6 +550,7 @@ REDLOCK: dict[str, Mutant] = {
         {"faults": [{"when": {"event": "leader_elected"}, "crash": "that node"}], "duration": "60s"},
         SetThenExpire,
         SetWithoutExpiry,
+        settings={"retry_delay": "2s"},
     ),
     "L11": Mutant(
         "a node restarts without persistence (distlock documentation)",

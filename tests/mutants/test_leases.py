@@ -38,7 +38,7 @@ def test_a_fence_by_tokens_without_an_order_is_none(monkeypatch: pytest.MonkeyPa
     """L07: a store that compares random values as numbers refuses the rightful leader."""
     work = {"name": "external-store", "rate": "2/s", "work": "450ms", "fenced": True}
     faults = [{"every": "30s", "pause": "leader", "for": "15s"}]
-    plan = world_of("redlock", faults=faults, workload=work, duration="250s")
+    plan = world_of("redlock", settings={"retry_delay": "2s"}, faults=faults, workload=work, duration="250s")
     right = outcome(plan)
     assert (right.locked_out, right.violated) == (0, frozenset({"exclusive_leadership"}))
 

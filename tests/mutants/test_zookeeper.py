@@ -204,6 +204,7 @@ NO_FAULTS: dict[str, Any] = {
     **TROUBLE,
     "name": "no-faults",
     "description": "A leader dies for good, once.",
+    "workload": {"name": "database-primary", "rate": "20/s"},
     "faults": [{"at": "3s", "crash": "leader"}],
 }
 
@@ -213,6 +214,7 @@ LAG: dict[str, Any] = {
     "description": "All start again, and the server with the highest number has the oldest history.",
     # A server that was elected and cannot lead gives up after initLimit ticks, two seconds.
     "duration": "7s",
+    "workload": {"name": "database-primary", "rate": "20/s"},
     "faults": [
         {"at": "2s", "crash": "n3", "restart_after": "3s"},
         {"at": "4s", "crash": ["n1", "n2"], "restart_after": "1s"},

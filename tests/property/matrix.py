@@ -1,7 +1,8 @@
 """The matrix of protocols, workloads and faults on which election time and availability are tested.
 
-A test takes its cases from a `Coverage`. The sample has a few cases of most protocols and runs in
-`make test`; the whole matrix runs in `make soak`. A case that fails is printed as a scenario.
+A test takes its cases from a `Coverage`. The sample has a few cases of most protocols, and each test runs
+some of these protocols in `make test` and the others in `make slow`. The whole matrix runs in `make soak`.
+A case that fails is printed as a scenario.
 """
 
 from __future__ import annotations
@@ -113,9 +114,12 @@ class Coverage:
         assert self.compared >= (whole if self.is_exhaustive else sample)
 
 
-def over_protocols() -> pytest.MarkDecorator:
-    """Parametrise a test with `protocol` and `is_whole`."""
-    cases = [pytest.param(name, False, id=f"{name}-sample") for name in SAMPLED]
+def over_protocols(*fast: str) -> pytest.MarkDecorator:
+    """Parametrise a test with `protocol` and `is_whole`. Only the samples of `fast` are not marked slow."""
+    cases = [
+        pytest.param(name, False, id=f"{name}-sample", marks=() if name in fast else pytest.mark.slow)
+        for name in SAMPLED
+    ]
     for name in SYSTEMS:
         is_absent = name == "patroni" and not patroni.is_installed()
         marks = [pytest.mark.soak, pytest.mark.skipif(is_absent, reason="Patroni is not installed")]

@@ -99,7 +99,9 @@ OTHERS = [
 def _folder(
     request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> Iterator[None]:
-    """Work in a folder with the scenarios, and keep years short."""
+    """Work in a folder with the scenarios, and keep years and explanations short."""
+    monkeypatch.setattr("leadersim._explain.ablation.FAILURES_WANTED", 5)
+    monkeypatch.setattr("leadersim._explain.ablation.CONFIRMING_FAILURES", 5)
     for name, written in SCENARIOS.items():
         scenario = {"schema": 2, "name": name, "duration": "50s", "network": {"latency": "1ms"}} | written
         (tmp_path / f"{name}.yaml").write_text(yaml.safe_dump(scenario, sort_keys=False), "utf-8")

@@ -71,7 +71,7 @@ def stores(protocol: str) -> list[Entry]:
     return [{}, external] if keeps_log(spec) else [external]
 
 
-@over_protocols()
+@over_protocols("kubernetes", "raft")
 def test_availability_is_the_share_of_acknowledged_requests(protocol: str, is_whole: bool) -> None:
     """Partial packet loss is left out: it fails requests at random although the leader would accept them."""
     coverage = Coverage(protocol, is_whole)

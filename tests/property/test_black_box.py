@@ -13,6 +13,7 @@ import pytest
 import leadersim
 from leadersim import Result
 from protocols import registry
+from sim.faults import FAULTS
 from sim.workloads.registry import keeps_log
 from tests.property.generated_scenarios import (
     PROTOCOLS,
@@ -31,6 +32,8 @@ pytestmark = pytest.mark.slow
 ROUNDING_S = 1e-6
 """The tables have floats. No other difference is tolerated."""
 REQUESTS = 300
+ONE_DEAL = max(len(PROTOCOLS), len(FAULTS))
+"""So many consecutive scenarios are dealt each protocol and each kind of fault."""
 INTERVALS = {"job-scheduler": "interval", "config-updates": "interval", "rate-limiter": "window"}
 """The workloads whose arrivals are due at intervals, each with the parameter that sets them."""
 FIGURES = ("election_time", "failover_time", "split_brain_time", "downtime", "outages", "one_leader_share")
@@ -288,10 +291,13 @@ CHECKS = (
 # Tests -------------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("number", range(2 * len(PROTOCOLS)))
+@pytest.mark.parametrize(
+    "number",
+    [pytest.param(n, marks=() if n < ONE_DEAL else pytest.mark.soak) for n in range(2 * len(PROTOCOLS))],
+)
 @pytest.mark.parametrize("generate", [mixed, halted, hindered])
 def test_results_agree_with_the_oracle(generate: Callable[[int], Written], number: int) -> None:
-    """All checks share one run, because the runs take most of the time."""
+    """All checks share one run, because the runs take most of the time. The soak has further deals."""
     written = generate(number)
     result, box = observed(written)
 

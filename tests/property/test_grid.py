@@ -232,12 +232,17 @@ SAMPLE = (
     Cell("lock-server", "rate-limiter", "fast-clock"),
     Cell("kubernetes", "job-scheduler", "clock-step"),
 )
-"""The cells of the fast tests, which have each protocol, use case and fault."""
+"""The cells outside the soak, which have each protocol, use case and fault."""
 
 
-@pytest.mark.parametrize(
-    "cell", [pytest.param(cell, marks=() if cell in SAMPLE else pytest.mark.soak) for cell in GRID], ids=str
-)
+def choose_marks(cell: Cell) -> list[pytest.MarkDecorator]:
+    """Return the marks of a cell. Two use cases have so many requests that they are slow."""
+    if cell not in SAMPLE:
+        return [pytest.mark.soak]
+    return [pytest.mark.slow] if cell.use_case in ("database-primary", "rate-limiter") else []
+
+
+@pytest.mark.parametrize("cell", [pytest.param(cell, marks=choose_marks(cell)) for cell in GRID], ids=str)
 def test_cell_agrees_with_the_oracle(cell: Cell) -> None:
     """All checks share one run, because the runs take most of the time."""
     result, box = cell.observe()

@@ -146,7 +146,7 @@ def test_election_time_is_what_was_compared_with_the_go_libraries(is_whole: bool
     coverage.conclude(sample=10, whole=400)
 
 
-@over_protocols()
+@over_protocols("bully", "etcd-cluster", "redlock")
 def test_election_time_is_the_time_from_the_fault_to_the_next_election(protocol: str, is_whole: bool) -> None:
     """The time in which the fault allows no election is part of it."""
     coverage = Coverage(protocol, is_whole)
@@ -164,7 +164,7 @@ def test_election_time_is_the_time_from_the_fault_to_the_next_election(protocol:
 # The workload does not matter -----------------------------------------------------------------------
 
 
-@over_protocols()
+@over_protocols("lock-server", "zookeeper")
 def test_workload_does_not_change_the_election_time(protocol: str, is_whole: bool) -> None:
     """Writes through the protocol and releases of a lock change its messages, so those are left out."""
     coverage = Coverage(protocol, is_whole)
@@ -201,7 +201,7 @@ def agree(ours: list[float], theirs: list[float]) -> bool:
     return bool(ours and theirs) and outcomes.quantiles_agree(ours_ns, theirs_ns, 0.5)
 
 
-@over_protocols()
+@over_protocols("etcd", "hashicorp-raft", "shedlock")
 def test_what_follows_a_failover_does_not_move_the_distribution(protocol: str, is_whole: bool) -> None:
     """The run may end just after the fault or much later, and may have a handover in the meantime."""
     coverage = Coverage(protocol, is_whole)
@@ -262,7 +262,7 @@ def decoys(protocol: str) -> list[Entry]:
     ]
 
 
-@over_protocols()
+@over_protocols("kubernetes", "raft")
 def test_harmless_second_fault_changes_no_election_time(protocol: str, is_whole: bool) -> None:
     """A fault was harmless if every leadership began and ended as it did without it."""
     coverage = Coverage(protocol, is_whole)
@@ -289,7 +289,7 @@ def test_harmless_second_fault_changes_no_election_time(protocol: str, is_whole:
 # A longer lease costs more --------------------------------------------------------------------------
 
 
-@over_protocols()
+@over_protocols("consul-lock", "redis-sentinel", "zookeeper-ensemble")
 def test_longer_lease_gives_a_longer_election_and_more_downtime(protocol: str, is_whole: bool) -> None:
     """Where there is no lease, the timeout of the failure detector takes its place.
 

@@ -73,7 +73,7 @@ def test_failover_of_a_holder_that_writes_on_begins_with_the_fault() -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("overrides", [{}, {"protocol.quorum": 2, "liveness.crash": ["n1", "s1", "s2"]}])
 def test_too_few_sentinels_for_a_failover_violate_nothing(overrides: dict[str, Any]) -> None:
-    result = run("sentinel-quorum-out-of-reach", overrides)
+    result = run("sentinel-quorum-out-of-reach", {"protocol.failover_timeout": "30s", **overrides})
 
     assert not result.violations
     assert result.verdict.status == "inconclusive"
@@ -120,7 +120,7 @@ def test_slow_network_without_a_workload_cannot_meet_a_limit_on_downtime(limit: 
     assert leadersim.run(written | {"expect": {"downtime": limit}}).verdict.status == status
 
 
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(1, 5))])
 def test_tiny_loss_leaves_the_election_time_after_a_stalled_disk(seed: int) -> None:
     """The loss draws other latencies, which move the election by a millisecond. The onset stays."""
     lossy = run("stalled-disk-and-tiny-loss", seed=seed).leader_changes

@@ -154,10 +154,12 @@ def test_the_failover_of_each_protocol_takes_the_calculated_time(protocol: str) 
         "zookeeper": 10 - pinged + rounded,
         "kubernetes": kubernetes(15),
     }
+    # The crash meets every phase of the timers, and a run goes on until its failover is complete.
+    at, duration = ("2s..3s", "4s") if protocol == "raft" else ("20s..30s", "31s")
     scenario = {
-        "schema": 2, "name": "crash", "duration": "60s", "network": {"latency": "1ms"},
+        "schema": 2, "name": "crash", "duration": duration, "network": {"latency": "1ms"},
         "protocol": {"name": protocol, "nodes": 5 if protocol == "raft" else 2},
-        "faults": [{"at": "20s..30s", "crash": "leader"}],
+        "faults": [{"at": at, "crash": "leader"}],
     }  # fmt: skip
     found = failovers(scenario)
     assert same([each["failover_s"] for each in found], calculated[protocol], besides=0.02)

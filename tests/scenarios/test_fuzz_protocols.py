@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 import leadersim
+from leadersim._fuzz import fuzzer
 from validation.corpus.alarms import PROTOCOLS
 
 DATABASES = ("patroni", "redis-sentinel")
@@ -23,8 +24,11 @@ def test_a_short_search_finds_no_counterexample(protocol: str) -> None:
 
 
 @pytest.mark.parametrize("protocol", ["etcd-naive-key-per-node", "etcd-naive-blind-put"])
-def test_a_short_search_finds_split_brain_in_the_tutorial_recipes(protocol: str) -> None:
-    """E01, E02: split brain."""
+def test_a_short_search_finds_split_brain_in_the_tutorial_recipes(
+    protocol: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """E01, E02: split brain. Shrinking the counterexample would take most of the time."""
+    monkeypatch.setattr(fuzzer, "shrink_steps", lambda execution, finding, cases, keep: keep(execution))
     found = leadersim.fuzz(protocol, cases=20)
 
     assert found.counterexample is not None

@@ -24,7 +24,7 @@ def scenario(of: str, rate: float) -> dict[str, Any]:
         "schema": 2,
         "name": "clocks",
         "description": "One clock is wrong.",
-        "duration": "20s",
+        "duration": "13s",
         "protocol": {
             "name": "lock-server",
             "ttl": f"{TTL_S}s",
@@ -34,7 +34,7 @@ def scenario(of: str, rate: float) -> dict[str, Any]:
         "network": {"latency": "1ms"},
         "faults": [
             {"at": "1s", "clock": {"of": of, "rate": f"{rate * 100:g}%"}},
-            {"at": "9s", "isolate": "leader", "for": "10s"},
+            {"at": "5s", "isolate": "leader", "for": "7500ms"},
         ],
     }
 

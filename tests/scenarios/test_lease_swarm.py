@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import cache
 from typing import Any
 
 import pytest
@@ -118,15 +119,21 @@ WRONG: dict[str, tuple[Any, str, Any, range]] = {
 }
 
 
+@cache
+def through_the_right_fence(seeds: range) -> Counter[str]:
+    """Return in how many scenarios of Redlock a stale effect was taken without a mutant."""
+    return through([trial(("redlock",), True, seed) for seed in seeds])
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("name", WRONG)
 def test_a_wrong_fence_is_found(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """Each faulty fence fails in scenarios of Redlock that the correct one tolerates."""
     owner, method, mutant, seeds = WRONG[name]
-    assert through([trial(("redlock",), True, seed) for seed in seeds]) == {}
+    assert through_the_right_fence(seeds) == {}
 
     monkeypatch.setattr(owner, method, mutant)
-    assert through([trial(("redlock",), True, seed) for seed in seeds]).total() >= 1
+    assert any(trial(("redlock",), True, seed).sb3 for seed in seeds)
 
 
 @pytest.mark.parametrize("protocol", ALL)

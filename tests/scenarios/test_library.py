@@ -30,7 +30,13 @@ BROKEN_GUARANTEE = {"invariant-violated", "uncaught-exception", "same-term"}
 """The codes of the findings that no seed may cause, unless the scenario expects them."""
 
 
-@pytest.mark.parametrize("name", FILES)
+@pytest.mark.parametrize(
+    "name",
+    [
+        pytest.param(name, marks=() if FILES[name].is_relative_to(FOLDER) else pytest.mark.slow)
+        for name in FILES
+    ],
+)
 def test_scenario_passes_with_its_own_seed(name: str) -> None:
     """A scenario is described, reaches its preconditions and meets its expectations.
 

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 import pytest
 
 from analysis.measures.linearizability import Conflict, Linearizable, check
 from leadersim import explain, run
+from leadersim._explain.ablation import diagnose
 from leadersim._run.loading import load
 from sim.errors import ScenarioError
 from tests.support.scenarios import scenario_file
@@ -40,13 +43,16 @@ def test_a_misnamed_expectation_is_refused(metric: str) -> None:
 
 
 @pytest.mark.slow
-def test_explain_does_not_blame_raft_for_the_reads_that_its_settings_allow() -> None:
+def test_explain_does_not_blame_raft_for_the_reads_that_its_settings_allow(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr("leadersim._explain.explanation.diagnose", partial(diagnose, budget_s=0.3))
     expect = "expect={detail.violations.linearizability: 0}"
     found = explain(load(scenario_file("cut-off-leader-unsafe-lease"), [expect]), jobs=1).as_dict()
 
     assert found["finding"]["code"] == "expectation-failed"
     assert found["blame"] is None
-    assert found["failures"] > 0  # it recurs under other seeds
+    assert found["failures"] > 1  # it recurs under other seeds
 
 
 def test_a_precondition_has_the_history_checked_too() -> None:

@@ -84,7 +84,11 @@ PAUSES = {"every": "6s", "first": "5.05s", "until": "28s", "pause": "leader", "f
 
 
 @pytest.mark.parametrize("workload", WORK)
-@pytest.mark.parametrize("protocol", ["lock-server", "redlock"], ids=["ordered tokens", "compare-and-set"])
+@pytest.mark.parametrize(
+    "protocol",
+    ["lock-server", pytest.param("redlock", marks=pytest.mark.slow)],
+    ids=["ordered tokens", "compare-and-set"],
+)
 def test_paused_leader_causes_anomalies_unless_it_is_fenced(protocol: str, workload: str) -> None:
     """There are four pauses of two leases each. Fencing rejects no rightful leader, so as much is written."""
 

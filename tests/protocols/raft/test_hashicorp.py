@@ -69,7 +69,8 @@ def test_failover_without_pre_vote_takes_as_long_as_in_the_library() -> None:
 def test_a_stalled_disk_starts_no_election(name: str, changes: bool, whose: str, loss: str) -> None:
     """Heartbeats have their own goroutine and skip the main loop of the receiver. In etcd they do not."""
     stall = {"at": "5s", "disk": {"of": whose, "stall": True}, "for": "6s"}
-    keys = {"workload": {"name": "database-primary"}, "network": {"latency": "1ms", "loss": loss}}
+    workload = {"name": "database-primary", "rate": "20/s"}
+    keys = {"workload": workload, "network": {"latency": "1ms", "loss": loss}}
     busy = from_dict({**scenario(name, stall, "14s").written, **keys})
 
     assert (any(type(record) is Followed for record in run(busy).records)) == changes

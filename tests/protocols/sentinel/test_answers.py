@@ -99,6 +99,7 @@ def test_a_short_job_has_a_notice() -> None:
     assert "repeats the run" in next(shedlock.notices(shedlock.ShedLockParameters(job_duration=SECOND)))
 
 
+@pytest.mark.slow
 def test_a_partitioned_master_without_an_eligible_replica_awaits_no_failover() -> None:
     found = summary({"partition": [["n1"], ["others"]]}, replica_priority="100 0 0")
     assert "ended-too-early" not in codes(found)

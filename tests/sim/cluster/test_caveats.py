@@ -290,7 +290,8 @@ def test_a_downtime_that_the_model_could_flatter_does_not_win(rival: str, best: 
 @pytest.mark.slow
 @pytest.mark.parametrize(("accept", "status"), [("[]", "inconclusive"), ("[linearizable-reads]", "pass")])
 def test_a_year_passes_only_if_the_hidden_harm_is_accepted(accept: str, status: str) -> None:
-    keys = f"{READS}, accept: {accept}, faults: [{{rate: 5/year, crash: a follower, restart_after: 1s}}]"
+    reads = "workload: {name: database-primary, rate: 20/min, reads: 50%}"
+    keys = f"{reads}, accept: {accept}, faults: [{{rate: 5/year, crash: a follower, restart_after: 1s}}]"
     scenario = yaml.safe_load(f"{{duration: 5s, protocol: zookeeper-ensemble, {keys}}}")
 
     assert leadersim.year(scenario, max_incidents=22, jobs=1).status == status

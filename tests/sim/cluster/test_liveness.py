@@ -271,10 +271,13 @@ def test_no_leader_is_asked_for_without_a_majority_of_the_voters() -> None:
     assert violations([], JOINT, crash="n1") == []
 
 
-@pytest.mark.parametrize(("quorum", "status"), [(2, "pass"), (3, "inconclusive")])
+@pytest.mark.parametrize(
+    ("quorum", "status"), [(2, "pass"), pytest.param(3, "inconclusive", marks=pytest.mark.slow)]
+)
 def test_sentinel_promises_a_failover_only_if_its_quorum_can_be_met(quorum: int, status: str) -> None:
     """The master and one of three sentinels stay down."""
     sentinel = {"name": "redis-sentinel", "down_after_milliseconds": "1s", "sentinels": 3, "quorum": quorum}
+    sentinel["failover_timeout"] = "30s"  # a run without a master waits ten times as long
     liveness = {"heal_at": "10s", "within": "30s", "crash": ["n1", "s1"]}
     result = run(scenario(duration="40s", protocol=sentinel, liveness=liveness))
 

@@ -47,7 +47,9 @@ def test_the_run_is_that_without_a_warm_up_with_later_faults(keys: dict[str, obj
 
 @pytest.mark.parametrize("protocol", MODELS)
 def test_auto_suffices(protocol: str) -> None:
-    first_ns = run(protocol=protocol, duration="1ms").metrics.facts.first_leader_ns
+    # This recipe puts keys without a pause, so it gets a short lease, and with it a short warm-up.
+    settings = {"ttl": "2s"} if protocol == "etcd-naive-key-per-node" else {}
+    first_ns = run(protocol={"name": protocol, **settings}, duration="1ms").metrics.facts.first_leader_ns
     assert first_ns is not None
     assert first_ns < 0
 

@@ -126,7 +126,11 @@ def test_a_new_leader_lets_an_empty_member_of_etcd_rejoin() -> None:
 @pytest.mark.parametrize("name", [name for name in registry.BUILT_IN if not registry.is_hosted(name)])
 @pytest.mark.parametrize("target", ["a server", "servers"])
 def test_no_protocol_is_blamed_or_raises(name: str, target: str) -> None:
-    result = run([{"at": "20s", "wipe": target, "restart_after": "2s"}], protocol=name, duration="60s")
+    faults = [{"at": "20s", "wipe": target, "restart_after": "2s"}]
+    # With this recipe, each put triggers the next one, so only the latency limits the cost of a run.
+    keys = {"network": {"latency": "40ms"}} if name == "etcd-naive-key-per-node" else {}
+
+    result = run(faults, protocol=name, duration="60s", **keys)
 
     later = [record for record in result.records if type(record) is Violated and record.at_ns > 20 * SECOND]
     assert all(violation.broken_assumption for violation in later)
@@ -249,10 +253,12 @@ def test_sentinel_loses_all_writes_with_the_volume_of_its_master() -> None:
     assert result.metrics["lost_writes"] == len(acknowledged) > 0
 
 
+@pytest.mark.slow
 def test_writes_that_no_node_has_any_more_are_lost_without_a_new_primary() -> None:
     faults = [{"at": "5s", "wipe": "contenders"}]
+    protocol = {"name": "redis-sentinel", "failover_timeout": "30s"}  # the run waits ten times as long
 
-    result = run(faults, protocol="redis-sentinel", workload=WRITES)
+    result = run(faults, protocol=protocol, workload=WRITES)
 
     acknowledged = [each for each in result.details if type(each) is Operation and each.outcome == "ok"]
     assert result.metrics["lost_writes"] == len(acknowledged) > 0

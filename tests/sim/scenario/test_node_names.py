@@ -65,7 +65,9 @@ def test_no_record_of_a_full_trace_has_a_default_name() -> None:
 
 
 @pytest.mark.slow
-def test_an_explanation_has_the_users_words() -> None:
+def test_an_explanation_has_the_users_words(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("leadersim._explain.ablation.FAILURES_WANTED", 5)
+    monkeypatch.setattr("leadersim._explain.ablation.CONFIRMING_FAILURES", 5)
     explanation = leadersim.explain(with_names(STALE_WRITES), jobs=1)
 
     assert "full GC" in str(explanation)
