@@ -151,6 +151,7 @@ def borrowed(create: Any, host: Any, group: Any, sessions: Sessions, image: Any)
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("few_reruns")
 @pytest.mark.usefixtures("_migrate")
 def test_explain_blames_a_new_fault_and_tunes_a_new_lease_protocol(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch

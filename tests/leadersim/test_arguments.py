@@ -56,6 +56,7 @@ def test_no_argument_raises_a_foreign_error(
                 function(**VALID[name] | {argument: value})
 
 
+@pytest.mark.slow
 def test_no_key_of_a_constructor_raises_a_foreign_error() -> None:
     """The keys that all faults share are tried for one of them."""
     classes: list[Any] = [Scenario, *FAULTS.values(), *(getattr(config, name) for name in config.__all__)]
@@ -98,6 +99,7 @@ def test_the_error_says_what_to_do(call: str, complaint: str) -> None:
         eval(f"leadersim.{call}")
 
 
+@pytest.mark.slow
 def test_every_form_of_a_scenario_takes_every_form_of_overrides() -> None:
     """A Scenario that came from a file is still replayed from that file."""
     (path,) = leadersim.find("leader-crash")

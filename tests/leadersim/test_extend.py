@@ -145,6 +145,7 @@ def test_clients_need_a_log_to_write_to(scenario: str) -> None:
         run(scenario, protocol="bully")
 
 
+@pytest.mark.slow
 def test_the_scenario_of_the_page_is_built_run_and_saved(
     scenario: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:

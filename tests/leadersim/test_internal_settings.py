@@ -44,10 +44,14 @@ def test_an_internal_setting_can_be_set() -> None:
     assert from_dict(scenario(name="etcd", snapshot_entries=4)).protocol.parameters.snapshot_entries == 4
 
 
+@pytest.fixture(scope="module")
+def stubs() -> ast.Module:
+    return ast.parse((ROOT / "leadersim" / "config.pyi").read_text("utf-8"))
+
+
 @pytest.mark.parametrize("protocol", [name for name in registry.BUILT_IN if internal(name)])
-def test_neither_show_nor_the_stubs_nor_explain_offer_it(protocol: str) -> None:
+def test_neither_show_nor_the_stubs_nor_explain_offer_it(protocol: str, stubs: ast.Module) -> None:
     screen = CliRunner().invoke(show, ["protocols", protocol, "--verbose"]).output
-    stubs = ast.parse((ROOT / "leadersim" / "config.pyi").read_text("utf-8"))
     (stub,) = (node for node in stubs.body if getattr(node, "name", "") == protocol.title().replace("-", ""))
     arguments = {node.arg for node in ast.walk(stub) if isinstance(node, ast.arg)}
     advice = " ".join(str(each) for each in mitigations(from_dict(scenario(name=protocol))))

@@ -64,6 +64,7 @@ def test_a_name_cannot_be_declared_twice() -> None:
         metric("downtime", unit="count")(lambda facts: 0)
 
 
+@pytest.mark.slow
 def test_the_loader_gets_the_whole_catalogue() -> None:
     """The loader suggests the nearest name, and the schema describes every metric."""
     with pytest.raises(ScenarioError, match=r"unknown metric 'failover_tim'.*'failover_time'"):

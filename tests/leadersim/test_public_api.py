@@ -9,6 +9,8 @@ import sys
 from importlib.metadata import version
 from pathlib import Path
 
+import pytest
+
 import leadersim
 from tests.support.paths import ROOT
 from tests.support.public_api import MODULES
@@ -48,6 +50,7 @@ def test_importing_the_package_imports_no_library() -> None:
     assert python(code).stdout == "\n"
 
 
+@pytest.mark.slow
 def test_exceptions_have_their_public_name_in_tracebacks_and_pickles() -> None:
     """The name in a traceback can be imported, even if the script never imported `leadersim.errors`."""
     failed = python("import leadersim; leadersim.run('leader-crash', overrides=['duration=soon'])")

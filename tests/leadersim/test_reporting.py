@@ -45,6 +45,7 @@ def edit(folder: Path, **values: Any) -> None:
     (folder / "sweep.json").write_text(json.dumps(description))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "command",
     [

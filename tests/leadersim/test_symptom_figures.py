@@ -47,6 +47,7 @@ def losses_s(protocol: str, fault: dict[str, Any], duration: str = "60s", **bloc
     return times
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("row", TIMER_ROWS)
 def test_the_stall_that_a_lease_survives(row: str) -> None:
     lease, deadline, retry, stall, _ = seconds(row)
@@ -69,6 +70,7 @@ def test_the_failover_to_one_standby(row: str) -> None:
     assert round(np.quantile(np.array(times), 0.99)) == p99
 
 
+@pytest.mark.slow
 def test_the_refused_connections_that_a_lease_survives() -> None:
     deadline, retry, outage = seconds(SYMPTOMS["lease-unreachable"].remedy)
     settings, crash = timers(15, deadline, retry), {"at": "10s..12s", "crash": "servers"}

@@ -59,6 +59,7 @@ def test_fuzz_stops_at_the_first_of_two_limits(capsys: pytest.CaptureFixture[str
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("few_reruns")
 def test_the_advice_of_explain_passes_although_the_file_expects_harm(
     capsys: pytest.CaptureFixture[str],
 ) -> None:

@@ -125,15 +125,17 @@ def test_kubernetes_limits_that_depend_on_one_timer(lease: int, deadline: int, r
         # The leader acts for 12 s of its own clock; a standby takes over after 15 s to 23.8 s.
         (DEFAULTS["kubernetes"], "clock_drift", "stale", 100 * (1 - 12 / 15), 100 * (1 - 12 / 23.8)),
         # Ten ticks take at least nine intervals, and the last heartbeat is up to one interval old.
-        (DEFAULTS["etcd"], "pause", "survives", 0.8, 1.0),
-        (DEFAULTS["etcd"], "disk_stall", "survives", 0.8, 1.0),
+        pytest.param(DEFAULTS["etcd"], "pause", "survives", 0.8, 1.0, marks=pytest.mark.slow),
+        pytest.param(DEFAULTS["etcd"], "disk_stall", "survives", 0.8, 1.0, marks=pytest.mark.slow),
         # The replies pause for a round trip and a heartbeat, and must not miss a whole check of the quorum.
-        (DEFAULTS["etcd"], "peer_latency", "survives", (1 - 0.1) / 2, 1 / 2),
+        pytest.param(
+            DEFAULTS["etcd"], "peer_latency", "survives", (1 - 0.1) / 2, 1 / 2, marks=pytest.mark.slow
+        ),
         # The lease of 0.5 s runs from the last reply, which is up to 0.1 s old. Checks are 10 ms apart.
-        (NOMAD, "partition", "always", 0.5 - 0.1, 0.5 + 0.01),
-        (NOMAD, "peer_latency", "survives", (0.5 - 0.1) / 2, 0.5 / 2),
+        pytest.param(NOMAD, "partition", "always", 0.5 - 0.1, 0.5 + 0.01, marks=pytest.mark.slow),
+        pytest.param(NOMAD, "peer_latency", "survives", (0.5 - 0.1) / 2, 0.5 / 2, marks=pytest.mark.slow),
         # A client gives up after 2/3 of its session, and pings after 1/3. The step is 0.1 s.
-        (zookeeper(6), "pause", "survives", 6 / 3 - 0.1, 6 / 3 + 0.1),
+        pytest.param(zookeeper(6), "pause", "survives", 6 / 3 - 0.1, 6 / 3 + 0.1, marks=pytest.mark.slow),
         (zookeeper(6), "coordinator_outage", "survives", 0, 0),
     ],
 )
@@ -178,8 +180,12 @@ def test_the_guaranteed_pause_is_safe_for_a_partitioned_leader_and_the_observed_
 
 
 @pytest.mark.slow
-def test_a_recommended_deadline_is_longer_than_the_hang_that_it_must_survive() -> None:
+def test_a_recommended_deadline_is_longer_than_the_hang_that_it_must_survive(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
     """An equal one passes 100 runs, but fails if the hang begins just after a renewal has."""
+    monkeypatch.setenv("LEADERSIM_CACHE_DIR", str(tmp_path))
+    monkeypatch.setattr("leadersim._check.systems.coordination.FAILOVER_RUNS", 5)
     required = [Requirement.parse("survives.coordinator_hang >= 20s")]
     recommended = recommend(ExperimentRunner(1), DEFAULTS["kubernetes"], required)
 

@@ -85,6 +85,7 @@ def test_the_screen_begins_with_the_answers_and_uses_the_files_names(run: Run) -
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("hasty")
 def test_each_row_replays_and_no_output_has_a_secret(run: Run) -> None:
     _, text, errors = run("a.yaml", "--full", "--json", "--out", "out")
     run("a.yaml", "--full", "--out", "out/report.html")

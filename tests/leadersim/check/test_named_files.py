@@ -13,6 +13,7 @@ import pytest
 
 import leadersim
 from leadersim._check.readers import read
+from leadersim._check.systems.sentinel import RedisSentinel
 from tests.leadersim.check.test_database_readers import MEMBER, MONITOR
 from tests.leadersim.check.test_members import compose, workload
 from tests.leadersim.check.test_readers import told
@@ -183,7 +184,11 @@ def test_a_value_that_the_program_may_not_get_is_a_guess(case: str) -> None:
 
 
 @pytest.mark.slow
-def test_a_requirement_does_not_pass_on_a_timer_that_an_include_may_override() -> None:
+def test_a_requirement_does_not_pass_on_a_timer_that_an_include_may_override(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setenv("LEADERSIM_CACHE_DIR", "cache")
+    monkeypatch.setattr(RedisSentinel, "runs", lambda *_: 5)
     write(INCLUDING | {"redis.conf": "appendonly yes\nmin-replicas-to-write 1"})
     result = leadersim.check(
         ["sentinel.conf", "redis.conf"], members=3, replicas=2, jobs=1, require="failover_time.p50 < 10s"

@@ -96,10 +96,17 @@ def test_a_function_does_not_keep_the_values_from_before_its_definition() -> Non
     assert read_certain_timeouts(f"T=2000\nf() {{ {START} {FLAG} $T; }}\nT=5000\nf") == []
 
 
-@pytest.mark.slow
-def test_a_value_that_is_read_as_certain_is_the_one_that_bash_passes() -> None:
+@pytest.mark.parametrize(
+    "seeds",
+    [
+        pytest.param(range(1000), marks=pytest.mark.slow),
+        pytest.param(range(1000, 2000), marks=pytest.mark.soak),
+    ],
+    ids=["first", "further"],
+)
+def test_a_value_that_is_read_as_certain_is_the_one_that_bash_passes(seeds: range) -> None:
     compared, wrong = 0, []
-    for stream in map(random.Random, range(2000)):
+    for stream in map(random.Random, seeds):
         changes = [
             change.replace("@", stream.choice(["T", VARIABLE])) for change in stream.sample(CHANGES, 3)
         ]

@@ -42,6 +42,7 @@ def raising(error: BaseException) -> Callable[..., NoReturn]:
     return function
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("error", "code"), [(KeyboardInterrupt(), 130), (SweepLost("workers keep dying"), 4)]
 )

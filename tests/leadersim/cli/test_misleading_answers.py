@@ -60,6 +60,7 @@ def test_an_openshift_leader_survives_one_minute_without_the_api_server_but_most
     assert sum(map(bool, values("leadership_lost", lost))) > 25 / 2
 
 
+@pytest.mark.usefixtures("hasty")
 def test_a_cluster_that_never_recovers_has_no_failover_time_and_no_best_protocol() -> None:
     """All contenders crash between 20 s and 25 s of 60 s. That allows no leader, so it is inconclusive."""
     file = case("a1-never-back")
@@ -88,6 +89,7 @@ def test_tune_recommends_nothing_if_no_run_recovers() -> None:
     assert screen.code is not Exit.PASS
 
 
+@pytest.mark.usefixtures("hasty")
 def test_a_run_that_never_elects_a_leader_fails() -> None:
     """Votes take longer than the election timeout. No fault prevents a leader, so the run fails."""
     file = case("a3-never-a-leader")
@@ -203,6 +205,7 @@ def test_tune_recommends_fencing() -> None:
     assert not re.search(screens.REASSURANCE, screen.text)
 
 
+@pytest.mark.usefixtures("hasty")
 def test_missed_jobs_are_reported_and_fail_no_run() -> None:
     """A failover of 15 s skips the jobs that are more than 2 s overdue."""
     file = case("d2-jobs-missed")
@@ -236,6 +239,7 @@ def test_more_seeds_do_not_hide_split_brain() -> None:
     assert screen.code is Exit.FAIL
 
 
+@pytest.mark.usefixtures("few_reruns")
 def test_stale_write_of_the_readme_is_no_bug_in_raft() -> None:
     """The pause causes it, and a fencing token prevents it."""
     faults = "[{at: 6s..7s, crash: leader, restart_after: 3s}, {at: 13s..14s, pause: leader, for: 4s}]"

@@ -231,6 +231,7 @@ def test_a_baseline_repeats_every_run_that_may_have_changed_or_had_failed() -> N
     assert checked("--seeds", "50") == (3, 50)
 
 
+@pytest.mark.slow
 def test_a_year_cannot_check_expectations() -> None:
     faults = [{"rate": "0.5/year", "crash": "leader", "restart_after": "1s"}]
     scenario = {"protocol": "kubernetes", "duration": "3s", "faults": faults}

@@ -22,6 +22,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return found
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("ending", "magic"), [("png", b"\x89PNG"), ("svg", b"<?xml"), ("pdf", b"%PDF")])
 def test_picture_is_written_by_its_ending(ending: str, magic: bytes, folder: Path, tmp_path: Path) -> None:
     """The suffix selects the format, and nothing is printed on stdout."""

@@ -221,6 +221,7 @@ def test_a_violation_can_be_looked_up(capsys: Capture) -> None:
         assert " ".join(shown(name, capsys)) == f"{name} {PROPERTIES[name]}"
 
 
+@pytest.mark.slow
 def test_every_finding_is_listed_and_has_its_paragraph(capsys: Capture) -> None:
     """No example or protocol may hide a code, because a screen prints only the code."""
     listed = {line.split()[0] for line in shown("findings", capsys)}

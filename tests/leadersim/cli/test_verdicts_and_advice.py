@@ -128,6 +128,7 @@ def test_a_baseline_checks_a_new_expectation_in_all_its_seeds(tmp_path: Path) ->
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("hasty")
 @pytest.mark.parametrize("command", [["explain"], ["year", "--max-incidents", "24"]])
 def test_markdown_is_written_by_every_command_that_has_an_answer(command: list[str], tmp_path: Path) -> None:
     rated = RAFT | {"faults": [{"rate": "12/year", "crash": "leader", "restart_after": "1s"}]}
@@ -157,6 +158,7 @@ def test_the_events_say_when_an_isolated_leader_gave_up() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("few_reruns")
 def test_explain_is_not_misled_by_the_phase_of_a_fixed_time() -> None:
     """A pause of 2 s cannot end a lease of 10 s. It only moves the leader's later writes in time."""
     scenario = {

@@ -17,6 +17,7 @@ from leadersim._year.strata import Incidents, measure
 from tests.leadersim.year.test_year import FREEZE
 from tests.support.years import first_round_only
 
+pytestmark = pytest.mark.usefixtures("short_settling")
 Run = Callable[..., tuple[int, str, str]]
 
 
@@ -44,6 +45,7 @@ def file(tmp_path: Path) -> str:
     return str(path)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("first_round")
 @pytest.mark.parametrize(("fenced", "verdict"), [("false", (1, "fail")), ("true", (0, "pass"))])
 def test_the_exit_code_is_the_verdict(run: Run, file: str, fenced: str, verdict: tuple[int, str]) -> None:
@@ -61,6 +63,7 @@ def test_a_folder_of_scenarios_is_refused(run: Run, file: str, tmp_path: Path) -
     assert "has 2 scenarios" in errors
 
 
+@pytest.mark.slow
 def test_an_incident_is_written_as_a_file_that_runs(run: Run, file: str, tmp_path: Path) -> None:
     out = str(tmp_path / "one.yaml")
     code, text, _ = run(file, "--show", "1", "-o", out)
@@ -95,6 +98,7 @@ def test_wrong_input_says_what_to_write(run: Run, file: str, arguments: list[str
     assert told in errors
 
 
+@pytest.mark.slow
 def test_a_run_without_a_fault_names_the_command(file: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert status(["run", file]) == 0
     assert f"leadersim year {file}\n" in capsys.readouterr().out

@@ -8,6 +8,7 @@ import leadersim
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("few_reruns")
 def test_crashes_with_separate_restarts_are_explained() -> None:
     """Without the first crash its restart starts nothing, and without that restart the crashes overlap."""
     faults = [

@@ -26,6 +26,7 @@ def read_chain(explanation: leadersim.Explanation, key: str, field: str) -> dict
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("few_reruns")
 def test_drift_is_needed_beside_the_partition_and_a_longer_session_is_no_cure() -> None:
     explanation = leadersim.explain(ROOT / "tests/data/explain/drift-and-partition.yaml")
     rates = read_chain(explanation, "chain-clock-drift", "rate_ppm")

@@ -32,7 +32,7 @@ description: A pause of 40 s, then a cut of 12 s.
 duration: 160s
 protocol: {name: kubernetes}
 network: {latency: {uniform: [1ms, 5ms]}}
-workload: {name: external-store, rate: 5/s}
+workload: {name: external-store, rate: 1/s}
 faults:
   - {at: 60s, pause: leader, for: 40s}
   - {at: 130s, isolate: leader, for: 12s}
@@ -65,6 +65,7 @@ def test_the_pause_was_necessary_and_the_cut_was_not(
     assert status(["run", incident, "--set", setting]) == 0
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("hasty")
 def test_leaving_a_fault_out_ends_no_other_one(incident: str, capsys: pytest.CaptureFixture[str]) -> None:
     """A partition from the start prevents any leader. The pause that is listed after it is not needed."""
@@ -87,6 +88,12 @@ faults:
   - {at: 3s, crash: leader}
 expect: {failover_time: "< 450ms"}
 """
+
+
+@pytest.fixture
+def without_settings(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Leave out the search for a cure, which takes hundreds of runs if the failure is rare."""
+    monkeypatch.setattr("leadersim._explain.ablation.mitigations", lambda *_: [])
 
 
 def explained(text: str, capsys: pytest.CaptureFixture[str]) -> dict[str, Any]:
@@ -115,7 +122,7 @@ def test_a_fault_that_only_moves_a_rare_failure_to_other_seeds_is_irrelevant(
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("incident")
+@pytest.mark.usefixtures("incident", "without_settings")
 def test_too_few_failures_prove_nothing(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -138,6 +145,7 @@ def with_contender(protocol: str, process: Any) -> ProtocolSpec:
     return replace(spec, name="slip", roles=(replace(spec.roles[0], create=process), *spec.roles[1:]))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("spec", "blocks", "last_needed", "classes"),
     [
@@ -189,6 +197,8 @@ def test_a_fault_has_the_users_words_and_its_timing() -> None:
     ]
 
 
+@pytest.mark.slow
+@pytest.mark.usefixtures("hasty")
 def test_without_a_budget_each_fault_is_left_out_once_and_then_all() -> None:
     """With no budget there is one run of each variant, and the result is not significant."""
     text = INCIDENT.replace("isolate: leader, for: 12s", "pause: leader, for: 40s").replace("160s", "200s")
@@ -205,6 +215,7 @@ def test_without_a_budget_each_fault_is_left_out_once_and_then_all() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("hasty")
 def test_the_answer_names_every_necessary_fault(incident: str, capsys: pytest.CaptureFixture[str]) -> None:
     """Three leaderships need both crashes of the leader."""
     faults = "faults=[{at: 20s, crash: leader}, {at: 80s, crash: leader}]"

@@ -265,6 +265,7 @@ def test_a_margin_that_covers_the_drift_is_offered(name: str) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("hasty")
 def test_fencing_is_named_even_if_nothing_writes() -> None:
     assert "fenced: true" in " ".join(str(explain(drifting("lease"), jobs=1)).split())
 

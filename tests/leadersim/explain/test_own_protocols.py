@@ -105,6 +105,7 @@ class FailsLessIfImpatient(Toy):
             self.lead_in(1)
 
 
+@pytest.mark.slow
 def test_a_setting_that_only_makes_a_failure_rarer_is_not_offered(case: Case) -> None:
     found = diagnose(case(FailsLessIfImpatient), OLDER_TERM, budget_s=6)
 
@@ -185,6 +186,7 @@ FIVE = {"name": "toy", "nodes": 5}
 CRASHES = [{"at": "50ms", "crash": f"n{number}"} for number in (2, 3, 4, 5)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("condition", "irrelevant", "answer"),
     [

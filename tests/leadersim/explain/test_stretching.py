@@ -30,6 +30,7 @@ def test_only_the_times_of_faults_are_stretched(
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("few_reruns")
 def test_a_lease_that_outlasts_a_partition_until_its_heal_is_a_stopgap() -> None:
     """A lease is renewed after a third of its time, so a cut of 9 s can end one of 8 s, not of 16 s."""
     explanation = leadersim.explain(
@@ -46,6 +47,7 @@ def test_a_lease_that_outlasts_a_partition_until_its_heal_is_a_stopgap() -> None
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("few_reruns")
 def test_a_longer_lease_that_restores_the_safety_margin_is_a_cure() -> None:
     """At half speed a leader acts for 2 * (10 s + 2 s), however long it is cut off. That is under 30 s."""
     faults = [

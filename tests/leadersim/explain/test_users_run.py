@@ -36,6 +36,7 @@ def test_a_failed_expectation_is_stated_with_its_figures() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("few_reruns")
 def test_the_cluster_and_its_timers_are_the_users() -> None:
     """With two members, the leader would lose its quorum. With three, a higher term deposes it."""
     path = DATA / "returning-member.yaml"
@@ -75,6 +76,7 @@ def test_the_longest_outage_is_explained_if_nothing_failed(tmp_path: Path) -> No
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("few_reruns")
 def test_an_outage_of_the_same_length_at_another_time_is_not_the_same_outage() -> None:
     """Each crash causes a failover, and the longer of the two needs only its own crash."""
     faults = [{"at": at, "crash": "leader", "restart_after": "400ms"} for at in ("1s", "2s")]
@@ -139,6 +141,7 @@ def test_a_setting_that_fails_another_expectation_is_not_advised() -> None:
     assert longer not in refused.mitigations
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("hasty")
 def test_raw_messages_are_shown_only_on_request() -> None:
     path = DATA / "failed-expectation.yaml"
@@ -147,6 +150,7 @@ def test_raw_messages_are_shown_only_on_request() -> None:
     assert "RequestVote" in command("explain", path, "--jobs", 1, "-v").out
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("hasty")
 def test_results_are_complete_and_immutable(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     """Showing or saving a result starts no simulation."""
@@ -161,6 +165,7 @@ def test_results_are_complete_and_immutable(monkeypatch: pytest.MonkeyPatch, tmp
             result.file = None  # type: ignore[misc, union-attr]
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("hasty")
 @pytest.mark.parametrize(("expect", "is_advised"), [({}, True), ({"split_brain_time": "0s"}, False)])
 def test_fencing_is_advised_against_split_brain_unless_the_scenario_forbids_any_overlap(

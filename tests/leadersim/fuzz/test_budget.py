@@ -24,7 +24,7 @@ def _loop(name: str) -> str:
     return f"tests/leadersim/fuzz/looping.py:{line} in "
 
 
-@pytest.mark.usefixtures("impatient")
+@pytest.mark.usefixtures("impatient", "few_reruns")
 @pytest.mark.parametrize(
     ("name", "jobs"),
     [
@@ -94,6 +94,7 @@ def test_a_counterexample_is_announced_and_saved_without_time_to_shrink_it(
     assert "(not shrunk)" in out.read_text()
 
 
+@pytest.mark.slow
 def test_the_default_search_ends_when_its_work_is_done(monkeypatch: pytest.MonkeyPatch) -> None:
     two_families = leadersim.fuzz("lock-server", cases=2 * GROUP_SIZE).stats
     monkeypatch.setattr(search, "WORK", two_families.work)

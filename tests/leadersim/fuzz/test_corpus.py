@@ -101,6 +101,7 @@ def test_nothing_counts_once_a_case_has_left_the_fault_model(mine: str, tmp_path
     assert result.skipped[0].startswith(f"{file}: clock_rate")
 
 
+@pytest.mark.slow
 def test_a_past_counterexample_is_run_first(mine: str, tmp_path: Path) -> None:
     """The counterexample comes from a scenario of lock-server, from which the user's protocol derives."""
     (tmp_path / "cut-off.yaml").write_text(CUT_OFF)

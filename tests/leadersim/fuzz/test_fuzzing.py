@@ -162,6 +162,7 @@ def test_a_cluster_that_misses_one_server_is_found_at_once(monkeypatch: pytest.M
     """The opening cases have the default settings, and up to two servers die permanently."""
     spec = make_spec("needs-everybody", process=NeedsEverybody)
     monkeypatch.setitem(registry._registered, spec.name, spec)
+    monkeypatch.setattr("leadersim._fuzz.fuzzer._as_steps", lambda found, cases: None)
     found = leadersim.fuzz(spec.name, cases=3)
 
     assert found.counterexample is not None
@@ -170,7 +171,14 @@ def test_a_cluster_that_misses_one_server_is_found_at_once(monkeypatch: pytest.M
     assert leadersim.fuzz("raft", cases=3).counterexample is None
 
 
-@pytest.mark.parametrize("protocol", ["raft", "kubernetes", "etcd", "zookeeper", "bully"])
+@pytest.mark.parametrize(
+    "protocol",
+    [
+        "raft",
+        "bully",
+        *(pytest.param(name, marks=pytest.mark.slow) for name in ("kubernetes", "etcd", "zookeeper")),
+    ],
+)
 def test_cases_are_valid_and_follow_from_their_number(protocol: str) -> None:
     """Cases have plain values, and do not depend on those that a worker has drawn before."""
     cases = json.loads(json.dumps(list(map(CaseGenerator(protocol).case, range(12)))))
@@ -247,6 +255,7 @@ def test_faults_target_only_messages_that_the_settings_produce(raft_cases: list[
     assert {case["protocol"].get("pre_vote") for case in targeted} == {True}
 
 
+@pytest.mark.slow
 def test_minutes_without_an_alarm_add_up_and_stop_at_one(tmp_path: Path) -> None:
     """Every test case of the protocol "lock-not-finished" raises an alarm."""
     table = tmp_path / "alarms.md"
@@ -279,6 +288,7 @@ def test_a_timed_search_for_alarms_keeps_finished_turns_when_interrupted(
     assert int(alarms.rows_of(table)["bully"][3]) >= 2
 
 
+@pytest.mark.slow
 def test_settings_that_are_kept_do_not_change() -> None:
     """Kept settings stay at their defaults, and an unknown name in `keep` is refused."""
     cases = CaseGenerator("raft", keep=("nodes", "reads"))
@@ -304,6 +314,7 @@ def test_a_property_to_ignore_must_exist() -> None:
     assert leadersim.fuzz("raft", cases=1, ignore=["majority_vote", "exception"]).counterexample is None
 
 
+@pytest.mark.slow
 def test_a_node_that_is_there_once_or_not_at_all_is_tried() -> None:
     """The database of `lease` has one standby at most, and by default none."""
     cases = CaseGenerator("lease")
@@ -372,6 +383,7 @@ def test_many_needless_faults_are_removed_in_few_runs() -> None:
     assert sizes.index(1) < 15
 
 
+@pytest.mark.slow
 def test_a_duration_that_is_off_by_default_is_tried_on_all_time_scales() -> None:
     """The timeouts of etcd range from a heartbeat of 100 ms to a lease of many seconds."""
     sampler, rng = CaseGenerator("etcd").sampler, Seed(1).stream("test")
@@ -548,6 +560,7 @@ def test_a_cluster_that_waits_for_its_longest_timer_is_no_counterexample() -> No
     assert judge(case) is None
 
 
+@pytest.mark.slow
 def test_a_client_that_waits_on_a_half_open_connection_is_no_counterexample() -> None:
     """etcd's client sends no pings. It misses that the member with its watch has lost power for a moment."""
     watched = {"when": {"event": "received", "message": "watch_create"}, "delay": "100ms"}

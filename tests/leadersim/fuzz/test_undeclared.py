@@ -87,6 +87,7 @@ def test_a_deadlock_that_cannot_be_confirmed_does_not_pass(monkeypatch: pytest.M
     assert leadersim.fuzz(CLEANS_UP_HOURLY, cases=100).status == "inconclusive"
 
 
+@pytest.mark.slow
 def test_a_release_that_is_declared_must_exist() -> None:
     with pytest.raises(UserError, match="no method `resign`"):
         leadersim.fuzz(replace(lease.SPEC, releases_lock=True), cases=10)

@@ -32,6 +32,7 @@ from time import monotonic as taken_before
 from typing import Any
 
 from leadersim import leading, service
+from leadersim._hosted import scheduler
 
 
 class Thing:
@@ -90,6 +91,14 @@ def order_of_tasks() -> list[int]:
 
 
 PROBED = "/proc/self/cgroup", "/proc/1/cgroup", "/proc/self/mountinfo", "/proc/meminfo", "/etc/mtab"
+
+
+def wait_busily() -> None:
+    """Read the clock for ever."""
+    scheduler.SPINS_MAX = 50  # a fixture cannot reach this process
+    all(iter(time.time, None))
+
+
 ANSWERED: dict[str, Callable[[], Any]] = {
     "time": time.time,
     "time_ns": time.time_ns,
@@ -161,7 +170,7 @@ REFUSED: dict[str, Callable[[], Any]] = {
     "/proc": lambda: Path("/proc/uptime").read_text(),
     "stat of a process": lambda: os.stat("/proc/2"),
     "a link in /proc": lambda: os.readlink("/proc/self/exe"),
-    "busy waiting": lambda: all(iter(time.time, None)),
+    "busy waiting": wait_busily,
     "processes": lambda: os.listdir("/proc"),
     "/dev/urandom": lambda: Path("/dev/urandom").read_bytes(),
     "a host outside": lambda: socket.getaddrinfo("example.org", 80),

@@ -46,7 +46,7 @@ def test_a_run_is_the_same_alone_in_a_sequence_and_in_another_process() -> None:
     assert leadersim.run(scenario(lock, CUT), seed=3).digest == sequence[3] == alone.stdout.strip()
 
 
-@pytest.mark.parametrize("lock", LOCKS)
+@pytest.mark.parametrize("lock", [pytest.param("COROUTINE", marks=pytest.mark.slow), "THREAD"])
 def test_failover_follows_the_expiry_of_an_isolated_leaders_lease(lock: str) -> None:
     """The 5 s lease was renewed at most 1.5 s before the partition, and the others poll every 1.5 s."""
     result = leadersim.run(scenario(lock, CUT))
@@ -59,6 +59,7 @@ def test_failover_follows_the_expiry_of_an_isolated_leaders_lease(lock: str) -> 
     assert change.new.node != change.old.node
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("lock", LOCKS)
 def test_a_pause_of_the_holder_costs_it_the_lock(lock: str) -> None:
     """The holder keeps the lock only if the pause is shorter than the remaining lease."""
@@ -67,6 +68,7 @@ def test_a_pause_of_the_holder_costs_it_the_lock(lock: str) -> None:
         assert result.metrics["leader_changes"] == changes
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("lock", LOCKS)
 def test_a_slow_clock_stretches_the_timers_of_real_code(lock: str) -> None:
     """At a tenth of the speed 1.5 s become 15 s, so that a lease of 5 s is lost; at half speed 3 s do not."""
@@ -98,6 +100,7 @@ def test_a_lease_ends_at_the_time_that_the_service_names() -> None:
     assert 20 + 5 - 1.5 - 0.02 <= ended / 1e9 <= 20 + 5
 
 
+@pytest.mark.slow
 def test_arguments_of_main_are_settings() -> None:
     """An argument of `main` can be set in a scenario, so that `tune` can try other leases."""
     runs = [leadersim.run(scenario("COROUTINE", CUT, lease=lease)) for lease in ("3s", "9s")]

@@ -19,6 +19,7 @@ from tests.leadersim.hosted.lock import paying
 from tests.leadersim.hosted.test_locks import CUT, scenario
 
 
+@pytest.mark.slow
 def test_stale_writes_of_a_service_are_counted_with_their_line() -> None:
     """Each call of `pay` is a write. A leader that is paused for 20 s keeps paying when it resumes."""
     result = leadersim.run(scenario("PAYING", [{"at": "20s", "pause": "leader", "for": "20s"}]))
@@ -32,6 +33,7 @@ def test_stale_writes_of_a_service_are_counted_with_their_line() -> None:
     )
 
 
+@pytest.mark.slow
 def test_declared_writes_that_are_not_confirmed_are_an_outage() -> None:
     """For 10 s no write arrives, though the store is up. The leader writes at least every 0.6 s."""
     plain, stalled = (
@@ -94,6 +96,7 @@ def test_libraries_need_not_be_installed_in_the_interpreter(
     assert leadersim.run(scenario("THREAD", CUT)).digest == expected
 
 
+@pytest.mark.slow
 def test_an_excerpt_is_a_part_of_the_same_run() -> None:
     """`play` and reports rely on this to show a trace excerpt of a service."""
     ready = from_dict(scenario("THREAD", CUT))

@@ -39,6 +39,7 @@ def test_the_partition_explains_the_split_brain() -> None:
     assert work_s() - begun > 0.5
 
 
+@pytest.mark.slow
 def test_shrinking_a_service_ends_with_its_budget() -> None:
     """The budget counts the work of the fork server."""
     tried = []
@@ -150,6 +151,7 @@ def test_what_no_lease_prevents_is_listed_apart(tmp_path: Path) -> None:
         assert key in {(each.property, each.broken_assumption) for each in replayed.violations}
 
 
+@pytest.mark.slow
 def test_a_service_that_fails_without_faults_is_searched_no_further() -> None:
     result = search("WITHOUT_EXPIRY", cases=5)
 

@@ -14,6 +14,7 @@ import leadersim
 from sim.trace.records import Followed, Led
 from tests.leadersim.hosted.test_locks import CUT, scenario
 
+pytestmark = pytest.mark.slow
 SESSION, PING, TICK = 10, 10 / 3, 2
 SLACK = 0.1
 """A few messages of at most 5 ms each."""

@@ -83,10 +83,12 @@ def test_each_thread_and_task_is_shown_once_with_its_nodes() -> None:
     assert "redis/lock.py" in lines[0]
 
 
+@pytest.mark.slow
 def test_nothing_is_recorded_if_one_program_leads() -> None:
     assert ProcessWaiting not in map(type, leadersim.run(case(nodes=1, leads=True)).records)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("renews", "violated"), [(True, []), (False, ["stability"])])
 def test_only_a_missed_deadline_is_unstable(renews: bool, violated: list[str]) -> None:
     """A counterexample for a stuck lock must not also fail on the fixed version of its library."""

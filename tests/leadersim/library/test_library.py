@@ -63,6 +63,7 @@ def has_ended(pid: int) -> bool:
     return False
 
 
+@pytest.mark.slow
 def test_a_library_fails_over_and_keeps_the_writes_of_its_clients() -> None:
     keys = {
         "duration": "12s",
@@ -127,6 +128,7 @@ def test_a_vote_that_is_sent_before_it_is_saved_is_caught() -> None:
     assert result.findings[0].fields["property"] == "majority_vote"
 
 
+@pytest.mark.slow
 def test_ticks_are_told_from_timers_that_act_whenever_they_fire() -> None:
     assert observe(specs.CORRECT).ticks == {"tick"}
     assert observe(raft.SPEC).ticks == set()

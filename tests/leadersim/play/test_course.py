@@ -64,7 +64,13 @@ class Student:
         return drawn["nodes"][lane], at_us, shipped(name).look(self.setup(name), from_us, to_us)
 
 
-@pytest.fixture(params=[1, 2, *(pytest.param(seed, marks=pytest.mark.soak) for seed in range(3, 11))])
+@pytest.fixture(
+    params=[
+        1,
+        pytest.param(2, marks=pytest.mark.slow),
+        *(pytest.param(seed, marks=pytest.mark.soak) for seed in range(3, 11)),
+    ]
+)
 def student(request: pytest.FixtureRequest) -> Student:
     """The first student leaves the faults where they are."""
     return Student(request.param, (request.param - 1) * 0.437 % 1.5)

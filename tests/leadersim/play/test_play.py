@@ -222,7 +222,7 @@ def _written_at(record: Any) -> int:
 def server(ground: Playground) -> Iterator[PlayServer]:
     """Return a server that listens."""
     with PlayServer(ground, "secret") as found:
-        Thread(target=found.serve_forever, daemon=True).start()
+        Thread(target=found.serve_forever, kwargs={"poll_interval": 0.01}, daemon=True).start()
         yield found
         found.shutdown()
 

@@ -214,6 +214,7 @@ def test_window_is_bounded(workers: int) -> None:
     assert pool.most_under_way <= (2 * workers if workers > 1 else 1)
 
 
+@pytest.mark.slow
 @given(
     workers=st.integers(1, 4),
     most=st.integers(1, 12),

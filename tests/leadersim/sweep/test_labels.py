@@ -125,6 +125,7 @@ def folder(tmp_path: Path) -> Path:
     return tmp_path
 
 
+@pytest.mark.slow
 def test_one_command_compares_labelled_protocols_and_draws_them(folder: Path) -> None:
     protocols = ("--protocol", f"Fast=raft,{SLOW}", "--protocol", "bully")
     done = command("compare", "toy.yaml", *protocols, "--seed=0", "--json", "-o", "x.svg", folder=folder)

@@ -243,6 +243,7 @@ def test_a_second_writer_is_refused_by_name(tmp_path: Path) -> None:
     assert [batch.fresh for batch in run_sweep(made, made.store(tmp_path, resume=True), jobs=1)] == [False]
 
 
+@pytest.mark.slow
 def test_runs_are_never_counted_twice(tmp_path: Path) -> None:
     """Parts with runs in common, as two writers left them before there was a lock: refused, and mended."""
     made = plan(TOY, seeds=range(4))

@@ -21,6 +21,7 @@ from protocols import registry
 from tests.leadersim.fuzz.test_fuzzing import MUTANT
 from tests.support.years import first_round_only
 
+pytestmark = pytest.mark.usefixtures("short_settling")
 STORE = {"name": "external-store", "rate": "1/s"}
 PAUSE = {"rate": "0.5/year", "pause": "leader", "for": "40s"}
 
@@ -99,6 +100,7 @@ def test_a_shorter_renew_deadline_halves_the_stale_writes(paused: Year) -> None:
     assert ratio == pytest.approx(0.5, abs=0.005)
 
 
+@pytest.mark.slow
 def test_stalled_store_is_downtime_without_a_failover() -> None:
     """Half a year's worth of a 30 s pause is 15 s."""
     stalled = year("kubernetes", {**PAUSE, "pause": "r1", "for": "30s"}, workload=STORE)
@@ -209,6 +211,7 @@ def test_a_fault_of_the_leader_tests_nothing_only_if_it_never_hits() -> None:
     assert never.as_dict()["deciding"] == "fault-missed"
 
 
+@pytest.mark.slow
 def test_the_limit_on_incidents_is_kept_or_refused() -> None:
     """The first round has 20 incidents of a frequent fault, and 2 of faults that coincide."""
     written = {"duration": "1h", "protocol": JOB, "faults": [{**PAUSE, "rate": "2/year", "for": "5s"}]}
@@ -219,6 +222,7 @@ def test_the_limit_on_incidents_is_kept_or_refused() -> None:
     assert len(leadersim.year(written, relative_error=0.001, max_incidents=43, jobs=1).rows) == 43
 
 
+@pytest.mark.slow
 def test_a_warning_about_the_settings_has_no_incident_to_show(tmp_path: Path) -> None:
     path = tmp_path / "unsafe.yaml"
     path.write_text("duration: 1min\nprotocol: {name: kubernetes, renew_deadline: 14s}")
@@ -232,17 +236,22 @@ def test_a_warning_about_the_settings_has_no_incident_to_show(tmp_path: Path) ->
 @pytest.mark.parametrize(
     ("protocol", "parts", "fault", "code"),
     [
-        ("patroni", {}, {"disk": {"of": "leader", "stall": True}}, "harm-not-simulated"),
         (
-            "raft",
-            {"workload": "database-primary", "nodes": {"service_time": "5ms"}},
+            {"name": "patroni", "nodes": 2},
+            {},
+            {"disk": {"of": "leader", "stall": True}},
+            "harm-not-simulated",
+        ),
+        (
+            QUIET_RAFT,
+            {"workload": CLIENTS | {"rate": "5/s"}, "nodes": {"service_time": "100ms"}},
             {"clock": {"of": "leader", "rate": "1%"}},
             "workload-overloaded",
         ),
     ],
 )
 def test_an_incident_is_inconclusive_if_its_figures_do_not_describe_the_system(
-    protocol: str, parts: dict[str, object], fault: dict[str, object], code: str
+    protocol: dict[str, Any], parts: dict[str, object], fault: dict[str, object], code: str
 ) -> None:
     faults = [{"rate": "2/year", "for": "1s", **fault}]
     scenario = leadersim.load({"duration": "1h", "protocol": protocol, "faults": faults, **parts})

@@ -96,6 +96,7 @@ def test_the_number_of_incidents_is_that_of_busy_periods() -> None:
     assert several > 0.2 * sum(seen.values())
 
 
+@pytest.mark.slow
 def test_overlapping_faults_are_drawn_with_their_natural_frequencies() -> None:
     """The number of faults in an incident of several, against those that came by themselves."""
     causes = (
@@ -239,6 +240,7 @@ def test_a_rate_from_a_count_is_the_larger_uncertainty() -> None:
 # Incidents ------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_an_incident_is_a_scenario_that_replays_identically(tmp_path: Path) -> None:
     """What the year counted is what the file does when it is run, to the last write."""
     year = Year(scenario(clocks={"drift": {"uniform": ["-200ppm", "200ppm"]}}))
@@ -343,6 +345,7 @@ def test_a_histogram_without_fsyncs_or_faults_is_refused() -> None:
         leadersim.year({"duration": "1h", "protocol": "etcd-cluster", "disk": disk}, jobs=1)
 
 
+@pytest.mark.slow
 def test_incidents_do_not_strike_the_first_leader_of_a_queue() -> None:
     """Only the first leader's timers are in step with those of its session."""
     incidents = Incidents.of(scenario(protocol={"name": "etcd", "ttl": "10s", "servers": 1}))

@@ -233,6 +233,7 @@ def test_without_patroni_one_line_says_how_to_install_it(monkeypatch: pytest.Mon
         run(scenario())
 
 
+@pytest.mark.slow
 def test_the_protocol_is_listed_without_importing_patroni() -> None:
     program = (
         "import sys; from protocols import registry; registry.get('patroni')\n"

@@ -13,6 +13,7 @@ from leadersim import leading, node, servers, service
 from sim.trace.records import ProcessRaised
 from tests.leadersim.hosted.servers.support import run
 
+pytestmark = pytest.mark.slow
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
 
 
@@ -43,7 +44,6 @@ def main() -> None:
 SPEC = service(main, {"kubernetes": servers.kubernetes})
 
 
-@pytest.mark.slow
 def test_only_one_of_the_simultaneous_patches_succeeds() -> None:
     result = run(f"{__name__}:SPEC", duration_s=20)
 

@@ -14,6 +14,8 @@ from leadersim import leading, servers, service
 from sim.errors import NotSimulated
 from tests.leadersim.hosted.servers.support import run
 
+pytestmark = pytest.mark.slow
+
 
 def main(options: str = "", sql: str = "select pg_advisory_lock(1)") -> None:
     """Wait for the lock, and lead from then on."""
@@ -38,7 +40,6 @@ SPEC, PSYCOPG2 = (service(each, {"postgres": servers.postgres}) for each in (mai
 KEEPALIVES = "-c tcp_keepalives_idle=5 -c tcp_keepalives_interval=1 -c tcp_keepalives_count=3"
 
 
-@pytest.mark.slow
 def test_the_lock_passes_on_at_once_when_its_holder_is_killed() -> None:
     """The kernel closes the connection: that and the reply to a standby take up to 5 ms each."""
     result = run(f"{__name__}:SPEC", {"at": "5s", "crash": "leader"}, duration_s=10)
@@ -52,7 +53,6 @@ def test_a_restart_of_the_server_frees_a_lock_whose_holder_does_not_notice() -> 
     assert result.metrics["stale_writes"]
 
 
-@pytest.mark.slow
 def test_only_keepalives_free_the_lock_of_a_partitioned_holder() -> None:
     """The server probes after 5 s of silence, and gives up after three more seconds."""
     cut = {"at": "1s", "isolate": "leader"}

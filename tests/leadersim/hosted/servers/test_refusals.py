@@ -13,6 +13,7 @@ from leadersim import servers, service
 from sim.errors import UserError
 from tests.leadersim.hosted.servers.support import run
 
+pytestmark = pytest.mark.slow
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
 
 
