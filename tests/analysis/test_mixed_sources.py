@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import numpy as np
+import pytest
 from matplotlib.text import Text
 
 import leadersim
@@ -28,6 +29,7 @@ def sweep(fault: dict[str, Any], seeds: int = 2, duration: str = "4s", **options
     return leadersim.sweep(scenario(fault, duration), seeds=seeds, jobs=1, **options)
 
 
+@pytest.mark.slow
 def test_parts_are_named_by_the_settings_that_differ_everywhere() -> None:
     source = [sweep(ENDLESS_SPLIT), leadersim.run(scenario(ENDLESS_SPLIT, "5s"))]
 
@@ -42,6 +44,7 @@ def test_parts_are_named_by_the_settings_that_differ_everywhere() -> None:
     ]
 
 
+@pytest.mark.slow
 def test_a_seed_is_not_counted_twice_in_one_configuration() -> None:
     source = [sweep(CRASH, 2), sweep(CRASH, 3)]
 
@@ -49,6 +52,7 @@ def test_a_seed_is_not_counted_twice_in_one_configuration() -> None:
     assert [np.max(line.get_ydata()) for line in plots.availability_over_time(source).get_lines()] == [1, 1]
 
 
+@pytest.mark.slow
 def test_single_runs_are_pooled_with_each_other_but_not_with_a_sweep() -> None:
     first, last = (leadersim.run(scenario(CRASH), seed=seed) for seed in (9, 0))
     source = [first, sweep(CRASH, 3), last]
@@ -91,6 +95,7 @@ def test_a_heat_map_names_the_setting_that_it_averages_over() -> None:
     assert any("also averages over loss" in text.get_text() for text in ax.figure.findobj(Text))
 
 
+@pytest.mark.slow
 def test_a_curve_ends_with_its_own_runs() -> None:
     source = [sweep(ENDLESS_SPLIT), sweep(CRASH, duration="6s")]
 

@@ -126,6 +126,7 @@ def test_json_and_files_agree(toy: Path, tmp_path: Path) -> None:
     assert [path.name for path in out.iterdir() if path.name.endswith(".part")] == []
 
 
+@pytest.mark.slow
 def test_replay_command_replays(toy: Path) -> None:
     """The command that a failure prints gives the same digest, quotes and overrides included."""
     failed = leadersim("run", toy, "--json", "--seed", "5", "--set", "expect={detail.violations: 3}")
@@ -150,6 +151,7 @@ SPEC = replace(RAFT, name="mine:SPEC", roles=tuple(replace(role, create=create) 
 """
 
 
+@pytest.mark.slow
 def test_an_exception_in_the_users_protocol_is_not_reported_as_our_bug(toy: Path, tmp_path: Path) -> None:
     """The traceback begins in their file, and nobody is asked to report a bug."""
     (tmp_path / "mine.py").write_text(MINE)
@@ -179,6 +181,7 @@ def test_missing_file_empty_directory_and_unknown_protocol(toy: Path, tmp_path: 
         assert message in done.stderr
 
 
+@pytest.mark.slow
 def test_closed_pipe_keeps_the_verdict(toy: Path) -> None:
     """The exit code says that the run failed, and there is neither a traceback nor a message."""
     reader, writer = os.pipe()
@@ -213,6 +216,7 @@ def test_interrupt_ends_with_what_is_done() -> None:
     assert process.returncode == 130
 
 
+@pytest.mark.slow
 def test_terminal_without_the_symbols_gets_others(toy: Path) -> None:
     """An ASCII terminal shows ASCII; text that it cannot show does not crash it."""
     done = started("run", toy, "-v", "--set", "description=Führer\u2014los", PYTHONIOENCODING="ascii")

@@ -212,6 +212,11 @@ SMALLER = {
     r"--seeds \d+": "--seeds 3",
     r"^leadersim compare": r"\g<0> --seeds 3",
     r"^leadersim year": r"\g<0> --max-incidents 40",
+    # The page's screen has the whole incident. The two faults of this one are closer together.
+    r"^leadersim explain incident\.yaml": (
+        r"\g<0> --jobs 1 --set workload.rate=0.5/s --set duration=110s --set faults.1.at=14:01:45"
+    ),
+    r"^leadersim run my\.yaml(?!.*--scheduler)": r"\g<0> --set duration=80s",  # the fault ends by 70 s
     r"^pytest --junitxml": "pytest scenarios --leadersim-seeds 2 --junitxml",  # without the planted bug
     r"--for 10min(.*)": r"--cases 4\1 || [ $? = 3 ]",  # too few test cases to pass
 }

@@ -133,6 +133,7 @@ def undeclared(checked: Iterable[Source], declared: set[str]) -> set[str]:
     return {DISTRIBUTIONS.get(module, module) for module in modules} - declared
 
 
+@pytest.mark.slow
 def test_every_imported_library_is_declared() -> None:
     """An undeclared library may be installed here by chance, and be missing for a user."""
     project = PYPROJECT["project"]
@@ -246,6 +247,7 @@ def product_imports(source: Source) -> list[str]:
     return [name for name, match in matches.items() if match and (ROOT / "protocols" / match[1]).is_dir()]
 
 
+@pytest.mark.slow
 def test_only_hosted_programs_and_check_import_a_product() -> None:
     """Elsewhere, a protocol says what it needs through `protocols.api`, as a user's own protocol has to."""
     allowed = ("leadersim/_hosted/", "leadersim/_check/", "leadersim/_cli/commands/check.py")

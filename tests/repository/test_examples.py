@@ -5,6 +5,8 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
+import pytest
+
 from sim.scenario import find, library
 from sim.scenario.loading import folder, names
 from tests.support.paths import DOCUMENTS, ROOT
@@ -39,6 +41,7 @@ def test_pages_link_to_every_example_and_to_no_other() -> None:
     assert linked == set(library())
 
 
+@pytest.mark.slow
 def test_a_test_scenario_is_named_only_by_its_path() -> None:
     """A name that is a single word, or a value in scenario files, has other meanings and is not checked."""
     schema = (folder() / "scenario.schema.json").read_text("utf-8")

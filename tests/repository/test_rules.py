@@ -67,7 +67,15 @@ def test_repository_keeps_the_rule(rule: FileRule) -> None:
     assert findings(rule, *sources(*folders)) == []
 
 
-@pytest.mark.parametrize("rule", RULES, ids=name_of)
+@pytest.mark.parametrize(
+    "rule",
+    # This rule first parses the whole engine, to know the classes of messages.
+    [
+        pytest.param(rule, marks=pytest.mark.slow if name_of(rule) == "messages_stay_as_sent" else ())
+        for rule in RULES
+    ],
+    ids=name_of,
+)
 def test_rule_fires_on_an_offence_and_not_beside_it(rule: FileRule) -> None:
     """A rule that cannot fail checks nothing."""
     _, offence, correct = RULES[rule]

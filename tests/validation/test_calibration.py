@@ -106,6 +106,7 @@ def runs(count: int) -> list[list[float]]:
     return [[float(middle + stream.randrange(-10, 11)) for _ in range(20)] for middle in middles]
 
 
+@pytest.mark.slow
 def test_a_measured_run_is_compared_with_single_simulated_runs() -> None:
     """A run that is unlikely as a sample of all runs can still be typical as a run, unlike a distant one."""
     simulated = runs(100)
@@ -184,6 +185,7 @@ def test_split_votes_are_expected_as_the_closed_form_says() -> None:
         assert expected == pytest.approx(split_probability(int(servers), int(live), float(latency)), abs=5e-5)
 
 
+@pytest.mark.slow
 def test_a_wrong_simulation_misses() -> None:
     """Half the latency splits far fewer votes than the closed form says: the table can fail."""
     (series,) = (each for each in published()[0].series if each.name == "3 of 5 servers, latency 0.2")
@@ -195,10 +197,16 @@ def test_a_wrong_simulation_misses() -> None:
 # The command ----------------------------------------------------------------------------------------
 
 
+PICTURED = {"no-randomness", "liveness"}
+
+
 @pytest.mark.slow
 def test_quick_calibration_passes(capsys: pytest.CaptureFixture[str]) -> None:
-    """All published experiments, and one measured one. test_calibration_models.py runs the others."""
-    names = {"zk_tick2000_b", *(each.name for each in published())}
+    """The published experiments that the next test leaves, and one measured one.
+
+    test_calibration_models.py runs the other measured ones.
+    """
+    names = {"zk_tick2000_b", *(each.name for each in published())} - PICTURED
     code = main(["--quick", "--jobs", "1", *names])
     lines = capsys.readouterr().out.splitlines()
     shown = {line.partition(":")[0] for line in lines if line and not line.startswith(" ")}
@@ -209,10 +217,10 @@ def test_quick_calibration_passes(capsys: pytest.CaptureFixture[str]) -> None:
 
 @pytest.mark.slow
 def test_each_experiment_has_a_picture(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
-    names = {"no-randomness", "liveness"}
+    code = main(["--quick", "--jobs", "1", "--out", str(tmp_path), *PICTURED])
 
-    assert main(["--quick", "--jobs", "1", "--out", str(tmp_path), *names]) == 0
-    assert {path.stem for path in tmp_path.iterdir()} == names
+    assert code == 0, capsys.readouterr().out
+    assert {path.stem for path in tmp_path.iterdir()} == PICTURED
 
 
 @pytest.mark.parametrize(
@@ -220,7 +228,11 @@ def test_each_experiment_has_a_picture(capsys: pytest.CaptureFixture[str], tmp_p
     [
         (["availsin"], "unknown: availsin; there is split-votes, availsim, "),
         (["--data", "none.csv"], "none.csv: No such file or directory"),
-        (["no-randomness", "--quick", "--jobs", "1", "--out", f"{__file__}/x"], "Not a directory"),
+        pytest.param(
+            ["zk_tick2000_b", "--quick", "--jobs", "1", "--out", f"{__file__}/x"],
+            "Not a directory",
+            marks=pytest.mark.slow,
+        ),
     ],
 )
 def test_wrong_arguments_are_one_line(

@@ -19,7 +19,7 @@ from sim.trace.records import FaultStarted
 from tests.mutants.raft import MUTANTS
 from tests.support.scenarios import scenario_file
 from validation.calibration import models
-from validation.calibration.experiments import Series, Settings, calibrate, overrides
+from validation.calibration.experiments import Experiment, Series, Settings, calibrate, overrides
 from validation.calibration.measured import CONSUL, KEYS, OWN, UNSEEN, Group, Hit, column, hit_of, read
 from validation.calibration.measures import acknowledged_writes
 from validation.calibration.models import MODELS, experiment, silent_after_ms
@@ -267,6 +267,7 @@ def simulated(system: str, fault: str, trials: int, **settings: str) -> list[flo
     return part.values
 
 
+@pytest.mark.slow
 def test_kills_scale_with_the_timeouts_of_etcd() -> None:
     """Everything that takes time is counted in ticks: with half the tick all is over in half the time."""
     usual = simulated("etcd", "kill -9 leader", 10, heartbeat_ms="100", election_ms="1000")
@@ -313,6 +314,7 @@ def test_rows_of_one_event_count_once(tmp_path: Path) -> None:
     assert len(group.trials) == 2
 
 
+@pytest.mark.slow
 def test_zookeeper_waits_sync_limit_ticks_for_a_leader_that_is_silent() -> None:
     """Less the age of the last ping, half a tick at most, and an election on top."""
     cut, fewer = (
@@ -325,6 +327,7 @@ def test_zookeeper_waits_sync_limit_ticks_for_a_leader_that_is_silent() -> None:
         assert 4.5 * tick + 200 < paused < 5 * tick + 500
 
 
+@pytest.mark.slow
 def test_a_kill_costs_the_same_whatever_the_tick() -> None:
     """The reset is seen at once; finalizeWait, a retry of 100 ms, and steps of a cold leader follow."""
     fast, slow = (
@@ -335,6 +338,7 @@ def test_a_kill_costs_the_same_whatever_the_tick() -> None:
     assert fast == pytest.approx(slow, abs=20)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("scenario", "fault"), [("pause", "SIGSTOP leader"), ("kill", "kill -9 leader")])
 def test_processes_that_live_on_keep_the_phases_of_their_ticks(scenario: str, fault: str) -> None:
     """In all trials of a run; one that was started again has another phase, as a new process has."""
@@ -384,15 +388,23 @@ def test_a_leader_that_acknowledges_before_it_commits_is_found_out() -> None:
     ]
 
 
+def shortened(whole: Experiment) -> Experiment:
+    """Return an experiment with a fifth of its runs. Its series get one level of trace, to share them."""
+    is_traced = any(each.trace == "summary" for each in whole.series)
+    series = [
+        replace(each, trials=each.trials // 5, trace="summary" if is_traced else "off")
+        for each in whole.series
+    ]
+    return replace(whole, series=series)
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize("share", [0.2, pytest.param(1, marks=pytest.mark.soak)])
-def test_models_agree_with_what_was_measured(share: float) -> None:
-    """Every measured group is simulated, with this share of the runs of a full calibration."""
-    experiments = []
-    for group in (*read(OWN), *read(UNSEEN), *read(CONSUL)):
-        whole = experiment(group)
-        series = tuple(replace(each, trials=round(share * each.trials)) for each in whole.series)
-        experiments.append(replace(whole, series=series))
+@pytest.mark.parametrize("size", ["short", pytest.param("full", marks=pytest.mark.soak)])
+def test_models_agree_with_what_was_measured(size: str) -> None:
+    """Every measured group is simulated. Only the full size has enough runs for "KS p of a run" to miss."""
+    experiments = [experiment(group) for group in (*read(OWN), *read(UNSEEN), *read(CONSUL))]
+    if size == "short":
+        experiments = [shortened(each) for each in experiments]
     found = calibrate(experiments)
 
     assert [(part.series.name, row) for part in found for row in part.rows if row.verdict == "miss"] == []

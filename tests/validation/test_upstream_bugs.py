@@ -74,6 +74,7 @@ def test_the_page_is_up_to_date() -> None:
     assert page.text() == page.PAGE.read_text("utf-8")
 
 
+@pytest.mark.slow
 def test_the_model_releases_the_lease_of_a_successor_unless_it_has_the_fix() -> None:
     assert run_model(SUCCESSOR).with_symptom
     assert run_model(SUCCESSOR, release_checks_holder=True) == Seeds([], [])

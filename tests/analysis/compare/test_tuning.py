@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from copy import deepcopy
+from functools import cache
+
 from analysis.compare.comparison import Comparison
 from analysis.render import Finding
 from analysis.summary.summary import Candidate, Summary
@@ -14,10 +17,17 @@ from tests.support.handmade_summaries import failover, summary_of
 NEEDLESS = [Followed(8 * SECOND, "n2", 2, "timeout"), *elected(8 * SECOND + 100 * MS, "n3", 3)]
 
 
+@cache
+def failovers(failover_ms: int, is_unstable: bool, runs: int) -> Summary:
+    """Return runs that all have the same failover. Tests change only copies of it."""
+    records = [*failover(failover_ms * MS), *(NEEDLESS if is_unstable else ())]
+    return summary_of(lambda seed: records, runs)
+
+
 def lease(ttl: int, failover_ms: int, own: int = 0, is_unstable: bool = False, runs: int = 100) -> Summary:
     """Return the runs with a lease of `ttl` seconds, of a scenario whose own lease is `own`."""
-    records = [*failover(failover_ms * MS), *(NEEDLESS if is_unstable else ())]
-    summary = summary_of(lambda seed: records, runs, f"protocol.ttl={ttl}s")
+    summary = deepcopy(failovers(failover_ms, is_unstable, runs))
+    summary.varied["protocol.ttl"] = f"{ttl}s"
     summary.candidate = Candidate({"ttl": ttl}, {"ttl": own} if own else {}, ttl == own)
     return summary
 

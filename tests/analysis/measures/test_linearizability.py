@@ -278,6 +278,7 @@ def test_a_run_that_cannot_be_checked_is_inconclusive(scenario: Any, trace: Any,
     assert finding_of(result.summary, "history-undecided").fields["reason"].startswith(reason)
 
 
+@pytest.mark.slow
 def test_the_metric_is_not_zero_merely_because_the_scenario_did_not_ask_for_the_check() -> None:
     file = scenario_file("calibration/stale-lease-read")
 

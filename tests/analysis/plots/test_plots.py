@@ -92,6 +92,7 @@ def test_plots_over_time_have_ticks_at_round_times_of_day(name: str) -> None:
         assert (ticks[0.5], ticks[2.5]) == ("23:59:58", "00:00:00")
 
 
+@pytest.mark.slow
 def test_plots_of_one_run_have_the_words_of_the_scenario() -> None:
     """The name of a node is not cut short."""
     result = leadersim.run(INCIDENT)
@@ -149,6 +150,7 @@ def test_availability_of_several_runs_is_a_fraction() -> None:
     assert y == [0, 0.5, 0, 0.5, 0, 0]
 
 
+@pytest.mark.slow
 def test_split_brain_of_several_runs_is_a_fraction() -> None:
     """One of two runs has two leaders from 5.25 s to 8.01 s. Stale writes need a store to be measured."""
     x, y = line(plots.split_brain([split_brain(), reseeded(nothing_happened())]))
@@ -265,6 +267,7 @@ def test_in_a_notebook_the_figure_shows_itself(in_notebook: Any) -> None:
     assert len(in_notebook.get_fignums()) == 1
 
 
+@pytest.mark.slow
 def test_plot_is_the_same_bytes_every_time() -> None:
     """Reports can be compared only if their plots are reproducible."""
     written = []
@@ -288,6 +291,7 @@ workload: {name: external-store, rate: 4/s}
 """
 
 
+@pytest.mark.slow
 def test_plots_of_availability_show_the_split_brain_that_raises_it() -> None:
     """A holder whose clock runs at half speed works on after its successor is elected."""
     sweep = leadersim.sweep(
@@ -356,11 +360,13 @@ def test_phases_do_not_leave_out_a_handover() -> None:
     assert "Left out" not in words(plots.failover_phases(result))
 
 
+@pytest.mark.slow
 def test_a_run_with_an_error_is_not_counted_in_a_mean(pauses: Any) -> None:
     assert "n = 3" not in words(plots.message_cost(pauses))
     assert "2 of 3 runs" in words(plots.heat_map(pauses))
 
 
+@pytest.mark.slow
 def test_the_plots_of_a_report_name_the_setting_and_count_what_they_leave_out(pauses: Any) -> None:
     drawn = _distributions({summary: pauses.summary.name(summary) for summary in pauses.summaries})
 
@@ -384,6 +390,7 @@ def test_a_fault_is_named_by_its_action_if_that_identifies_it(path: str, actions
     assert setting_name(path, [{"fault": fault, "action": action} for fault, action in actions]) == name
 
 
+@pytest.mark.slow
 def test_a_run_without_a_leader_is_told_from_one_without_a_failover() -> None:
     """A failover that did not end is drawn, so its run is not left out."""
     runs = [three_elections(), reseeded(nothing_happened())]

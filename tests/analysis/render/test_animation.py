@@ -87,10 +87,12 @@ def test_a_candidate_has_the_votes_of_its_side_until_it_follows(
     assert tallies(shown, 10 * S) == ["3 of 5 votes"]
 
 
+@pytest.mark.slow
 def test_a_lone_sentinel_has_its_own_vote_until_it_gives_up() -> None:
     """It misses the master after at most 2 s, and Redis ends an election after 10 s."""
     protocol = {"name": "redis-sentinel", "quorum": 1, "down_after_milliseconds": "1s"}
     faults = [{"at": "5s", "crash": ["leader", "s1", "s2"]}]
+    protocol["failover_timeout"] = "15s"  # by default, the run would wait for a master for half an hour
     shown = whole(leadersim.run({"duration": "20s", "protocol": protocol, "faults": faults}, trace="full"))
 
     assert tallies(shown, 10 * S) == ["1 of 3 votes"]
@@ -232,6 +234,7 @@ def test_a_window_with_too_many_messages_shrinks_around_the_time_that_was_asked_
     assert 0 < shown["from"] < 12 * S < shown["to"] < 16 * S
 
 
+@pytest.mark.slow
 def test_a_replay_shows_what_a_full_trace_does() -> None:
     """A notebook's result has no messages, so a part of its run is repeated."""
     levels: tuple[Level, ...] = ("digest", "full")

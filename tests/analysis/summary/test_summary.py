@@ -209,7 +209,11 @@ def test_the_violation_that_fails_a_run_decides_its_verdict() -> None:
 
 @pytest.mark.parametrize(
     ("runs", "shown"),
-    [(29, ["p50", "max"]), (30, ["p50", "p90", "max"]), (300, ["p50", "p90", "p99", "max"])],
+    [
+        (29, ["p50", "max"]),
+        (30, ["p50", "p90", "max"]),
+        pytest.param(300, ["p50", "p90", "p99", "max"], marks=pytest.mark.slow),
+    ],
 )
 def test_high_percentiles_need_enough_runs(runs: int, shown: list[str]) -> None:
     """If there are too few runs for a percentile, the legend says how many it needs."""

@@ -177,6 +177,7 @@ def test_a_write_has_its_sender_as_node_and_its_store_in_values() -> None:
     assert (row["node"], row["term"], row["values"]["resource"]) == ("a", 1, "r")
 
 
+@pytest.mark.slow
 def test_a_plain_run_imports_no_table_library() -> None:
     """A verdict and all metrics come without pandas, numpy, scipy and matplotlib."""
     code = (

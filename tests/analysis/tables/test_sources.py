@@ -24,7 +24,10 @@ from sim.trace.expectation import Condition
 from sim.trace.files import VERSION
 
 TABLES = ("leader_changes", "split_brain", "leaderships", "outages")
-SHORT = ("duration=4s", "workload.rate=10/s", "faults.0.at=1s", "faults.1.at=3s", "faults.1.for=500ms")
+SHORT = (
+    "warm_up=600ms", "duration=2s", "protocol.heartbeat_interval=75ms", "workload.rate=5/s",
+    "faults.0.at=200ms", "faults.1.at=1200ms", "faults.1.for=500ms",
+)  # fmt: skip
 
 
 @pytest.fixture(scope="module")
@@ -260,7 +263,14 @@ def test_tables_hold_seeds_of_64_bits() -> None:
     assert tables.runs(both)["seed"].tolist() == gather(both).runs["seed"].tolist() == seeds
 
 
-@pytest.mark.parametrize("kind", ["results", "folder", "sweeps", "edited file"])
+@pytest.mark.parametrize(
+    "kind",
+    [
+        "results",
+        "sweeps",
+        *(pytest.param(kind, marks=pytest.mark.slow) for kind in ("folder", "edited file")),
+    ],
+)
 def test_configurations_of_the_same_name_are_not_pooled(kind: str, tmp_path: Path) -> None:
     """A crash costs the rest of the lease, so the mean of a short and a long lease describes neither."""
     path = tmp_path / "mine.yaml"
