@@ -19,7 +19,7 @@ import os
 import subprocess
 import sys
 import tomllib
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from importlib.metadata import distributions
 from pathlib import Path
 
@@ -75,7 +75,7 @@ def main() -> int:
         problems += run_tests(folder)
     if PYTHONS[0] in pythons:
         installed = [each for folder in environments for each in list_installed(folder)]
-        problems += find_untested_bounds(list_requirements(), installed)
+        problems += find_untested_bounds(list_requirements(), installed, pythons)
 
     scenarios = len(digests[environments[0].name])
     success = f"The tests pass and the digests of {scenarios} scenarios agree in {', '.join(digests)}."
@@ -150,7 +150,7 @@ def run_tests(folder: Path) -> list[str]:
 def list_requirements() -> list[str]:
     """Return the requirements of leadersim and of `EXTRAS`."""
     of_extras = [each for extra in EXTRAS for each in PROJECT["optional-dependencies"][extra]]
-    return [*PROJECT["dependencies"], *of_extras]
+    return sorted({*PROJECT["dependencies"], *of_extras})
 
 
 def list_installed(folder: Path) -> list[tuple[str, str]]:
@@ -159,12 +159,15 @@ def list_installed(folder: Path) -> list[tuple[str, str]]:
     return [(each.name, each.version) for each in distributions(path=packages)]
 
 
-def find_untested_bounds(requirements: Iterable[str], installed: Iterable[tuple[str, str]]) -> list[str]:
-    """Return a sentence for each lower bound that was not installed, unless it is for another platform."""
+def find_untested_bounds(
+    requirements: Iterable[str], installed: Iterable[tuple[str, str]], pythons: Sequence[str]
+) -> list[str]:
+    """Return a sentence for each lower bound that was not installed, unless it is for another system."""
     tested = {(canonicalize_name(name), Version(version)) for name, version in installed}
     problems = []
     for requirement in map(Requirement, requirements):
-        if requirement.marker and not requirement.marker.evaluate():
+        marker = requirement.marker
+        if marker and not any(marker.evaluate({"python_version": python}) for python in pythons):
             continue
         (bound,) = (part.version for part in requirement.specifier if part.operator == ">=")
         if (canonicalize_name(requirement.name), Version(bound)) not in tested:

@@ -31,9 +31,15 @@ def test_environments_that_ran_nothing_do_not_agree() -> None:
 
 
 def test_a_lower_bound_that_was_not_installed_is_a_problem() -> None:
-    requirements = ["PyYAML>=6,<7", "pandas>=2.2", "numpy>=2; sys_platform == 'another'"]
+    requirements = [
+        "PyYAML>=6,<7",
+        "pandas>=2.2; python_version >= '3.15'",
+        "numpy>=2; sys_platform == 'another'",
+    ]
 
-    problems = find_untested_bounds(requirements, [("pyyaml", "6.0.0"), ("pandas", "2.2.3")])
+    problems = find_untested_bounds(
+        requirements, [("pyyaml", "6.0.0"), ("pandas", "2.2.3")], ["3.11", "3.15"]
+    )
 
     assert problems == ["pandas 2.2 is a lower bound, but no environment has it."]
 
