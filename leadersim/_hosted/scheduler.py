@@ -11,6 +11,7 @@ import math
 import sys
 import threading
 from asyncio.events import _get_running_loop, _set_running_loop
+from asyncio.tasks import _enter_task, _leave_task, current_task
 from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -265,16 +266,21 @@ class Program:
         return not waiter.timed_out
 
     def _suspend(self) -> None:
-        # The running loop and the hooks belong to the OS thread, which all greenlets share.
+        # The running loop and the hooks belong to the OS thread, which all greenlets share. So does the
+        # current task from Python 3.14 on. There is one if a coroutine makes a call that blocks.
         if (loop := _get_running_loop()) is None:
             self._hub.switch()
         else:
-            hooks = sys.get_asyncgen_hooks()
+            hooks, task = sys.get_asyncgen_hooks(), current_task(loop)
+            if task is not None:
+                _leave_task(loop, task)
             _set_running_loop(None)
             sys.set_asyncgen_hooks(None, None)
             self._hub.switch()
             _set_running_loop(loop)
             sys.set_asyncgen_hooks(*hooks)
+            if task is not None:
+                _enter_task(loop, task)
 
     def interrupt(self, handler: Callable[[], Any]) -> None:
         """Run the handler of a signal in the main thread, even if that is blocked."""
