@@ -95,7 +95,7 @@ class Host(Protocol):
         """
 
     def now(self) -> int:
-        """Return the local monotonic clock, in nanoseconds since an arbitrary start."""
+        """Return the local monotonic clock, in nanoseconds. It starts again when the machine boots."""
 
     def wall(self) -> int:
         """Return the local wall clock, in nanoseconds since 1970. It may jump in either direction."""

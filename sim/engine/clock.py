@@ -26,17 +26,18 @@ _OVERDUE = _UNSET - 1  # the deadline of a postponed timer
 
 
 class Clock:
-    """The monotonic clock and wall clock of one node. They survive its crashes."""
+    """The monotonic clock and wall clock of one node. They survive the crashes of its process."""
 
     __slots__ = (
         "_frozen", "_kernel", "_local_base", "_override_ppb", "_slew_ppb", "_true_base", "_worst_error_ns",
-        "has_stepped", "own_ppb", "rate_ppb", "timers", "wall_offset_ns", "worst_ppb",
+        "before_boot_ns", "has_stepped", "own_ppb", "rate_ppb", "timers", "wall_offset_ns", "worst_ppb",
     )  # fmt: skip
 
     def __init__(self, kernel: Kernel, rate_ppb: int = 0, wall_offset_ns: int = 0) -> None:
         self._kernel = kernel
         self._true_base = kernel.start_ns
         self._local_base = 0
+        self.before_boot_ns = 0  # what the monotonic clock had counted before the last boot
         self.rate_ppb = rate_ppb  # the effective rate error
         self.own_ppb = rate_ppb  # the rate error without slewing or faults
         self._override_ppb: int | None = None
@@ -49,7 +50,7 @@ class Clock:
         self.has_stepped = False
 
     def now(self) -> int:
-        """Return the monotonic clock, in local nanoseconds since the start of the run."""
+        """Return the monotonic clock, in local nanoseconds since the run began or the machine booted."""
         elapsed: int = self._kernel._now - self._true_base
         if not self.rate_ppb:
             return self._local_base + elapsed
@@ -57,11 +58,16 @@ class Clock:
 
     def wall(self) -> int:
         """Return the wall clock, in nanoseconds since 1970."""
-        return WALL_EPOCH_NS + self.wall_offset_ns + self.now()
+        return WALL_EPOCH_NS + self.wall_offset_ns + self.before_boot_ns + self.now()
 
     def error_ns(self) -> int:
         """Return how far the wall clock is ahead of true time."""
         return self.wall() - WALL_EPOCH_NS - self._kernel.elapsed_ns
+
+    def boot(self) -> None:
+        """Start the monotonic clock from 0 again. The wall clock has run on, as it has a battery."""
+        self.before_boot_ns += self.now()
+        self._local_base, self._true_base = 0, self._kernel._now
 
     def step(self, by_ns: int) -> None:
         """Step the wall clock."""

@@ -155,6 +155,7 @@ class Node:
         self._restart_due = self._ending = self.stopping = False
         if not self.host_up:
             self.boots += 1
+            self.clock.boot()
             self.host_up = True
         routes = self.network.routes[self.name]
         routes[self.name] = loopback(self, self.kernel)

@@ -63,7 +63,8 @@ class Crash(ProcessFault):
 class PowerOff(Fault):
     """Make the machine die, as a power failure or a kernel panic does. Its peers hear nothing.
 
-    Unsynced writes are lost. `restart_after` restarts the machine, and the process from its disk.
+    Unsynced writes are lost. `restart_after` restarts the machine, and the process from its disk. Its
+    monotonic clock then starts from 0 again.
     """
 
     example = "{at: 10s, power_off: leader, restart_after: 5s}"

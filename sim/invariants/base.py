@@ -68,7 +68,7 @@ class View(Protocol):
         """Return the term and vote on the node's disk, or None if it is not a `VotingStorage`."""
 
     def clock(self, node: str) -> int:
-        """Return the node's monotonic clock, in nanoseconds."""
+        """Return the node's monotonic clock, in nanoseconds, as if it had run on through every boot."""
 
     def reads_alone(self, node: str) -> bool:
         """Return whether the node would now serve reads locally, under a read lease (`LeaseReader`)."""

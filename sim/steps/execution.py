@@ -241,7 +241,8 @@ class StepHost:
 
     def now(self) -> int:
         """Return the local monotonic clock, in nanoseconds."""
-        return self.execution.now_ns * self.rate // BILLION
+        counted_ns = self.execution.now_ns * self.rate // BILLION
+        return counted_ns - self.execution.world.before_boot_ns.get(self.id, 0)
 
     def wall(self) -> int:
         """Return the wall clock, which does not drift, in nanoseconds since 1970."""
@@ -575,7 +576,9 @@ class Execution:
     def _restart(self, machine: StepHost) -> None:
         if machine.id in self.world.processes:
             raise Impossible(f"{machine.id} is running")
-        machine.has_power = True
+        if not machine.has_power:
+            machine.has_power = True
+            self.world.before_boot_ns[machine.id] = self.world.clock(machine.id)
         self.world.start(machine)
         self.world.soon.extend(machine.unanswered)
         machine.unanswered.clear()

@@ -80,6 +80,7 @@ class StepWorld:
         self._post = post
         self._report = report
         self._hosts: dict[NodeId, Host] = {}
+        self.before_boot_ns: dict[NodeId, int] = {}  # what each clock had counted before the last boot
         self._starts: Counter[NodeId] = Counter()
         self.terms, self._service_terms = Terms(spec.ordered_terms), Terms(ordered=True)
         self._listeners: defaultdict[str, list[Callable[..., None]]] = defaultdict(list)
@@ -268,8 +269,8 @@ class StepWorld:
         return (image.current_term, image.voted_for) if hasattr(image, "voted_for") else None
 
     def clock(self, node: str) -> int:
-        """Return the value of a node's monotonic clock."""
-        return self._hosts[node].now()
+        """Return the value of a node's monotonic clock, as if it had run on through every boot."""
+        return self.before_boot_ns.get(node, 0) + self._hosts[node].now()
 
     def reads_alone(self, node: str) -> bool:
         """Return whether a live process would answer a read locally; see `LeaseReader`."""

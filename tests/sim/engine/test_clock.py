@@ -6,8 +6,10 @@ from typing import Any
 
 import pytest
 
+from leadersim import from_dict
 from sim.engine.clock import BILLION, STOPPED_PPB, WALL_EPOCH_NS, Clock, NodeTimer
 from sim.engine.kernel import Kernel
+from sim.run import build, topology_of
 
 PPM = 1_000
 S = BILLION
@@ -288,3 +290,15 @@ def test_slewing_comes_on_top_of_the_own_rate() -> None:
     bench.clock.thaw()
 
     assert bench.clock.rate_ppb == 200 * PPM
+
+
+@pytest.mark.parametrize(("fault", "uptime_s"), [("crash", 7), ("power_off", 2)])
+def test_the_monotonic_clock_starts_again_only_if_the_machine_boots(fault: str, uptime_s: int) -> None:
+    """The node is back at 5 s of 7 s. Its wall clock runs on in either case."""
+    faults = [{"at": "1s", fault: "n1", "restart_after": "4s"}]
+    cluster = build(topology_of(from_dict({"duration": "7s", "protocol": "raft", "faults": faults})), seed=1)
+
+    cluster.run()
+
+    assert cluster.nodes["n1"].clock.now() == uptime_s * S
+    assert cluster.nodes["n1"].clock.wall() == WALL_EPOCH_NS + 7 * S

@@ -9,7 +9,7 @@ import pytest
 from protocols import registry
 from protocols.api import SECOND
 from sim.steps.bench import Bench
-from sim.steps.execution import Execution, Impossible, Setup, Step
+from sim.steps.execution import Action, Execution, Impossible, Setup, Step
 from tests.mutants.subtle import SUBTLE
 
 CAMPAIGN = Step("timer", "n1", "election")
@@ -112,3 +112,10 @@ def test_before_timer_stops_just_short_of_it() -> None:
     assert 0 < execution.machines["n1"].due["election"] - execution.now_ns <= 100_000
     with pytest.raises(Impossible, match="due already"):
         execution.take(before)
+
+
+@pytest.mark.parametrize(("action", "clock_s"), [("crash", 5), ("power_off", 0)])
+def test_the_monotonic_clock_starts_again_only_if_the_machine_boots(action: Action, clock_s: int) -> None:
+    execution = after(Step(action, "n1"), Step("wait", "", 5 * SECOND), Step("restart", "n1"))
+
+    assert execution.machines["n1"].now() // SECOND == clock_s
