@@ -56,8 +56,18 @@ from sim.workloads.registry import keeps_log
 
 CASES_PER_SEED = 1_000_000
 """The distance between the first case numbers of consecutive seeds."""
-OPENING_CASES = ("", "leader", "minority with the leader")
-"""The nodes that die permanently in each opening case. These cases have no other faults."""
+OPENING_CASES = (
+    ("", None),
+    ("leader", None),
+    ("minority with the leader", None),
+    ("minority with the leader", 3),
+    ("minority with the leader", 7),
+)
+"""The nodes that die permanently in each opening case, and the number of nodes unless it is the default.
+
+These cases have no other faults, and otherwise the default settings. So unlike random settings, they cannot
+be blamed if no leader is elected, as happens if a quorum is right only for some sizes.
+"""
 GROUP_SIZE = 5
 """The number of consecutive cases of one kind. A targeted group shares its settings and event profile."""
 RANDOM_GROUP_PERIOD = 4
@@ -178,7 +188,8 @@ class CaseGenerator:
     def _random_case(self, rng: Stream, number: int, is_opening: bool, quiescent: bool) -> Fragment:
         """Return a test case with faults at random times, or one of the `OPENING_CASES`."""
         recovers = quiescent or rng.chance(0.35)
-        config = self._sample_config(rng, quiescent, recovers, self.sampler.default if is_opening else None)
+        dead, given = self._get_opening(number) if is_opening else ("", None)
+        config = self._sample_config(rng, quiescent, recovers, given)
         steps = max(STEPS) if recovers else STEPS[number % len(STEPS)]
         failover, span, within, steady = config.phase_durations(rng, steps, quiescent, recovers)
         if is_opening:
@@ -199,9 +210,17 @@ class CaseGenerator:
         self._end(case, ending)
         if is_opening:
             case["clocks"] = {}
-            if OPENING_CASES[number % CASES_PER_SEED] and config.tolerates.down_at_once is None:
-                case["liveness"]["crash"] = OPENING_CASES[number % CASES_PER_SEED]
+            if dead and config.tolerates.down_at_once is None:
+                case["liveness"]["crash"] = dead
         return case | {"faults": random_faults(rng, self._context(config, failover, span), count)}
+
+    def _get_opening(self, number: int) -> tuple[str, Any]:
+        """Return the nodes that die in an opening case, and its settings."""
+        dead, size = OPENING_CASES[number % CASES_PER_SEED]
+        parameters = self.sampler.default
+        if size is not None and "nodes" in self.sampler.sizes:
+            parameters = self.sampler.changed(parameters, "nodes", size) or parameters
+        return dead, parameters
 
     def _targeted(self, rng: Stream, number: int, group: CaseGroup) -> Fragment:
         """Return the scenario of a group, plus faults triggered by events in its profile."""

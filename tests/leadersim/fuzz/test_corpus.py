@@ -255,6 +255,7 @@ def test_a_generated_case_keeps_its_steady_phase(edit: dict[str, Any], is_kept: 
     assert ["steady" in trial.case["liveness"] for trial in corpus.own()] == [is_kept]
 
 
+@pytest.mark.slow
 def test_a_counterexample_is_replayed_as_it_is_and_tests_a_fix(mine: str, tmp_path: Path) -> None:
     """The clients do nothing after a restart. The module that a file names is not imported."""
     file = tmp_path / "found.yaml"

@@ -31,6 +31,7 @@ from leadersim._fuzz.random_parameters import timeouts_of
 from leadersim._fuzz.scenarios.generate import GROUP_SIZE, CaseGenerator
 from leadersim._fuzz.scenarios.probe import probe
 from leadersim._run.loading import from_dict
+from leadersim.examples import raft
 from protocols import registry
 from protocols.lease import lock_server
 from protocols.lease.base import contender_role
@@ -155,6 +156,31 @@ class NeedsEverybody(Raft):
 
     def is_quorum(self, acks: Container[str]) -> bool:
         return all(voter in acks for voter in self.configuration.voters)
+
+
+class NeedsThreeVotes(raft.Server):
+    """A mutant of the short Raft, whose quorum is a majority only of four or five servers."""
+
+    def on_vote(self, voter: str, vote: raft.Vote) -> None:
+        self.observe(vote.term)
+        if self.state == "candidate" and vote.term == self.current_term and vote.granted:
+            self.votes.add(voter)
+            if len(self.votes) >= 3:
+                self.become_leader()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("ignored", "violated"), [("majority_vote", "convergence"), ("convergence", "majority_vote")]
+)
+def test_a_quorum_that_suits_only_the_default_size_is_found_at_once(ignored: str, violated: str) -> None:
+    """Three nodes cannot elect once one has died, and seven elect with a minority."""
+    spec = replace(raft.SPEC, roles=(replace(raft.SPEC.roles[0], create=NeedsThreeVotes),))
+
+    found = leadersim.fuzz(spec, cases=5, ignore=[ignored], jobs=1)
+
+    assert found.counterexample is not None
+    assert found.counterexample.finding.property == violated
 
 
 @pytest.mark.slow
@@ -300,6 +326,7 @@ def test_settings_that_are_kept_do_not_change() -> None:
         leadersim.fuzz("raft", cases=1, keep=["nods"])
 
 
+@pytest.mark.slow
 def test_the_continue_command_repeats_the_options(capsys: pytest.CaptureFixture[str]) -> None:
     options = ["--keep", "nodes,ttl", "--ignore", "token_order"]
 
