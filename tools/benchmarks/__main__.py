@@ -17,7 +17,7 @@ def main() -> int:
     cases = {case.__name__: case for case in CASES}
     parser = argparse.ArgumentParser(prog="python -m tools.benchmarks", description="Measure the simulator.")
     parser.add_argument("case", nargs="*", choices=[*cases, []], help=f"which ones: {', '.join(cases)}")
-    parser.add_argument("--rounds", type=int, default=11, help="rounds per case (default 11)")
+    parser.add_argument("--rounds", type=int, default=7, help="rounds per case (default 7)")
     parser.add_argument("--json", type=Path, default=Path("out/benchmarks.json"), help="where to keep them")
     chosen = parser.parse_args()
     found = []
