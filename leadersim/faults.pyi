@@ -488,7 +488,7 @@ class Pause(_Pause):
 
 class PowerOff(_PowerOff):
     def __init__(self, power_off: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, restart_after: _faultDuration | Literal['never'] | None = None) -> None:
-        r"""Make the machine die, as a power failure or a kernel panic does. Its peers hear nothing. Unsynced writes are lost. `restart_after` restarts the machine, and the process from its disk.
+        r"""Make the machine die, as a power failure or a kernel panic does. Its peers hear nothing. Unsynced writes are lost. `restart_after` restarts the machine, and the process from its disk. Its monotonic clock then starts from 0 again.
 
         Args:
             power_off: nodes whose machine dies

@@ -404,9 +404,9 @@ class Comparison(Judged, Displayed):
         """Yield what the figures in the table do not prove."""
         if favoured := [summary for group in self._groups for summary in _find_favoured(group)]:
             yield (
-                f"The downtime favours {self._describe(favoured)}: a leader that is cut off still counts as "
-                "leading there, but not where it needs a quorum. A workload such as external-store makes "
-                "them comparable."
+                f"The downtime favours {self._describe(favoured)}: a leader that reaches no server still "
+                "counts as leading there, but not where it needs a quorum. A workload such as external-store "
+                "makes them comparable."
             )
         if kept := [s for s in self.summaries if self.is_ranked(s) and lacks_failover(s)]:
             yield (

@@ -53,7 +53,12 @@ from analysis.plots.style import (
 from analysis.render import Finding
 from analysis.render.finding import HARM_NOT_SIMULATED, MODEL_LIMIT
 from analysis.summary.findings import is_lack_of_evidence
-from analysis.summary.layout import describe_period, on_blocked_elections, on_slow_requests
+from analysis.summary.layout import (
+    describe_period,
+    on_blocked_elections,
+    on_kinds_of_elections,
+    on_slow_requests,
+)
 from analysis.summary.summary import Summary
 from analysis.summary.varied import SETTINGS
 from analysis.sweep import Sweep, Variants, report_missing_runs
@@ -536,8 +541,7 @@ def _describe_unmeasured(
         yield f"No election time, since no run had a leader change to time: {where(none)}."
     if partly:
         yield f"The election time covers only the runs that had a leader change to time: {where(partly)}."
-    if any(len(summary.times("election_time")) > 1 for summary in summaries):
-        yield "Where leaders changed in several ways, the median is that of the slowest frequent one."
+    yield from on_kinds_of_elections(summaries)
     if errors := sum(bool(run["error"]) for summary in summaries for run in summary.rows("runs")):
         total = format_count(sum(summary.runs for summary in summaries), "run")
         yield f"Left out: {errors:,} of {total}, which ended with an error."

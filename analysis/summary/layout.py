@@ -7,7 +7,7 @@ from statistics import fmean
 from textwrap import wrap
 
 from analysis.formatting import format_seconds
-from analysis.measures.distribution import Distribution
+from analysis.measures.distribution import Distribution, format_observed, longest_of
 from analysis.measures.outage_reasons import OutageReason
 from analysis.render import Block, Column, Paragraph, Table
 from analysis.summary.figures import (
@@ -124,10 +124,31 @@ def _comparison_legend(summaries: Sequence[Runs]) -> Iterator[str]:
     yield from on_slow_requests(summaries)
     if any(summary.runs_with("split_brain_time") for summary in summaries):
         yield "Split brain is a share of the runs."
-    if any(len(summary.times("election_time")) > 1 for summary in summaries):
-        yield "Where leaders changed in several ways, p50 is that of the slowest frequent one."
+    yield from _on_few_elections(summaries)
+    yield from on_kinds_of_elections(summaries)
     yield from on_blocked_elections(summaries)
     yield from _on_safety(summaries)
+
+
+def _on_few_elections(summaries: Sequence[Runs]) -> Iterator[str]:
+    """Yield a sentence if the election time of a configuration rests on only some of its runs."""
+    partial = []
+    for summary in summaries:
+        timed = len({seed for row in summary.times("election_time") for seed in row.by_seed})
+        if 0 < timed < len(summary.values("period_s")):
+            partial.append((timed, len(summary.values("period_s"))))
+    if partial:
+        timed, runs = min(partial)
+        yield f"The election time covers only the runs with a leader change, as few as {timed:,} of {runs:,}."
+
+
+def on_kinds_of_elections(summaries: Sequence[Runs]) -> Iterator[str]:
+    """Yield how the median election time treats several kinds of leader change, if there were several."""
+    if any(len(summary.frequent("election_time")) > 1 for summary in summaries):
+        yield "Where leaders changed in several ways, the median is that of the slowest."
+    medians = [(each.typical("election_time"), each.percentile("election_time", "p50")) for each in summaries]
+    if longest := longest_of(of_any for typical, of_any in medians if of_any != typical):
+        yield f"The median leaves out a rarer kind of leader change, which took {format_observed(longest)}."
 
 
 def describe_period(summaries: Sequence[Runs]) -> str:

@@ -194,8 +194,16 @@ class Runs:
         Args:
             metric: "election_time", "failover_time" or "handover_time".
         """
+        return largest(self.frequent(metric), "p50")
+
+    def frequent(self, metric: str) -> list[Distribution]:
+        """Return those of `times` that count for `typical`.
+
+        Args:
+            metric: "election_time", "failover_time" or "handover_time".
+        """
         most = max((row.runs for row in self.times(metric)), default=0)
-        return largest([row for row in self.times(metric) if 2 * row.runs >= most], "p50")
+        return [row for row in self.times(metric) if 2 * row.runs >= most]
 
     def times(self, metric: str) -> list[Distribution]:
         """Return the distribution of a time in each line of `by_fault`.

@@ -425,7 +425,8 @@ def _conclusion(incident: Result, explained: Explained) -> Conclusion:
         elif diagnosis.signature.needs_unfenced and setting.settings == FENCING:
             sentences.append(f"This setting protects the data, but does not prevent the overlap: {setting}.")
         else:
-            sentences.append(f"This setting prevents it: {setting}.")
+            runs = format_count(diagnosis.mitigations[setting], "run")
+            sentences.append(f"With this setting it happened in none of {runs}: {setting}.")
         if setting.remaining:
             sentences.append(f"The run then still fails, because of {join_words(setting.remaining)}.")
     elif diagnosis.improvements:

@@ -136,14 +136,16 @@ def _guess_degradation(word: str, value: object, rest: dict[str, object]) -> obj
 
 def _guess_clock(word: str, value: object, rest: dict[str, object]) -> object:
     """Return the value for `clock`, and remove from `rest` what belongs there."""
+    written_rate = rest.get("rate")
     targets, amount = _pop_targets_and_amount(value, rest)
     for key in list(rest):
         if amount is None and find_meant(key, ("step", "clock")):
             amount = rest.pop(key)
     if targets is None or amount is None:
         return None
+    is_called_a_rate = "drift" in word or amount == written_rate
     is_rate = str(amount).endswith(tuple(rate_error.units)) or (
-        "drift" in word and not isinstance(amount, str)
+        is_called_a_rate and not isinstance(amount, str)
     )
     return {"of": targets, "rate" if is_rate else "step": amount}
 

@@ -93,6 +93,10 @@ def test_another_form_gives_the_same_scenario(form: str, usual: str) -> None:
     assert mistakes(complete(form)) == []
 
 
+def test_the_rate_of_a_clock_does_not_become_a_step_if_it_lacks_its_unit() -> None:
+    assert "clock: {of: leader, rate: 0.5}" in str(refuse("- {at: 2s, clock: leader, rate: 0.5}"))
+
+
 def test_constructors_accept_the_same_forms() -> None:
     crash, raft = Crash("n1", at=0, for_="2s"), Raft(election_timeout="1s..2s")
     scenario = Scenario(duration="5 s", protocol=raft, network=Network(loss=0), faults=[crash])
