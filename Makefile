@@ -15,10 +15,10 @@ demo: .venv/.installed-user ## compare Raft, a lease and ZooKeeper under six fau
 	@echo "Open out/comparison.html to see the picture, and to watch a run of each row."
 	@echo "Now break it yourself, in the browser: $(BIN)/leadersim play"
 
-test: .venv/.installed-dev ## run the tests that take less than a second each (three minutes)
+test: .venv/.installed-dev ## run the fast tests (four minutes on two cores)
 	$(PYTEST) --numprocesses $(WORKERS) --dist worksteal -m "not slow and not soak and not browser"
 
-slow: .venv/.installed-dev ## run the tests that take longer, except those of pages and the soak (ten minutes)
+slow: .venv/.installed-dev ## run the tests that take longer, except those of pages and the soak (twenty minutes on two cores)
 	@[ "$$(uname)" != Linux ] || command -v strace >/dev/null || { apt-get update -qq && apt-get install --yes -qq strace; } \
 	  || { echo "The tests in a hostile checkout need strace: apt install strace" >&2; exit 1; }
 	$(PYTEST) --numprocesses $(WORKERS) --dist worksteal -m "slow and not soak and not browser"
@@ -40,7 +40,7 @@ notebook: .venv/.installed-dev ## open the notebooks in JupyterLab
 	$(PIP) --editable '.[notebook]'
 	$(BIN)/jupyter lab --notebook-dir notebooks
 
-bench: .venv/.installed-dev ## measure the speed, as ratios within one process
+bench: .venv/.installed-dev ## measure the speed, as ratios and counts (a quarter of an hour)
 	$(BIN)/python -m tools.benchmarks
 
 # Independent parts of the soak. Each takes less than ten minutes on two cores.

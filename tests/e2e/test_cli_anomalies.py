@@ -75,6 +75,7 @@ def test_run_names_the_method_of_fencing(scenario: str, fence: str) -> None:
     assert f"fencing {fence}" in " ".join(done.stdout.split())
 
 
+@pytest.mark.slow
 def test_a_run_without_a_fenced_store_does_not_mention_fencing() -> None:
     """Fencing is also not mentioned if the leader's own log is its store."""
     unfenced = leadersim("run", str(scenario_file("redlock-paused-unfenced")), "-v")

@@ -178,6 +178,7 @@ def test_a_baseline_repeats_each_varied_setting(folder: Path) -> None:
     assert [each["identical"] for each in found] == [True, True]
 
 
+@pytest.mark.slow
 def test_a_baseline_that_cannot_decide_is_inconclusive(folder: Path) -> None:
     """Twenty runs give no confidence interval, so no change can be ruled out. Also with --quiet."""
     leadersim(folder, "run", "toy.yaml", "--save-baseline", "b.json", "--seeds", "20")

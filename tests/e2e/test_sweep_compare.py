@@ -22,6 +22,7 @@ def toy(tmp_path: Path) -> Path:
     return path
 
 
+@pytest.mark.slow
 def test_compare_pairs_the_runs_of_two_protocols(toy: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """A protocol ties with itself under another name, because the same seeds give the same runs."""
     monkeypatch.setitem(registry._registered, "other", replace(registry.get("raft"), name="other"))

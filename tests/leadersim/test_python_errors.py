@@ -49,6 +49,7 @@ def test_ipython_shows_the_lines_of_the_user_on_both_sides_of_leadersim(
     assert shown == ['leadersim.run(TOY, protocol="mine")', 'raise UserError("no")', "no"]
 
 
+@pytest.mark.slow
 def test_advice_names_arguments(tmp_path: Path) -> None:
     file = tmp_path / "etcd.conf.yml"
     file.write_text("election-timeout: 1000", "utf-8")

@@ -84,6 +84,7 @@ def test_results_with_other_settings_are_not_pooled() -> None:
     assert leadersim.distributions(results)["runs"].max() == 1
 
 
+@pytest.mark.slow
 def test_report_of_many_runs_is_in_order_of_importance(saved: Path) -> None:
     """The worst run is the one with the longest failover."""
     sweep, page = read(saved), unescape(leadersim.report(saved))
@@ -101,6 +102,7 @@ def test_report_of_many_runs_is_in_order_of_importance(saved: Path) -> None:
     assert f"The worst run: seed {worst['seed']}" in page
 
 
+@pytest.mark.slow
 def test_a_saved_scenario_runs_no_code_unless_trusted(
     saved: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -30,6 +30,7 @@ def is_export(statement: ast.stmt) -> bool:
     return False
 
 
+@pytest.mark.slow
 def test_init_files_hold_only_exports() -> None:
     offenders = [
         source.path

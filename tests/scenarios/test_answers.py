@@ -76,6 +76,7 @@ def test_etcd_on_one_site() -> None:
     assert same([each["election_s"] for each in found], etcd(0.1, [0.0005, 0.0005], 0.0005), besides=0.02)
 
 
+@pytest.mark.slow
 def test_etcd_over_three_regions() -> None:
     """etcd with one member in each of three regions elects as calculated, whichever member led."""
     scenario = page("etcd", "regions.yaml")
@@ -141,6 +142,7 @@ def test_best_of_three_leases() -> None:
 
 
 @pytest.mark.parametrize("protocol", ["raft", "zookeeper", "kubernetes"])
+@pytest.mark.slow
 def test_the_failover_of_each_protocol_takes_the_calculated_time(protocol: str) -> None:
     """Raft is back first, then a recipe on ZooKeeper, then Kubernetes."""
     rng = np.random.default_rng(1)

@@ -24,6 +24,7 @@ def test_a_short_search_finds_no_counterexample(protocol: str) -> None:
 
 
 @pytest.mark.parametrize("protocol", ["etcd-naive-key-per-node", "etcd-naive-blind-put"])
+@pytest.mark.slow
 def test_a_short_search_finds_split_brain_in_the_tutorial_recipes(
     protocol: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:

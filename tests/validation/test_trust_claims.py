@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from statistics import median, median_low
 
+import pytest
 import yaml
 
 import leadersim
@@ -130,6 +131,7 @@ def test_the_guide_to_choosing_quotes_the_default_timeouts() -> None:
     ]
 
 
+@pytest.mark.slow
 def test_only_what_was_measured_is_said_to_be_compared_with_real_processes() -> None:
     """The claim needs data in validation/calibration."""
     claimed = {name for name, each in load_protocols().items() if "real processes" in each.compared_with}

@@ -70,6 +70,7 @@ def simulated(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, run: Run) -> list
     return faults
 
 
+@pytest.mark.slow
 def test_the_screen_begins_with_the_answers_and_uses_the_files_names(run: Run) -> None:
     code, text, errors = run("a.yaml")
     lines = text.splitlines()

@@ -132,6 +132,7 @@ def test_each_case(
     assert outcome(run, line) == (code, findings)
 
 
+@pytest.mark.slow
 def test_the_screen_says_how_many_sentinels_a_failover_needs(run: Run) -> None:
     text = run(str(CASES / "sentinel-dead-peers.conf"), "--require", "outage.process_dead < 1h")[1]
 

@@ -60,6 +60,7 @@ def test_stopped_fuzzing_says_how_to_continue(
     assert json.loads(as_json.stdout)["continue"] == "leadersim fuzz bully --keep nodes --from 110"
 
 
+@pytest.mark.slow
 def test_an_interruption_while_shrinking_keeps_the_counterexample(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

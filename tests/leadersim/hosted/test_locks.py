@@ -47,6 +47,7 @@ def test_a_run_is_the_same_alone_in_a_sequence_and_in_another_process() -> None:
 
 
 @pytest.mark.parametrize("lock", [pytest.param("COROUTINE", marks=pytest.mark.slow), "THREAD"])
+@pytest.mark.slow
 def test_failover_follows_the_expiry_of_an_isolated_leaders_lease(lock: str) -> None:
     """The 5 s lease was renewed at most 1.5 s before the partition, and the others poll every 1.5 s."""
     result = leadersim.run(scenario(lock, CUT))

@@ -32,6 +32,7 @@ def restart_of_voter(action: str) -> dict[str, Any]:
     return {"when": {"event": "leader_elected"}, action: "n3", "restart_after": "1ms"}
 
 
+@pytest.mark.slow
 def test_no_partition_or_clock_excuses_two_leaders_in_one_term() -> None:
     assert run("SPEC", APART, SLOW_VOTER, bug="double_vote").verdict.unexpected == ("election_safety",)
 

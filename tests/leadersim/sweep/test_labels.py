@@ -101,6 +101,7 @@ def test_quantities_are_numbers_in_the_unit_of_their_column(
     assert [(cell, type(cell)) for cell in found] == [(cell, type(cell)) for cell in cells]
 
 
+@pytest.mark.slow
 def test_labels_and_numbers_survive_saving_and_ranges_keep_their_order(tmp_path: Path) -> None:
     ranges = ["[90ms, 200ms]", "[150ms, 300ms]"]  # as text, they sort the other way round
     vary = {"network.latency": ["1ms"], "protocol.election_timeout": ranges}

@@ -49,6 +49,7 @@ def cells(estimate: Year) -> dict[str, list[str]]:
     return {label: others for label, *others in estimate.as_dict()["text"]["figures"][0]["rows"]}
 
 
+@pytest.mark.slow
 def test_a_year_has_the_findings_and_the_verdict_of_its_incidents(paused: Year) -> None:
     """Every pause outlasts the lease, so each finding is as frequent as the fault."""
     incident = leadersim.run(paused.incident(paused.findings[0].seed or 0))

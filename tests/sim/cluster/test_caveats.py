@@ -257,6 +257,7 @@ def test_a_trace_keeps_the_warning_without_its_scenario(tmp_path: Path) -> None:
     assert fields_of(leadersim.read(tmp_path), "model-limit", "name") == ["instant-stop"]
 
 
+@pytest.mark.slow
 def test_an_accepted_limit_of_the_model_qualifies_a_tie_and_does_not_break_it() -> None:
     """Neither protocol has any downtime, and only etcd's model has a limit here."""
     scenario = yaml.safe_load(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -76,6 +77,7 @@ class Run:
 
 
 @given(HISTORIES, DISKS)
+@pytest.mark.slow
 def test_no_message_arrives_before_what_was_saved_before_it_is_durable(
     history: list[tuple[int, str]], fsync: Constant | Uniform
 ) -> None:

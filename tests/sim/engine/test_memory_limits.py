@@ -102,6 +102,7 @@ def test_records_that_are_made_at_the_end_of_a_run_count_too(monkeypatch: pytest
         run(scenario([{"at": "0s", "crash": "contenders"}], duration="10min", **parts))
 
 
+@pytest.mark.slow
 def test_a_run_that_grows_in_any_other_way_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
     """The process pretends to grow by 1 GB at each check. The limit can be raised."""
     sizes = iter(range(10**6))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -83,6 +84,7 @@ def _run(spec: LinkSpec, seed: int, nodes: int, level: str = "digest") -> World:
 
 
 @given(SPECS, st.integers(0, 2**64 - 1))
+@pytest.mark.slow
 def test_any_link_keeps_its_guarantees(spec: LinkSpec, seed: int) -> None:
     """No message is made up, comes early, comes thrice, or overtakes on a FIFO link; none is lost unless
     the link loses; and neither other nodes nor the trace level change anything."""
@@ -99,6 +101,7 @@ def test_any_link_keeps_its_guarantees(spec: LinkSpec, seed: int) -> None:
 
 
 @given(SPECS, st.integers(0, 2**64 - 1), st.integers(1, 79), st.integers(1, 79))
+@pytest.mark.slow
 def test_a_cut_moves_no_draw_of_what_is_sent_after_it(
     spec: LinkSpec, seed: int, start: int, length: int
 ) -> None:

@@ -50,6 +50,7 @@ def test_fuzzing_finds_a_protocol_that_never_waits(monkeypatch: pytest.MonkeyPat
     assert found == CaseFinding("exception", "Livelock: time does not advance at 0 s", 0, is_livelock=True)
 
 
+@pytest.mark.slow
 def test_a_counterexample_with_a_busy_loop_is_shrunk(monkeypatch: pytest.MonkeyPatch) -> None:
     """One proof of the loop takes the whole budget here. It needs neither a fault nor a second node."""
     monkeypatch.setattr("sim.engine.kernel.INSTANT_MAX", run_limits.EVENTS_PER_SECOND)

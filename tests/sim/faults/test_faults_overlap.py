@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -56,6 +57,7 @@ def state(cluster: Cluster) -> dict[str, Any]:
 
 @settings(max_examples=60)
 @given(overlapping(), st.integers(0, 1000))
+@pytest.mark.slow
 def test_world_is_whole_again_when_all_faults_are_over(faults: list[dict[str, Any]], seed: int) -> None:
     parts: dict[str, Any] = {"clocks": {"drift": {"all": "1%"}}, "disk": {"fsync": "1ms"}}
     cluster = world([*faults, {"at": "6500ms", "restart": "all"}, CRASH_OF_NOBODY], seed, **parts)
@@ -75,6 +77,7 @@ servers = st.integers(1, 9).map(lambda n: tuple(f"n{i}" for i in range(1, n + 1)
 
 
 @given(servers, st.data())
+@pytest.mark.slow
 def test_no_shape_cuts_a_node_from_itself_or_a_link_twice(
     everyone: tuple[str, ...], data: st.DataObject
 ) -> None:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -158,6 +159,7 @@ def fired(events: list[Event]) -> set[str]:
 
 @settings(max_examples=100)
 @given(schedules)
+@pytest.mark.slow
 def test_no_property_fires_on_a_correct_replicated_log(schedule: Schedule) -> None:
     """Raft Figure 3: each of these properties is true at all times."""
     assert replay(GENERIC, history(schedule), SERVERS) == []

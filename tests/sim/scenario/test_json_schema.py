@@ -124,6 +124,7 @@ def descriptions(schema: Any, path: str = "") -> Iterator[tuple[str, bool]]:
         yield from descriptions(inner, f"{path}.{name}")
 
 
+@pytest.mark.slow
 def test_the_schema_is_valid() -> None:
     """The schema is valid in its own dialect of JSON Schema."""
     validator().check_schema(SCHEMA)

@@ -302,6 +302,7 @@ def test_repeated_request_is_served_once() -> None:
 # A replicated log --------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_replicated_log_that_loses_committed_entries_is_counted() -> None:
     """Disks that lie, and a power failure: what was committed is gone. Without that nothing is counted."""
     lies = run(scenario_file("lying-fsync"))

@@ -148,6 +148,7 @@ def test_ordinary_clocks_do_no_harm(workload: str) -> None:
 # The limit, in true time -------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_two_leaders_exceed_the_limit_although_their_clocks_show_different_windows() -> None:
     result = run(CASES / "limiter-over-limit-unseen.yaml", trace="full")
     box = black_box.BlackBox([*result.records, *result.details], 0, "rate-limiter", SECOND, limit=10)

@@ -129,6 +129,7 @@ def test_leaders_are_admitted_in_the_order_of_their_leaderships(steps: list[Step
 
 @settings(max_examples=50, deadline=None)
 @given(STEPS)
+@pytest.mark.slow
 def test_a_leader_that_knows_the_current_owner_is_always_admitted(steps: list[Step]) -> None:
     """Whatever was before: no state of the resource locks everybody out."""
     turn: list[Step] = [(what, 1, 5) for what in ("ask", "begin", "lead", "act")]
