@@ -231,6 +231,7 @@ class RecordingHost:
         effects: Everything that the process has done since the last `take`, in order.
         timers: The process's `RecordingTimer` objects by name.
         script: The `ScriptedRandom` behind `random`.
+        instance_id: As in `Host`. The test sets it.
         now_ns: The monotonic clock in nanoseconds. The test sets it.
         wall_ns: The wall clock in nanoseconds. The test sets it.
 
@@ -245,6 +246,7 @@ class RecordingHost:
 
     def __init__(self, id: NodeId) -> None:
         self.id = id
+        self.instance_id = 0
         self.script = ScriptedRandom()
         self.random: Random = self.script
         self.effects: list[Effect] = []

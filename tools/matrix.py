@@ -27,7 +27,7 @@ from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 from packaging.version import Version
 
-from leadersim._cli.output.console import Exit
+from sim.scenario import find
 from tests.support.paths import ROOT
 
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
@@ -112,10 +112,12 @@ def run_scenarios(folder: Path, scenarios: Iterable[Path]) -> subprocess.Complet
 def read_digests(folder: Path) -> Digests:
     """Return the digest of each scenario, whatever its verdict."""
     print(f"Running the scenarios in {folder.name}", flush=True)
-    done = run_scenarios(folder, (each for each in FOLDERS if each.name != "patroni"))
-    if done.returncode not in (Exit.PASS, Exit.FAIL, Exit.INCONCLUSIVE):
-        sys.exit(done.stderr)
-    return {run["scenario"]: run["digest"] for run in map(json.loads, done.stdout.splitlines())}
+    files = find([each for each in FOLDERS if each.name != "patroni"])
+    done = run_scenarios(folder, files)
+    digests = {run["scenario"]: run["digest"] for run in map(json.loads, done.stdout.splitlines())}
+    if len(digests) != len(files):
+        sys.exit(f"{done.stderr}Only {len(digests)} of {len(files)} scenarios ran in {folder.name}.")
+    return digests
 
 
 def compare(digests: Mapping[str, Digests]) -> list[str]:

@@ -21,6 +21,7 @@ jobs:
       - run: sudo apt-get update && sudo apt-get install --yes strace
       - run: make slow
       - run: make docs
+      - run: make -C tools matrix PYTHONS=${{ matrix.python }}
   # Hosted services need Linux, and so does much of the test suite. These tests cover the rest: every command,
   # worker processes, file locks, the pytest plugin, and screens that must be the same on every system.
   portable:

@@ -109,7 +109,8 @@ class Program:
         self.pid = 1000 * (incarnation + 1) + number
         self.wall_ns = host.wall
         self.now = host.now()  # on the node's clock; it does not change while the program runs
-        self.start_ns = host._node.kernel.start_ns  # the time in the scenario when that clock showed 0
+        # The time in the scenario when that clock showed 0.
+        self.start_ns = host._node.kernel.start_ns + host._node.clock.before_boot_ns
         self.rng = patches.Random(host.random.randrange(0, 1 << 62))
         self.threads: dict[threading.Thread, None] = {}  # those that are alive
         self.main_thread: threading.Thread

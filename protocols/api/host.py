@@ -54,6 +54,11 @@ class Process(Protocol):
         """Start the process. This is called once, before any handler or timer."""
 
 
+def make_instance_id(incarnation: int) -> int:
+    """Return the `Host.instance_id` of a node's process. Multiples of the golden ratio lie far apart."""
+    return incarnation * 0x4F1BBCDCBFA53 % 2**51
+
+
 class Host(Protocol):
     """A process's only access to the network, its disk, its clocks and the trace."""
 
@@ -64,6 +69,13 @@ class Host(Protocol):
     @property
     def random(self) -> Random:
         """The random stream of this node."""
+
+    @property
+    def instance_id(self) -> int:
+        """A number below 2**51 that differs widely between the processes of this node, and has no order.
+
+        Count from it for IDs that must not recur after a restart. The clock starts again at a boot.
+        """
 
     def send(self, to: NodeId, message: object) -> None:
         """Send a message once all records saved so far are durable.

@@ -312,7 +312,7 @@ class Session:
         self.lease: LeaseId = NO_LEASE
         self.over = True
         self._deadline = self._next = 0
-        self._number = host.now()  # of the last keep-alive
+        self._number = host.instance_id  # of the last keep-alive
         self._sent_at: dict[int, int] = {}  # send times of unanswered keep-alives
         self._send_loop = host.timer("keep-alive loop", self._on_send_loop)
         self._deadline_loop = host.timer("deadline loop", self._on_deadline_loop)

@@ -188,7 +188,7 @@ class Contender:
         self.handlers: Mapping[type, Handler] = {Stop: self._on_stop}
         self.session = Session(self.client, parameters, self._on_session_end)
         self.term: int | None = None  # None unless it is the leader
-        self._lease = 0
+        self._lease = host.instance_id
         self._granted_at = 0  # of the current session, on the local clock
         self._release: Callable[[], Script] | None = None  # the recipe's way to resign
         self._task = EtcdScriptRunner(self.client, "task")
@@ -251,8 +251,8 @@ class Contender:
 
     def _attempt(self) -> Script:
         """Contend in a new session."""
-        # Lease IDs are unique: they combine the contender's index with a clock that survives restarts.
-        self._lease = max(self._lease + 1, self.host.now() // 1000)
+        # Lease IDs are unique: they combine the contender's index with a number of its own.
+        self._lease += 1
         asked_at, lease = self.host.now(), (self._number + 1) << 52 | self._lease
         response = yield Do(LeaseGrant(lease, self.parameters.ttl))
         if isinstance(response, LeaseGrantResponse):

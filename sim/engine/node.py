@@ -24,6 +24,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from protocols.api import NOTES, Handler, Process, RestartPolicy, Storage
+from protocols.api.host import make_instance_id
 from protocols.common.callbacks import check_result, check_timer
 from protocols.common.tcp import Stack
 from sim.engine.clock import Clock, NodeTimer, TracedTimer
@@ -515,11 +516,12 @@ class NodeHost:
 
     __slots__ = (
         "_disk", "_later", "_listeners", "_node", "_routes", "_saving", "_synced", "_timers",
-        "_waiting", "id", "now", "outbox", "random", "tcp", "wall",
+        "_waiting", "id", "instance_id", "now", "outbox", "random", "tcp", "wall",
     )  # fmt: skip
 
     def __init__(self, node: Node, routes: dict[str, Send], random: Stream) -> None:
         self.id = node.name
+        self.instance_id = make_instance_id(node.incarnation)
         self.random = random
         self.now = node.clock.now
         self.wall = node.clock.wall

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection
 from dataclasses import dataclass
 from typing import Any
 
 from protocols.api import NodeId, ProtocolSpec
+from protocols.api.host import make_instance_id
 from protocols.common.tcp import PACKETS
 from protocols.testing import Effect, RecordingHost, group_of
 from sim.invariants import PROPERTIES
@@ -111,6 +113,7 @@ class Bench:
         self.network: list[Envelope] = []
         self.mail: list[Envelope] = []
         self.effects: list[tuple[NodeId, Effect]] = []
+        self._starts: Counter[NodeId] = Counter()
         self.hosts: dict[NodeId, RecordingHost] = {}
         self.violations: dict[str, str] = {}
         self.ignore = set(ignore)
@@ -129,6 +132,8 @@ class Bench:
         """
         assert node not in self.processes, f"{node} is running"
         host = self.hosts[node] = _ConnectedHost(node, self._world)
+        host.instance_id = make_instance_id(self._starts[node])
+        self._starts[node] += 1
         host.now_ns = host.wall_ns = self.now_ns
         self._world.start(host)
         self._perform(node)

@@ -30,6 +30,7 @@ from protocols.api import (
     Stop,
     TransferLeadership,
 )
+from protocols.api.host import make_instance_id
 from protocols.common import tcp
 from protocols.common.callbacks import check_result, check_timer
 from protocols.testing import group_of
@@ -221,6 +222,7 @@ class StepHost:
         world = execution.world
         self.execution = execution
         self.id = node
+        self.incarnation = 0
         self.random = Seed(execution.setup.seed).stream(f"{node} protocol")
         self.rate = BILLION + execution.setup.drift_ppb.get(node, 0)
         self.timers: dict[str, _Timer] = {}
@@ -238,6 +240,11 @@ class StepHost:
         self.after_saves = partial(world.after_saves, node)
         self.transmit = partial(execution.transmit, node)
         self.tcp = tcp.Stack(self, self.now, lambda name, callback: _NeverFires())
+
+    @property
+    def instance_id(self) -> int:
+        """The number that tells its process from the earlier ones."""
+        return make_instance_id(self.incarnation)
 
     def now(self) -> int:
         """Return the local monotonic clock, in nanoseconds."""
@@ -576,6 +583,7 @@ class Execution:
     def _restart(self, machine: StepHost) -> None:
         if machine.id in self.world.processes:
             raise Impossible(f"{machine.id} is running")
+        machine.incarnation += 1
         if not machine.has_power:
             machine.has_power = True
             self.world.before_boot_ns[machine.id] = self.world.clock(machine.id)

@@ -3,9 +3,9 @@
 Every test case stays within the protocol's fault model, so any violation is a bug. All durations scale with
 the protocol's own timeouts and its measured failover time (see `probe`). There are four kinds of case:
 
-- Opening cases, the first three of a seed, use default settings. No node dies, the leader dies, or a minority
-  with the leader dies. They expose a protocol that never elects, or that needs every node; with random
-  settings, the oracle would blame the settings for that.
+- Opening cases, the first group of a seed, use default settings, apart from the size of the cluster. They
+  expose a protocol that never elects, that needs every node, or whose quorum suits only some sizes; with
+  random settings, the oracle would blame the settings for that.
 - Random cases, a quarter of all, have faults at random times (`random_faults`).
 - Targeted cases have churn and event-triggered faults (`targeted_faults`).
 - Split cases have a good network, clocks at the limits of their drift, and one recurring partition through
@@ -65,8 +65,7 @@ OPENING_CASES = (
 )
 """The nodes that die permanently in each opening case, and the number of nodes unless it is the default.
 
-These cases have no other faults, and otherwise the default settings. So unlike random settings, they cannot
-be blamed if no leader is elected, as happens if a quorum is right only for some sizes.
+These cases have no other faults. They fill one group, and there is no room for more.
 """
 GROUP_SIZE = 5
 """The number of consecutive cases of one kind. A targeted group shares its settings and event profile."""
@@ -218,8 +217,9 @@ class CaseGenerator:
         """Return the nodes that die in an opening case, and its settings."""
         dead, size = OPENING_CASES[number % CASES_PER_SEED]
         parameters = self.sampler.default
-        if size is not None and "nodes" in self.sampler.sizes:
-            parameters = self.sampler.changed(parameters, "nodes", size) or parameters
+        for name in self.sampler.sizes if size else ():
+            if name == "nodes" or getattr(parameters, name) > 1:  # a single server stays one
+                parameters = self.sampler.changed(parameters, name, size) or parameters
         return dead, parameters
 
     def _targeted(self, rng: Stream, number: int, group: CaseGroup) -> Fragment:

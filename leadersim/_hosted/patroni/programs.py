@@ -195,7 +195,7 @@ class Process:
             self.send_signal(0)
 
     def is_running(self) -> bool:
-        """Return whether this postmaster still exists."""
+        """Return whether this postmaster still exists. Its launcher never does."""
         return self._server.phase != "down" and self._server.pid == self.pid
 
     def send_signal(self, number: int) -> None:

@@ -13,6 +13,7 @@ import re
 from base64 import b64decode, b64encode
 from collections.abc import Callable
 from dataclasses import replace
+from itertools import count
 from operator import attrgetter
 from typing import Any, ClassVar
 
@@ -341,6 +342,7 @@ class Gateway(EtcdService):
         super().__init__(member, parameters)
         self._host: Host = member.host
         self._connections.offers = lambda port: port == PORT
+        self._tickets = count(self._host.instance_id)
         self._inquiries: dict[int, tuple[GatewayClient, Fields, int]] = {}  # by ticket, with the deadline
         self._inquiry = self._host.timer("lease read", self._inquire)
         self.handlers = {**self.handlers, TimeToLive: self._on_inquiry, TimeToLiveReply: self._on_answer}
@@ -490,7 +492,7 @@ class Gateway(EtcdService):
     # The time to live of a lease (`LeaseTimeToLive` in `server/etcdserver/v3_server.go`) ---------------
 
     def _time_to_live(self, client: GatewayClient, fields: Fields) -> None:
-        ticket = max([self._host.now(), *self._inquiries]) + 1
+        ticket = next(self._tickets)
         fields.number("id"), fields.get("keys", bool)  # a malformed request fails now
         self._inquiries[ticket] = client, fields, self._host.now() + self._parameters.member_timeout
         self._inquire()

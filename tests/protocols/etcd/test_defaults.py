@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+import leadersim
 from leadersim._run.loading import from_dict
 from protocols.api import SECOND
 from protocols.etcd.cluster import ClusterParameters
@@ -65,3 +66,12 @@ def test_values_that_are_raised_have_a_notice() -> None:
 
     assert "1 s to 2 s" in ttl
     assert "2 s to 10 s" in pings
+
+
+def test_a_contender_uses_no_lease_id_again_after_its_machine_has_booted() -> None:
+    """Its clock starts again, and its first lease has expired by then."""
+    faults = [{"at": "2s", "power_off": "leader", "restart_after": "8s"}]
+
+    result = leadersim.run({"duration": "15s", "protocol": {"name": "etcd", "ttl": "3s"}, "faults": faults})
+
+    assert (result.status, result.metrics["leader_changes"]) == ("pass", 1)

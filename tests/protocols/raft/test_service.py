@@ -150,19 +150,18 @@ def test_what_is_abandoned_is_never_told() -> None:
 
 
 def test_an_earlier_incarnations_proposal_is_not_taken_for_a_new_one() -> None:
-    """Numbers are never used twice: the clock goes on while the process is down."""
+    """Numbers are never used twice, although the clock starts again."""
     bench = cluster()
     propose(bench, "n1", 4)
     last = bench.raft("n1").log.entry(2).command
     bench.crash("n1")
     bench.restart("n1")
-    bench.hosts["n1"].now_ns = 1_000
     bench.elect("n1")
     propose(bench, "n1", 4)
 
     assert isinstance(last, Proposal)
     again = bench.raft("n1").log.entry(4).command
-    assert again.serial > last.serial
+    assert again.serial != last.serial
 
 
 def test_a_server_that_does_not_lead_ignores_proposals() -> None:
