@@ -60,7 +60,8 @@ class Comparison(Judged, Displayed):
     duration has cut short can lose, but neither win nor tie. The same holds for a goal that a known deviation
     of the model could flatter, unless the scenario accepts that deviation.
 
-    Configurations are tied if their figures print alike, or if the difference is not significant.
+    Configurations are tied if their figures print alike, or if the difference is not significant. So is one
+    that lies between two such.
     For a mean from 100 runs on, that is judged by the 95 % confidence
     interval of the paired difference, and with fewer by a one-sided sign test at the 5 % level. With under
     five runs, which no test can decide, a configuration wins if it is better in each. Percentiles differ if
@@ -182,7 +183,9 @@ class Comparison(Judged, Displayed):
             return []  # the protocol that was not tested may be the best
         goal = self._goal
         ranked = sorted(filter(self.is_ranked, group), key=lambda summary: goal.value(summary) or 0)
-        best = [s for s in ranked if self._is_tie(s, ranked[0])]
+        # One that lies between two that tie has not lost either, as in a step-down test.
+        last = max((place for place, s in enumerate(ranked) if self._is_tie(s, ranked[0])), default=-1)
+        best = [s for s in ranked[: last + 1] if not self._is_only_bound(s)]
         if self._is_unfair(group):
             return []
         # Of two that tie, one with further warnings, such as missed jobs, is the worse.
@@ -527,8 +530,10 @@ class Comparison(Judged, Displayed):
         return [other for other in others if best and self._is_tie(other, best[0])]
 
     def _is_tie(self, summary: Summary, best: Summary) -> bool:
-        is_only_bound = self._goal.is_cut_short(summary) or self._find_flattering(summary)
-        return not (is_only_bound or self._goal.is_worse(summary, best))
+        return not (self._is_only_bound(summary) or self._goal.is_worse(summary, best))
+
+    def _is_only_bound(self, summary: Summary) -> bool:
+        return bool(self._goal.is_cut_short(summary) or self._find_flattering(summary))
 
     def _find_flattering(self, summary: Summary) -> list[Finding]:
         """Return the warnings of the deviations that could make the goal look better than it is."""

@@ -170,6 +170,15 @@ def test_the_conclusion_names_a_protocol_that_only_a_warning_keeps_out_of_a_tie(
     assert Finding("timeout-below-round-trip", RULE).title in conclusion.text
 
 
+def test_a_protocol_between_two_that_tie_has_not_lost() -> None:
+    """The means are 1 s, 1.5 s and 1.75 s. Only the last varies so much that it may equal the first."""
+    low, middle = (at(label, 10, *[failover(ns)] * 4) for label, ns in (("Low", S), ("Middle", 3 * S // 2)))
+    varying = at("Varying", 10, *[failover(S // 2)] * 3, failover(11 * S // 2))
+
+    assert Comparison([low, middle], "compare").best == [low]
+    assert Comparison([low, middle, varying], "compare").best == [low, middle, varying]
+
+
 def test_fenced_split_brain_is_not_ranked_although_it_has_the_least_downtime() -> None:
     store: dict[str, Any] = {"needs_quorum_to_serve": False, "resources": ("store",), "fenced": True}
     split = summary_of(lambda _: [*rival(6), *crash(8 * S, "n1", 1)], 3, "split", **store)
