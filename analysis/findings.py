@@ -205,6 +205,8 @@ def _anomalies(metrics: Metrics) -> Iterator[Finding]:
             fields["advance"] = metrics["detail.anomalies.early_start.max"] or 0
         if metric == "stale_reads" and any(reads.may_be_stale for reads in metrics.facts.of(ReadsChecked)):
             yield Finding("declared-stale-read", fields, metric=metric)
+        elif ANOMALY_CODES[metric] == "critical-sections-overlap" and metrics.facts.start.fenced:
+            yield Finding("fenced-sections-overlap", fields, metric=metric)
         else:
             yield Finding(ANOMALY_CODES[metric], fields, metric=metric)
     if not counts and (count := metrics["detail.anomalies"]):

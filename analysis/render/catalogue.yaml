@@ -89,6 +89,16 @@ stale-write:
     can rule this out, because a leader may be paused between checking its role and writing, and TCP may
     deliver a write long after it was sent. A store that checks fencing tokens rejects such writes: set
     `workload.fenced` to true.
+critical-sections-overlap:
+  severity: unsafe
+  title: unfenced overlaps in the critical section
+  one: In {count:case|cases} a node entered the critical section while another was in it.
+  many: >-
+    A node entered the critical section while another was in it in {runs:,} of {total:,} runs, at most
+    {count:,} in a run.
+  about: >-
+    The lock did not provide mutual exclusion, usually because it expired while its holder was paused.
+    No store checked fencing tokens. This is unsafe even if the earlier holder happened to write nothing more.
 stale-read:
   severity: unsafe
   title: stale reads
@@ -409,15 +419,14 @@ overwritten-update:
   one: A leader overwrote {count:update|updates} that it had not read.
   many: A leader overwrote updates that it had not read in {runs:,} of {total:,} runs, at most {count:,} in a run.
   about: Two primaries wrote to the same database, and one of them worked from outdated contents.
-critical-sections-overlap:
+fenced-sections-overlap:
   severity: warning
-  title: unfenced overlaps in the critical section
-  one: In {count:case|cases} a node entered the critical section while another was in it.
+  title: overlaps in the critical section
+  one: In {count:case|cases} a node entered the critical section while another was in it. Fencing protects only the store.
   many: >-
     A node entered the critical section while another was in it in {runs:,} of {total:,} runs, at most
-    {count:,} in a run.
+    {count:,} in a run. Fencing protects only the store.
   about: >-
-    The lock did not provide mutual exclusion, usually because it expired while its holder was paused.
     Fencing tokens protect the data in the store, and nothing else that the critical section does.
     A holder that is still inside, but whose writes fencing would reject, is not counted.
 duplicate-job:

@@ -47,7 +47,7 @@ _EVENTS_MAX = 12
 _ALL_EVENTS_MAX = 500
 _OUTAGES_MAX = 6
 _HARMS = (
-    *ANOMALY_CODES.values(), "anomaly", "fenced-split-brain", "job-overlap",
+    *ANOMALY_CODES.values(), "anomaly", "fenced-sections-overlap", "fenced-split-brain", "job-overlap",
     "declared-stale-read",
     "split-brain-at-end",
 )  # fmt: skip

@@ -209,7 +209,7 @@ def _anomaly(facts: Facts, anomaly: AnomalyDetected) -> ChainStep:
             "{node} entered the critical section while another node was in it ({detail})",
         ),
         "jobs_run_twice": ("chain-duplicate-job", "{node} started a job that had already run ({detail})"),
-        "jobs_missed": ("chain-missed-job", "a job was missed ({detail})"),
+        "jobs_missed": ("chain-missed-job", "by this time a job had been missed ({detail})"),
         "late_starts": ("chain-late-job", "{detail}"),
         "early_starts": ("chain-early-job", "{detail}"),
         "missed_notifications": ("chain-lock-left-free", "the lock had been {detail}"),

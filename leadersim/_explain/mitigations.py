@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import Field, dataclass, fields, replace
-from math import ceil
+from math import ceil, inf
 from typing import Any
 
 from analysis.formatting import format_duration, format_seconds
@@ -358,6 +358,10 @@ def likely_mitigations(incident: Result, scenario: Scenario) -> Iterator[Mitigat
         yield Mitigation(("protocol.reads=read_index",), "each read waits for a round of heartbeats")
     if incident.metrics["stale_writes"]:  # only fencing also prevents them under longer faults
         yield from fence(scenario)
+    if incident.metrics["detail.anomalies.jobs_missed"] and scenario.workload is not None:
+        catch_up_s = ceil(2 * (incident.metrics["longest_outage"] or 0))
+        if getattr(scenario.workload.parameters, "catch_up", inf) < catch_up_s * SECOND:
+            yield Mitigation((f"workload.catch_up={catch_up_s}s",), "overdue jobs start late")
     for bound in incident.metrics.facts.of(BoundMeasured):
         if bound.bound == "clock_rate" and bound.assumed is not None and bound.measured > bound.assumed:
             yield from _wider_margins(scenario, ceil(bound.measured / PPB_PER_PPM))

@@ -115,7 +115,8 @@ def findings(results: Sequence[Result]) -> set[Codes]:
 def must_fail(result: Result, written: Written) -> bool:
     """Return whether the run has a stale write, a lost write, or split brain without fencing."""
     metrics, is_fenced = result.metrics, written.get("workload", {}).get("fenced", False)
-    is_unsafe = metrics["split_brain_incidents"] and not is_fenced
+    overlaps = metrics["split_brain_incidents"] or metrics["detail.anomalies.two_in_critical_section"]
+    is_unsafe = overlaps and not is_fenced
     return bool(metrics["stale_writes"] or metrics["lost_writes"] or is_unsafe)
 
 

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from analysis.measures.metrics import ANOMALIES, anomaly_metric
-from leadersim import run
+from leadersim import explain, run
 from protocols import registry
 from sim.workloads import registry as workloads
 
@@ -124,3 +124,26 @@ def test_all_anomalies_are_documented_and_belong_to_a_workload() -> None:
     measured = {name for workload in workloads.names() for name in workloads.get(workload).anomalies}
 
     assert measured == set(ANOMALIES)
+
+
+def test_two_holders_of_an_unfenced_lock_fail_the_run_even_without_a_stale_write() -> None:
+    """The first holder is paused inside the critical section, and abandons its write when it resumes."""
+    protocol, workload = {"name": "zookeeper", "timeout": "2s"}, {"name": "distributed-lock", "hold": "60s"}
+    faults = [{"at": "1s", "pause": "leader", "for": "5s"}]
+
+    result = run(
+        {"warm_up": "auto", "duration": "8s", "protocol": protocol, "workload": workload, "faults": faults}
+    )
+
+    assert result.metrics["stale_writes"] == 0
+    assert result.verdict.reasons == ("critical-sections-overlap",)
+
+
+@pytest.mark.slow
+def test_explain_advises_a_scheduler_to_catch_up_on_the_jobs_of_a_failover() -> None:
+    workload = {"name": "job-scheduler", "interval": "1s", "catch_up": "0s"}
+    scenario = {"duration": "20s", "protocol": {"name": "lease", "timeout": "4s"}, "workload": workload}
+
+    found = explain(scenario | {"faults": [{"at": "8s", "crash": "leader"}]}, jobs=1)
+
+    assert "workload.catch_up=" in str(found.as_dict()["mitigations"])

@@ -64,7 +64,7 @@ def test_fenced_work_may_overlap() -> None:
     result = run("jobs:SPEC", {"declares": "token"}, workload={"fenced": True})
 
     assert result.verdict.status == "pass"
-    assert "critical-sections-overlap" in {finding.code for finding in result.summary.findings}
+    assert "fenced-sections-overlap" in {finding.code for finding in result.summary.findings}
 
 
 def test_the_request_for_a_call_does_not_race_with_a_prompt_successor() -> None:
