@@ -21,9 +21,6 @@ os.environ.setdefault("HYPOTHESIS_STORAGE_DIRECTORY", str(ROOT / ".cache" / "hyp
 os.environ["LEADERSIM_CACHE_DIR"] = str(ROOT / ".cache" / "check")  # and not that of the user
 os.environ["LEADERSIM_COUNTEREXAMPLES"] = ""  # no search may profit from that of another test
 
-# Collecting the tests and analysing runs allocate many objects, but leave little garbage.
-gc.set_threshold(20_000)
-
 # A background job or nohup ignores these, and so would the programs that tests start and then interrupt.
 for name in {"SIGHUP", "SIGINT", "SIGQUIT"} & signal.Signals.__members__.keys():
     if signal.getsignal(signal.Signals[name]) == signal.SIG_IGN:

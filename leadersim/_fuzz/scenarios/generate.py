@@ -61,11 +61,12 @@ OPENING_CASES = (
     ("leader", None),
     ("minority with the leader", None),
     ("minority with the leader", 3),
-    ("minority with the leader", 7),
+    ("majority with the leader", 7),
 )
 """The nodes that die permanently in each opening case, and the number of nodes unless it is the default.
 
-These cases have no other faults. They fill one group, and there is no room for more.
+These cases have no other faults. The last two expose a quorum that is too large and one that is too small.
+They fill one group, and there is no room for more.
 """
 GROUP_SIZE = 5
 """The number of consecutive cases of one kind. A targeted group shares its settings and event profile."""
