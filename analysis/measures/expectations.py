@@ -73,6 +73,8 @@ def outcome_in(metrics: Metrics, condition: Condition) -> ConditionOutcome:
     if is_unfinished(metrics, condition.metric):
         return outcome_of(condition, None, metrics[condition.metric])
     outcome = outcome_of(condition, metrics[condition.metric], metrics.at_least(condition.metric))
+    if outcome.ok and _counts_anomalies_of_nothing(metrics, condition.metric):
+        return outcome_of(condition, None, None)
     if outcome.measured is not None:
         worst = measure_clipping(metrics.facts).find_worst(condition.metric, outcome.measured)
         outcome = allow_for(worst, outcome)
@@ -81,6 +83,13 @@ def outcome_in(metrics: Metrics, condition: Condition) -> ConditionOutcome:
         if isinstance(history, linearizability.Undecided):
             return replace(outcome, reason=history.reason)
     return outcome
+
+
+def _counts_anomalies_of_nothing(metrics: Metrics, metric: str) -> bool:
+    """Return whether a count of anomalies is 0 in a run whose store received no job or other write."""
+    if not metric.startswith("detail.anomalies") or metrics[metric] != 0:
+        return False
+    return metrics["detail.writes.accepted"] == 0 and not metrics["detail.writes.refused"]
 
 
 def _has_judged_all_writes(metrics: Metrics) -> bool:

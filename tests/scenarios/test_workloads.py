@@ -147,3 +147,13 @@ def test_explain_advises_a_scheduler_to_catch_up_on_the_jobs_of_a_failover() -> 
     found = explain(scenario | {"faults": [{"at": "8s", "crash": "leader"}]}, jobs=1)
 
     assert "workload.catch_up=" in str(found.as_dict()["mitigations"])
+
+
+@pytest.mark.parametrize(("interval", "status"), [("1s", "pass"), ("1h", "inconclusive")])
+def test_no_job_ran_twice_proves_nothing_if_no_job_ran(interval: str, status: str) -> None:
+    workload = {"name": "job-scheduler", "interval": interval}
+    expect = {"detail.anomalies.jobs_run_twice": 0}
+
+    result = run({"duration": "5s", "protocol": "lease", "workload": workload, "expect": expect})
+
+    assert result.status == status
