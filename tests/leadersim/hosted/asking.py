@@ -129,7 +129,8 @@ ANSWERED: dict[str, Callable[[], Any]] = {
     "uuid.getnode": uuid.getnode,
     "hash of a text": lambda: hash("leader"),
     "set of texts": lambda: list({"a", "b", "c", "d", "e", "f", "g"}),
-    "id": lambda: id(object()),
+    # Addresses are not randomised. Those on the heap still move with the size of the environment.
+    "id": lambda: id(object),
     "set of objects": lambda: [thing.number for thing in {Thing(number) for number in range(50)}],
     "set of tasks": order_of_tasks,
     "getrusage": lambda: resource.getrusage(resource.RUSAGE_SELF),
