@@ -572,7 +572,7 @@ class DistributedLock(_Workload):
         r"""the leader holds a lock; anomalies: overlapping holders, lost updates, missed notifications
 
         Args:
-            hold: Time spent in the critical section, drawn uniformly from this range.
+            hold: Time spent in the critical section, drawn uniformly from this range. A holder that learns that it has lost the lock leaves at once, without writing.
             gap: Time before a node that still holds the lock enters the critical section again.
             resign: Release the lock after each critical section. Only the clients of a lock service can; with other protocols, such as raft and kubernetes, the leader keeps the lock.
             notification_timeout: A lock that stays free for longer than this counts as a missed notification (missed_notifications). After a release, the time that waiters need to poll is added. Must be longer than gap; set it above the failover time.
@@ -598,7 +598,7 @@ class JobScheduler(_Workload):
 
         Args:
             interval: Time between two scheduled jobs.
-            work: Time from the leadership check to starting the job. Must be shorter than interval.
+            work: Time from the leadership check to starting the job. Must be shorter than interval. A leader that learns in this time that it was replaced does not start the job.
             catch_up: A new leader skips jobs that are overdue by more than this. Set it above the failover time to miss no jobs.
             late_after: A job counts as late or early if it starts more than this long after or before it was due, not counting work and the usual latency.
             retry: Timeout after which a request to the executor is retried. Set it above the round-trip time.
@@ -607,7 +607,7 @@ class JobScheduler(_Workload):
         """
 
 class RateLimiter(_Workload):
-    def __init__(self, *, rate: str | None = None, clients: int | None = None, attempt_timeout: _duration | None = None, deadline: _duration | None = None, retry_interval: _duration | None = None, arrival: str | None = None, loyal: bool | None = None, limit: int | None = None, window: _duration | None = None, work: _duration | None = None, retry: _duration | None = None, fenced: bool | None = None, unsafe: bool | None = None) -> None:
+    def __init__(self, *, rate: str | None = None, clients: int | None = None, attempt_timeout: _duration | None = None, deadline: _duration | None = None, retry_interval: _duration | None = None, arrival: str | None = None, loyal: bool | None = None, limit: int | None = None, window: _duration | None = None, reload_counts: bool | None = None, work: _duration | None = None, retry: _duration | None = None, fenced: bool | None = None, unsafe: bool | None = None) -> None:
         r"""the leader admits requests up to a limit; anomalies: admitted over it, refused below it
 
         Args:
@@ -620,6 +620,7 @@ class RateLimiter(_Workload):
             loyal: Each client stays with one server (the first with the first, and so on) and does not follow redirects, as in Jepsen.
             limit: Maximum number of requests admitted in one window.
             window: Duration of one window.
+            reload_counts: A new leader asks the backend how many requests it has served in this window. Otherwise it counts from zero, as a limiter does that keeps its count only in memory.
             work: Time from checking leadership and the counter to forwarding the request. Must be shorter than window.
             retry: Timeout after which a request to the backend is retried. Set it above the round-trip time.
             fenced: The backend checks fencing tokens and rejects old leaders.

@@ -179,17 +179,21 @@ class Comparison(Judged, Displayed):
         return first in favoured and min(rivals_s) <= (election.value(first) or 0)
 
     def _best_of(self, group: Sequence[Summary]) -> list[Summary]:
+        tied = self._find_unbeaten(group)
+        # Of two that tie, one with further warnings, such as missed jobs, is the worse.
+        return [s for s in tied if not any({*warnings_of(other)} < {*warnings_of(s)} for other in tied)]
+
+    def _find_unbeaten(self, group: Sequence[Summary]) -> list[Summary]:
+        """Return the configurations that no other beats in the goal, whatever their warnings."""
         if self.purpose == "compare" and any(map(self._is_untested, group)):
             return []  # the protocol that was not tested may be the best
         goal = self._goal
         ranked = sorted(filter(self.is_ranked, group), key=lambda summary: goal.value(summary) or 0)
         # One that lies between two that tie has not lost either, as in a step-down test.
         last = max((place for place, s in enumerate(ranked) if self._is_tie(s, ranked[0])), default=-1)
-        best = [s for s in ranked[: last + 1] if not self._is_only_bound(s)]
         if self._is_unfair(group):
             return []
-        # Of two that tie, one with further warnings, such as missed jobs, is the worse.
-        return [s for s in best if not any({*warnings_of(other)} < {*warnings_of(s)} for other in best)]
+        return [s for s in ranked[: last + 1] if not self._is_only_bound(s)]
 
     @cached_property
     def best(self) -> list[Summary]:
@@ -360,6 +364,8 @@ class Comparison(Judged, Displayed):
                     marks[summary] = "not tested"
                 elif summary.status == "pass" and not (has_ranking and self.is_ranked(summary)):
                     marks[summary] = "not ranked"
+            if self.purpose == "compare":
+                marks |= dict.fromkeys(self._find_unbeaten(group), "warning")  # unless it is among the best
             best = [summary for summary in group if summary in self.best]
             marks |= dict.fromkeys(best, "tie" if len(best) > 1 else "best")
         return marks

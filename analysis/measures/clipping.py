@@ -18,7 +18,14 @@ from analysis.measures.facts import Facts
 from analysis.measures.timeline import overlap_ns
 from protocols.api import SECOND
 
-Doubt = Literal["startup-not-counted", "downtime-unfinished", "needs-workload", "leader-still-paused"]
+Doubt = Literal[
+    "startup-not-counted",
+    "downtime-unfinished",
+    "needs-workload",
+    "leader-still-paused",
+    "nothing-to-count",
+    "needs-fast-leader",
+]
 """Why a figure may be too good. Each is the code of a finding."""
 WORST_SERVICE = {"outages": inf, "longest_outage": inf, "downtime": inf, "availability": 0}
 """The metrics of the service that clients received, each with its worst possible value."""

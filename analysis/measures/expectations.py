@@ -16,6 +16,12 @@ from analysis.measures.metrics import Metrics, format_metric, is_unfinished
 from sim.trace.expectation import PERCENTILES, Condition
 from sim.trace.records import ReadsChecked
 
+_HARMS_OF_A_FAST_LEADER = (
+    "detail.anomalies.admitted_over_limit",
+    "detail.anomalies.early_starts",
+    "detail.anomalies.early_start.max",
+)
+
 
 @dataclass(frozen=True, slots=True)
 class ConditionOutcome:
@@ -73,8 +79,7 @@ def outcome_in(metrics: Metrics, condition: Condition) -> ConditionOutcome:
     if is_unfinished(metrics, condition.metric):
         return outcome_of(condition, None, metrics[condition.metric])
     outcome = outcome_of(condition, metrics[condition.metric], metrics.at_least(condition.metric))
-    if outcome.ok and _counts_anomalies_of_nothing(metrics, condition.metric):
-        return outcome_of(condition, None, None)
+    outcome = _allow_for_untested_anomalies(metrics, outcome)
     if outcome.measured is not None:
         worst = measure_clipping(metrics.facts).find_worst(condition.metric, outcome.measured)
         outcome = allow_for(worst, outcome)
@@ -82,6 +87,16 @@ def outcome_in(metrics: Metrics, condition: Condition) -> ConditionOutcome:
         history = metrics.facts.client_history
         if isinstance(history, linearizability.Undecided):
             return replace(outcome, reason=history.reason)
+    return outcome
+
+
+def _allow_for_untested_anomalies(metrics: Metrics, outcome: ConditionOutcome) -> ConditionOutcome:
+    """Return a limit that is met as undecided, if the run could not have had such an anomaly."""
+    metric = outcome.condition.metric
+    if outcome.ok and _counts_anomalies_of_nothing(metrics, metric):
+        return replace(outcome, ok=None, doubt="nothing-to-count")
+    if outcome.ok and metrics.facts.start.drift_bound_ppb and metric in _HARMS_OF_A_FAST_LEADER:
+        return allow_for([("needs-fast-leader", math.inf)], outcome)
     return outcome
 
 

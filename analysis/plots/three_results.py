@@ -532,10 +532,9 @@ def _describe_unmeasured(
 ) -> Iterator[str]:
     none, partly = [], []
     for summary in summaries:
-        seeds = {seed for row in summary.times("election_time") for seed in row.by_seed}
-        if not seeds:
+        if not summary.runs_with_election_time:
             none.append(summary)
-        elif len(seeds) < len(summary.values("period_s")):
+        elif summary.runs_with_election_time < len(summary.values("period_s")):
             partly.append(summary)
     if none:
         yield f"No election time, since no run had a leader change to time: {where(none)}."

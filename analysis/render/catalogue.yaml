@@ -261,6 +261,25 @@ leader-still-paused:
   title: limits on a leader that is still paused
   one: Whether {name} is {expected} cannot be decided, because a leader was still paused when the run ended.
   about: A paused leader does its harm when it resumes. Let the run go on until after the pause.
+nothing-to-count:
+  severity: inconclusive
+  title: no work in which to count anomalies
+  one: Whether {name} is {expected} cannot be decided, because no job, request or other write reached the store.
+  many: >-
+    Whether {name} is {expected} cannot be decided in {runs:,} of {total:,} runs, because no job, request or other write
+    reached the store.
+  about: >-
+    A count of 0 says nothing if no work was done after the warm-up. Make the `duration` longer than the workload's
+    `interval` or `window`.
+needs-fast-leader:
+  severity: inconclusive
+  title: limits that only a fast clock tests
+  one: >-
+    Whether {name} is {expected} cannot be decided, because it takes a leader with a fast clock, and one number for the
+    drift makes the leader's clock slow. Write that number as `drift: {{contenders: NUMBER}}`.
+  about: >-
+    One number for `clocks.drift` is the worst case for split brain. It is the best case for a rate limiter that must not
+    exceed its limit, and for a scheduler that must not start a job early. Give the contenders a rate of their own.
 harm-not-simulated:
   severity: inconclusive
   title: harm that the model could hide
@@ -287,7 +306,7 @@ needs-workload:
     `workload:` such as `database-primary`, raise its rate, or put the limit on `no_leader_share`.
 goal-needs-workload:
   severity: inconclusive
-  title: downtime that needs a workload
+  title: no workload with which to measure downtime
   one: >-
     There is no ranking by {goal}, because only frequent requests or writes show all that this scenario does
     to clients. Use a workload such as database-primary.
@@ -462,7 +481,7 @@ over-the-limit:
   many: The rate limiter admitted requests over its limit in {runs:,} of {total:,} runs, at most {count:,} in a run.
   about: >-
     No single limiter could have admitted these requests, wherever its windows began. Two leaders each handed out
-    a budget, a new leader did not know what had been spent, or a clock ran fast or jumped.
+    a budget, a new leader did not know what had been spent (see `reload_counts`), or a clock ran fast or jumped.
 anomaly:
   severity: warning
   title: anomalies
@@ -762,8 +781,8 @@ drift-untested:
   severity: note
   title: clock drift without a leader that is cut off
   one: >-
-    The drift slows a leader's clock and speeds up the others, but no leader was cut off for long enough to show the
-    harm. Try the fault `partition: [leader, others]`.
+    The drift slows a leader's clock and speeds up the others, but no leader was cut off for long enough to cause split
+    brain. Try the fault `partition: [leader, others]`.
   about: >-
     One number for `clocks.drift` is the worst case for split brain, which needs a leader that keeps running while it is
     replaced. After a crash or a handover, the fast clocks of the others only shorten the failover.
@@ -1124,6 +1143,15 @@ derived-tick:
   about: >-
     Sessions expire only at ticks, so `timeout` sets ZooKeeper's tick to a fifteenth of itself. The servers give each other up
     after `sync_limit` ticks, which is then a third of the timeout, but 10 s with the stock tick.
+drift-in-warm-up:
+  severity: note
+  title: clocks that drift during the warm-up
+  one: >-
+    The clocks also drift during the warm-up, so they are wrong by up to about {error:seconds} at 0 s, and jobs start
+    that much later or earlier. A shorter warm_up, or clocks.ntp, reduces that.
+  about: >-
+    A scheduler follows the wall clock, whose error grows for as long as nothing corrects it. `warm_up: auto` is longer
+    with a longer timeout, so set it to a duration before you compare the lateness of jobs.
 unequal-timeouts:
   severity: note
   title: unequal timeouts

@@ -75,6 +75,9 @@ def _legend(runs: Runs, counts: Sequence[int]) -> Iterator[str]:
         )
     if any(observed.censored for row in runs.distributions for observed in row.observations):
         yield '">" marks a time that had not ended when its run did.'
+    longest_run_s = max(runs.values("period_s").values(), default=0)
+    if any(row["duration_s"] > longest_run_s for row in runs.rows("outages")):
+        yield "An outage is measured in full, even where it lies outside the period in which downtime counts."
     yield from _on_safety([runs])
     if runs.runs < PERCENTILES["p99"][1]:
         yield f"From {PERCENTILES['p99'][1]} runs on, the table also shows p99."
@@ -134,7 +137,7 @@ def _on_few_elections(summaries: Sequence[Runs]) -> Iterator[str]:
     """Yield a sentence if the election time of a configuration rests on only some of its runs."""
     partial = []
     for summary in summaries:
-        timed = len({seed for row in summary.times("election_time") for seed in row.by_seed})
+        timed = summary.runs_with_election_time
         if 0 < timed < len(summary.values("period_s")):
             partial.append((timed, len(summary.values("period_s"))))
     if partial:

@@ -213,6 +213,11 @@ class Runs:
         """
         return [row for row in self.by_fault if row.metric == metric]
 
+    @property
+    def runs_with_election_time(self) -> int:
+        """The number of runs that had a leader change whose election could be timed."""
+        return len({seed for row in self.times("election_time") for seed in row.by_seed})
+
     @cached_property
     def by_fault(self) -> list[Distribution]:
         """The times of the leader changes after each fault, and the durations of the other outages."""

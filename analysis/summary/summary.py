@@ -390,7 +390,9 @@ class Summary(Runs, Judged, Displayed):
         if deciding is not None and deciding.seed is None:  # no single run shows it, as with a percentile
             return
         if replay and (not self.ok or (deciding is not None and self.runs > 1)):
-            yield Step("replay", command=replay, call=worst and f"leadersim.run({arguments})")
+            variable = worst.partition(".")[0]
+            call = worst and f"leadersim.run({arguments})  # `{variable}` stands for this object"
+            yield Step("replay", command=replay, call=call)
         if not replay or deciding is None:
             return
         if deciding.metric or deciding.code == "expectation-failed":

@@ -112,6 +112,8 @@ def _incident(facts: Facts, traffic: Traffic, subject: Subject) -> _Incident:
         case AnomalyDetected():
             causes = [w for w in facts.stale_writes if (w.at_ns, w.node) == (subject.at_ns, subject.node)]
             harm = list(_stale_write(traffic, causes[0])) if causes else []
+            if _could_catch_up(facts, subject):
+                harm.append(chain_step(subject.began_ns, "chain-job-due", "a job was due, which never ran"))
             return _harm(facts, [*harm, _anomaly(facts, subject)], [subject.resource], subject.node)
         case Violated():
             return _harm(
@@ -188,11 +190,14 @@ def _lost_by_primary(lost: AnomalyDetected) -> list[ChainStep]:
     ]
 
 
+def _could_catch_up(facts: Facts, anomaly: AnomalyDetected) -> bool:
+    """Return whether the anomaly is a job that was missed only through what happened after it was due."""
+    return anomaly.anomaly == "jobs_missed" and not facts.start.schedule_ns
+
+
 def _anomaly(facts: Facts, anomaly: AnomalyDetected) -> ChainStep:
-    # Some anomalies are counted at the end, and what follows them does not explain them. But a scheduler may
-    # catch up on a job, so that is missed only through what happens after it was due.
-    could_catch_up = anomaly.anomaly == "jobs_missed" and not facts.start.schedule_ns
-    at_ns = anomaly.at_ns if could_catch_up else anomaly.began_ns
+    if _could_catch_up(facts, anomaly):
+        return chain_step(anomaly.at_ns, "chain-not-caught-up", "the run ended; that job was missed")
     name, node, detail = anomaly.anomaly, anomaly.node, anomaly.detail
     sentences = {
         "updates_lost": (
@@ -209,7 +214,7 @@ def _anomaly(facts: Facts, anomaly: AnomalyDetected) -> ChainStep:
             "{node} entered the critical section while another node was in it ({detail})",
         ),
         "jobs_run_twice": ("chain-duplicate-job", "{node} started a job that had already run ({detail})"),
-        "jobs_missed": ("chain-missed-job", "by this time a job had been missed ({detail})"),
+        "jobs_missed": ("chain-missed-job", "a job was missed ({detail})"),
         "late_starts": ("chain-late-job", "{detail}"),
         "early_starts": ("chain-early-job", "{detail}"),
         "missed_notifications": ("chain-lock-left-free", "the lock had been {detail}"),
@@ -226,7 +231,7 @@ def _anomaly(facts: Facts, anomaly: AnomalyDetected) -> ChainStep:
     }
     key, sentence = sentences.get(name, ("chain-anomaly", "the workload detected {anomaly}: {detail}"))
     return chain_step(
-        at_ns,
+        anomaly.began_ns,  # some are counted at the end, and what follows them does not explain them
         key,
         sentence,
         anomaly=name,

@@ -18,8 +18,8 @@ from analysis.render.downtime import NOTABLE
 from analysis.result import Result
 from analysis.summary.findings import UNSAFE_SETTINGS, UNTESTED
 from leadersim._explain.injected import injected_faults
-from leadersim._run.loading import find_impatient_clients, load
-from leadersim._run.rules import as_settings, rules_broken_by
+from leadersim._run.loading import find_impatient_clients, list_broken_rules, load
+from leadersim._run.rules import as_settings
 from leadersim._run.single import run
 from leadersim._run.trials import deposing_ns, median_failover_s, timeout_ns
 from protocols.api import (
@@ -29,16 +29,19 @@ from protocols.api import (
     ProtocolSpec,
     effective_fields,
     fields_of_kind,
+    read_timeout_ns,
     timeout_fields,
 )
 from protocols.common.validation import round_up
 from sim.cluster.fault_model import PPB_PER_PPM, combine, strictest_assumptions
 from sim.cluster.topology import Topology
+from sim.errors import ScenarioError
 from sim.faults.process import Pause
 from sim.rng.distributions import Distribution
 from sim.rng.sampling import quantiles
 from sim.scenario import Scenario
 from sim.scenario.components import ProtocolBlock
+from sim.syntax.quantities import write_duration
 from sim.trace.records import BoundMeasured, MembersChanged
 from sim.trace.wording import join_words
 
@@ -115,7 +118,7 @@ def mitigations(scenario: Scenario, needed: Collection[int] = ()) -> list[Mitiga
         *_more_patience(scenario),
         *_changes(scenario),
         *_longer_timeouts(scenario, needed),
-        *_shorter_timeouts(scenario),
+        *(list(_shorter_timeouts(scenario)) or _shorter_common_timeout(scenario)),
         *_longer_pauses(scenario),
         *fence(scenario),
     )
@@ -206,7 +209,7 @@ def _fixes(scenario: Scenario) -> Iterator[Mitigation]:
     """Yield the fix of each rule of the protocol that the settings break."""
     parameters = scenario.protocol.parameters
     timeouts = {field.name for field in timeout_fields(parameters)}
-    for rule in rules_broken_by(scenario):
+    for rule in list_broken_rules(scenario):
         settings = as_settings(parameters, rule.fix)
         if timeouts & rule.fix.keys():
             yield _delaying(settings, is_likely=True)
@@ -294,6 +297,21 @@ def _shorter_timeouts(scenario: Scenario) -> Iterator[Mitigation]:
             values = next((each for each in shorter if _is_allowed(scenario, each)), values)
         if values := {name: value for name, value in values.items() if value != getattr(parameters, name)}:
             yield Mitigation(as_settings(parameters, values), _GIVES_UP_SOONER, hastens_failover=True)
+
+
+def _shorter_common_timeout(scenario: Scenario) -> Iterator[Mitigation]:
+    """Yield shorter values of `timeout`, which also shortens what limits the timers, such as a tick."""
+    present_ns = read_timeout_ns(scenario.protocol.parameters)
+    if not present_ns or "timeout" not in scenario.written["protocol"]:
+        return
+    for divisor in (2, 4, 8):
+        settings = (f"protocol.timeout={write_duration(present_ns // divisor)}",)
+        try:
+            shorter = load(scenario, settings)
+        except ScenarioError:  # the protocol has a minimum
+            return
+        if not list_broken_rules(shorter):
+            yield Mitigation(settings, _GIVES_UP_SOONER, hastens_failover=True)
 
 
 def _scaled(parameters: Any, field: Field[Any], factor: float) -> Any:

@@ -8,6 +8,7 @@ from __future__ import annotations
 import os
 import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from math import ceil
 from pathlib import Path
 from typing import Any
@@ -16,9 +17,11 @@ from analysis.measures.metrics import METRICS
 from analysis.render import Finding
 from leadersim._arguments import Overrides, Source, checked, settings
 from leadersim._run.replay_command import shortest
-from leadersim._run.rules import finding_of, rules_broken_by
+from leadersim._run.rules import as_settings, finding_of, rules_broken_by
 from leadersim.config import Scenario
-from protocols.api import SECOND, Remark, fields_of_kind
+from protocols.api import SECOND, BrokenRule, Remark, fields_of_kind, find_main_timer, timer_fields
+from sim.cluster.adverse_settings import find_largest_drift_ppb
+from sim.engine.clock import BILLION
 from sim.errors import Problem, ScenarioError, UserError
 from sim.faults.base import Fault
 from sim.faults.process import PowerOff
@@ -129,12 +132,37 @@ def nothing_to_run(skipped: Iterable[Finding]) -> UserError:
 
 def notices_of(scenario: model.Scenario) -> tuple[Finding, ...]:
     """Return the findings that follow from a scenario's settings, whatever happens in its runs."""
-    found = [finding_of(rule, scenario.protocol.parameters) for rule in rules_broken_by(scenario)]
+    found = [finding_of(rule, scenario.protocol.parameters) for rule in list_broken_rules(scenario)]
     for each in scenario.notices:
         found.append(Finding("model-remark" if isinstance(each, Remark) else "notice", {"notice": str(each)}))
     if scenario.dropped:
         found.append(Finding("parameters-left-out", {"parameters": list(scenario.dropped)}))
-    return (*found, *find_impatient_clients(scenario), *_find_derived_tick(scenario))
+    found += find_impatient_clients(scenario)
+    found += _find_derived_tick(scenario)
+    found += _find_drift_in_warm_up(scenario)
+    return tuple(found)
+
+
+def list_broken_rules(scenario: model.Scenario) -> list[BrokenRule]:
+    """Return the rules that a scenario breaks, each with a fix that works as an override of it."""
+    return [_keep_derived_timers(rule, scenario) for rule in rules_broken_by(scenario)]
+
+
+def _keep_derived_timers(rule: BrokenRule, scenario: model.Scenario) -> BrokenRule:
+    """Return the rule with a fix that also states the timers that `timeout` would change along with it."""
+    parameters = scenario.protocol.parameters
+    main = find_main_timer(parameters)
+    if not rule.fix or main is None or "timeout" not in scenario.written["protocol"]:
+        return rule
+    try:
+        fixed = load(scenario, as_settings(parameters, rule.fix)).protocol.parameters
+    except ScenarioError:  # the timeout is now too short; a main timer that is stated takes its place
+        changed = [main]
+    else:
+        timers = timer_fields(parameters)
+        changed = [each for each in timers if getattr(fixed, each.name) != getattr(parameters, each.name)]
+    kept = {each.name: getattr(parameters, each.name) for each in changed if each.name not in rule.fix}
+    return replace(rule, fix={**rule.fix, **kept})
 
 
 def find_impatient_clients(scenario: model.Scenario) -> Iterator[Finding]:
@@ -169,6 +197,16 @@ def _find_derived_tick(scenario: model.Scenario) -> Iterator[Finding]:
                 "derived-tick",
                 {"stock": f"stock={{{stock}}}", "name": field.name, "tick": tick, "default": default},
             )
+
+
+def _find_drift_in_warm_up(scenario: model.Scenario) -> Iterator[Finding]:
+    """Yield a finding if the warm-up leaves a scheduler's clock wrong by a tenth of what counts as late."""
+    if scenario.workload is None or scenario.workload.name != "job-scheduler" or scenario.clocks.ntp:
+        return
+    warm_up = topology_of(scenario).warm_up
+    error_ns = (warm_up.shortest_ns + warm_up.spread_ns) * find_largest_drift_ppb(scenario.clocks) // BILLION
+    if 10 * error_ns > scenario.workload.parameters.late_after:
+        yield Finding("drift-in-warm-up", {"error": error_ns / SECOND})
 
 
 def _may_silence_server(fault: Fault, scenario: model.Scenario) -> bool:

@@ -541,3 +541,34 @@ def reply_rules(
             fix = {}
         fields = {"name": name, "timeout": timeout_ns / SECOND, "rtt": rtt_ns / SECOND}
         yield BrokenRule("timeout-below-round-trip", (name,), fix, "the scenario's latency", fields)
+
+
+def latency_rules(
+    name: str,
+    check: Callable[[Any], Iterable[str]],
+    parameters: Any,
+    environment: Environment,
+    requests: int = 1,
+) -> Iterator[BrokenRule]:
+    """Yield a rule if a lease expires before the reply to its renewal arrives, and then the `reply_rules`.
+
+    `parameters` has a `ttl`, a `validity` and a `renew_interval`. A renewal takes `requests` round trips.
+    """
+    # The validity counts from the first request, but the wait for the renewal from its reply. So it must
+    # cover a new connection, that request, the wait and the renewal.
+    travel_ns = 3 * requests * environment.contender_round_trip_ns
+    fix: dict[str, int] = {}
+    if 0 < parameters.validity - parameters.renew_interval <= travel_ns:
+        longer = parameters
+        while longer.validity - longer.renew_interval < 2 * travel_ns:
+            longer = replace(longer, ttl=2 * longer.ttl)
+        fix = {"ttl": longer.ttl}
+        fields = {
+            "step": "Taking the lease and renewing it",
+            "needed": (travel_ns + parameters.renew_interval) / SECOND,
+            "timeout": parameters.validity / SECOND,
+            "name": "ttl, less its safety margins",
+        }
+        yield BrokenRule("timeout-below-exchange", ("ttl",), fix, "the scenario's latency", fields)
+    for rule in reply_rules(name, check, replace(parameters, **fix), environment):
+        yield replace(rule, fix={**rule.fix, **fix}) if rule.fix else rule

@@ -10,13 +10,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
-from functools import partial
 
 from protocols.api import (
     MS,
     SECOND,
     Assumptions,
+    BrokenRule,
     DeleteLock,
+    Environment,
     Group,
     Handler,
     Host,
@@ -40,8 +41,8 @@ from protocols.lease.base import (
     clock_must_not_step,
     contender_role,
     hold_for_parameter,
+    latency_rules,
     release_on_stop_parameter,
-    reply_rules,
     server_role,
     unsafe_parameter,
 )
@@ -158,6 +159,11 @@ class RedlockParameters:
         return int(self.ttl * self.drift_factor) + PRECISION
 
     @property
+    def validity(self) -> int:
+        """Return how long a holder treats its lock as valid, in ns from its first request."""
+        return self.ttl - self.drift
+
+    @property
     def renew_interval(self) -> int:
         """Return the time between two extensions, in ns."""
         return int(self.ttl * self.renew_fraction)
@@ -172,7 +178,7 @@ def check(parameters: RedlockParameters) -> Iterator[str]:
         return
     yield from clock_must_not_step("client_clock", parameters.client_clock)
     ttl, count, needed = parameters.ttl, parameters.servers, parameters.majority
-    left, slowest = ttl - parameters.drift, count * parameters.node_timeout
+    left, slowest = parameters.validity, count * parameters.node_timeout
     if count % 2 == 0:
         yield f"servers: {count} is even, and tolerates no more failures than {count - 1}"
     if 2 * needed <= count:
@@ -194,6 +200,11 @@ def check(parameters: RedlockParameters) -> Iterator[str]:
             "count_elapsed: the key starts to expire on the first node before the last node is asked, so "
             "the elapsed time must be subtracted"
         )
+
+
+def rules(parameters: RedlockParameters, environment: Environment) -> Iterator[BrokenRule]:
+    """Yield the rules that the latency breaks. A client asks the servers one after another."""
+    yield from latency_rules("node_timeout", check, parameters, environment, requests=parameters.servers)
 
 
 def notices(parameters: RedlockParameters) -> Iterator[str]:
@@ -481,7 +492,7 @@ SPEC = ProtocolSpec(
     parameters=RedlockParameters,
     roles=(contender_role(RedlockContender), server_role(RedisNode, lambda parameters: parameters.servers)),
     check=check,
-    rules=partial(reply_rules, "node_timeout", check),
+    rules=rules,
     term_name="value",
     assumptions=assume,
     exclusive_leadership=True,

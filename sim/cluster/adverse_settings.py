@@ -38,13 +38,14 @@ def describe_adverse_settings(
         yield f"packet loss of {100 * loss:.3g}%"
     if any(link.bytes_per_second for link in links):
         yield "limited bandwidth"
-    if (drift_ppb := _find_largest_drift_ppb(scenario.clocks)) > NOTABLE_DRIFT_PPB:
+    if (drift_ppb := find_largest_drift_ppb(scenario.clocks)) > NOTABLE_DRIFT_PPB:
         yield f"clock drift of up to {100 * drift_ppb / BILLION:.3g}%"
     if scenario.disk.stalls is not None:
         yield "disk stalls"
 
 
-def _find_largest_drift_ppb(clocks: Clocks) -> int:
+def find_largest_drift_ppb(clocks: Clocks) -> int:
+    """Return the largest rate error that a clock can have, in either direction, in parts per billion."""
     model = clocks.drift_model
     rates_ppb = [
         clocks.drift.bound_ppb,

@@ -153,7 +153,10 @@ def check_wipes(faults: tuple[Fault, ...], protocol: ProtocolBlock, context: Con
         for index, fault in enumerate(faults):
             targets = _list_possible_targets(fault.wipe, context) if isinstance(fault, Wipe) else ()
             with at(index), at("wipe"):
-                if targets and with_disk.isdisjoint(targets):
+                # The fault itself refuses the nodes of a workload.
+                if with_disk.isdisjoint(targets) and {*group.contenders, *group.servers}.intersection(
+                    targets
+                ):
                     advice = "; its state is on the servers, so select `a server` or `servers`"
                     raise ValueError(
                         f"these nodes store nothing for {protocol.name}{advice if with_disk else ''}"

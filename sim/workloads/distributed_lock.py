@@ -39,7 +39,8 @@ class Parameters:
     hold: tuple[int, int] = parameter(
         (100 * MS, 100 * MS),
         "duration_range",
-        "Time spent in the critical section, drawn uniformly from this range.",
+        "Time spent in the critical section, drawn uniformly from this range. A holder that learns that it "
+        "has lost the lock leaves at once, without writing.",
         0,
     )
     gap: int = parameter(

@@ -37,7 +37,11 @@ class Parameters:
 
     interval: int = parameter(500 * MS, "duration", "Time between two scheduled jobs.", 1)
     work: int = parameter(
-        0, "duration", "Time from the leadership check to starting the job. Must be shorter than interval.", 0
+        0,
+        "duration",
+        "Time from the leadership check to starting the job. Must be shorter than interval. A leader that "
+        "learns in this time that it was replaced does not start the job.",
+        0,
     )
     catch_up: int = parameter(
         60_000 * MS,

@@ -2,7 +2,7 @@
 
 Clients send their requests to the leader. The leader counts admitted requests per window of its wall clock,
 and forwards each one to the backend, which is the resource. A new leader first asks the backend how many
-requests it served in the windows that may still be open.
+requests it served in the windows that may still be open, unless `reload_counts` is off.
 
 A refusal is service while a window can be full. An admission is due once the last `window` of true time holds
 fewer than `limit`. If requests are still refused a client timeout later, no client is served until it comes.
@@ -41,6 +41,12 @@ class Parameters(ClientParameters):
     )
     limit: int = parameter(10, "count", "Maximum number of requests admitted in one window.", 1)
     window: int = parameter(1000 * MS, "duration", "Duration of one window.", 1)
+    reload_counts: bool = parameter(
+        True,
+        "flag",
+        "A new leader asks the backend how many requests it has served in this window. Otherwise it counts "
+        "from zero, as a limiter does that keeps its count only in memory.",
+    )
     work: int = parameter(
         0,
         "duration",
@@ -97,7 +103,8 @@ class Limiter(Application):
         # requests that are still on their way have a valid token, and the backend has yet to count them.
         if term != self._counted_term:
             self._admitted.clear()
-        self._admitted |= Counter(dict(reply.result))
+        if self._parameters.reload_counts:
+            self._admitted |= Counter(dict(reply.result))
         self._ready_term = self._counted_term = term
         held, self._held = self._held, []
         for arrived_ns, request in held:
@@ -254,4 +261,7 @@ SPEC = WorkloadSpec(
     attach=_attach,
     anomalies=BUILT_IN["rate-limiter"],
     needs_constant_leader=True,
+    variant=lambda parameters, protocol: (
+        "counts reloaded" if parameters.reload_counts else "counts in memory"
+    ),
 )

@@ -33,11 +33,11 @@ from leadersim._pytest_plugin import SCENARIO_KEYS
 from leadersim._run.loading import load
 from sim.syntax import distributions, quantities, selectors
 from tests.support.paths import DOCUMENTS, ROOT
+from tools.documents.diagrams import FILE
 
 PAGES = [ROOT / "README.md", *DOCUMENTS]
 LONG = ("check",)
 """The pages whose commands simulate for minutes, and are therefore left to the soak."""
-FILE = re.compile(r"^`([\w./-]+)`:\n\n```\w+\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 COMMAND = re.compile(r"^\$ ((?:leadersim|pytest) (?:.*\\\n)*.*)\n((?:(?!\$ ).*\n)*)", re.MULTILINE)
 FENCED = re.compile(r"^( *```+)(.*)\n((?s:.*?))^\1$", re.MULTILINE)

@@ -224,3 +224,23 @@ def test_a_wait_for_a_reply_must_outlast_the_round_trip(protocol: dict[str, str]
     assert rule.fields["parameters"] == [name]
     assert broken(mended) == []
     assert [bool(leadersim.run(each).leaderships.size) for each in (scenario, mended)] == [False, True]
+
+
+def follow_advice(name: str, latency: str) -> Scenario:
+    """Return a scenario with a timeout of 6 s, and with the fix of each rule that it broke."""
+    protocol = {"name": name, "timeout": "6s"}
+    scenario = from_dict({"duration": "120s", "protocol": protocol, "network": {"latency": latency}})
+    return load(scenario, [setting for rule in broken(scenario) for setting in rule.fields["set"]])
+
+
+@pytest.mark.parametrize("name", ["lease", "kubernetes", "etcd", "zookeeper"])
+def test_a_fix_holds_although_a_timeout_derives_the_other_timers(name: str) -> None:
+    """A longer lease_duration would lengthen renew_deadline too, and slower etcd servers refuse 6 s."""
+    assert broken(follow_advice(name, "1500ms")) == []
+
+
+@pytest.mark.parametrize("latency", ["900ms", "1500ms"])
+@pytest.mark.parametrize("name", ["lease", "lock-server", "redlock"])
+def test_the_advice_for_a_slow_network_lets_a_leader_keep_its_lease(name: str, latency: str) -> None:
+    """A lease of 6 s that is renewed after 2 s does not last for three round trips of 1.8 s."""
+    assert len(leadersim.run(follow_advice(name, latency)).leaderships) == 1

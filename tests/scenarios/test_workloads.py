@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from analysis.measures.metrics import ANOMALIES, anomaly_metric
-from leadersim import explain, run
+from leadersim import explain, run, sweep
 from protocols import registry
 from sim.workloads import registry as workloads
 
@@ -157,3 +157,54 @@ def test_no_job_ran_twice_proves_nothing_if_no_job_ran(interval: str, status: st
     result = run({"duration": "5s", "protocol": "lease", "workload": workload, "expect": expect})
 
     assert result.status == status
+
+
+@pytest.mark.parametrize(("reload_counts", "admitted"), [(True, 10), (False, 30)])
+def test_a_limiter_that_counts_in_memory_gives_each_leader_a_whole_budget(
+    reload_counts: bool, admitted: int
+) -> None:
+    workload = {"name": "rate-limiter", "limit": 10, "window": "1h", "reload_counts": reload_counts}
+    faults = [{"at": at, "crash": "leader", "restart_after": "1s"} for at in ("3s", "6s")]
+
+    result = run({"duration": "9s", "protocol": "raft", "workload": workload, "faults": faults})
+
+    assert result.metrics["detail.writes.accepted"] == admitted
+    assert bool(result.metrics["detail.anomalies.admitted_over_limit"]) is not reload_counts
+
+
+@pytest.mark.parametrize(
+    ("workload", "metric"), [("rate-limiter", "admitted_over_limit"), ("job-scheduler", "early_starts")]
+)
+def test_a_slow_leader_does_not_pass_a_limit_that_a_fast_one_breaks(workload: str, metric: str) -> None:
+    scenario = {"duration": "20s", "protocol": "raft", "workload": workload}
+    expect = {"expect": {f"detail.anomalies.{metric}": 0}}
+
+    bound, fast = (
+        run({**scenario, **expect, "clocks": {"drift": drift}}) for drift in ("10%", {"contenders": "10%"})
+    )
+
+    assert (bound.status, fast.status) == ("inconclusive", "fail")
+
+
+@pytest.mark.parametrize(("warm_up", "errors_s"), [("60s", [0.6]), ("0s", [])])
+def test_the_drift_of_a_schedulers_clock_in_the_warm_up_is_stated(
+    warm_up: str, errors_s: list[float]
+) -> None:
+    scenario = {"duration": "2s", "protocol": "lease", "workload": "job-scheduler", "clocks": {"drift": "1%"}}
+
+    findings = run({**scenario, "warm_up": warm_up}).summary.findings
+
+    assert [each.fields["error"] for each in findings if each.code == "drift-in-warm-up"] == errors_s
+
+
+def test_an_outage_that_is_longer_than_the_duration_is_explained() -> None:
+    scenario = {"duration": "2s", "protocol": "raft"}
+    crash = {"at": "1s", "crash": "all"}
+
+    endless, short = (
+        " ".join(str(sweep({**scenario, "faults": [fault]}, seeds=2, jobs=1)).split())
+        for fault in (crash, {**crash, "restart_after": "100ms"})
+    )
+
+    assert "An outage is measured in full" in endless
+    assert "An outage is measured in full" not in short

@@ -168,6 +168,8 @@ def test_the_conclusion_names_a_protocol_that_only_a_warning_keeps_out_of_a_tie(
 
     assert conclusion is not None
     assert Finding("timeout-below-round-trip", RULE).title in conclusion.text
+    marks = Comparison(summaries, "compare")._marks()
+    assert [marks[summary] for summary in summaries[:: len(latencies)]] == ["tie", "tie", "warning"]
 
 
 def test_a_protocol_between_two_that_tie_has_not_lost() -> None:

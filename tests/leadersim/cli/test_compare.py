@@ -67,7 +67,8 @@ def test_a_broken_rule_is_called_one_and_its_fix_can_be_set() -> None:
     fix = screen.partition(" Set ")[2].partition(". ")[0]
 
     assert "kubernetes: settings that break the rule" in screen
-    assert load(WARM, [fix], "kubernetes")
+    mended = load(WARM, re.split(", | and ", fix), "kubernetes")
+    assert not any(finding.is_broken_rule for finding in notices_of(mended))
 
 
 def test_unequal_numbers_of_nodes_are_named() -> None:

@@ -412,3 +412,17 @@ def test_a_late_configuration_is_told_in_words_with_the_reason_for_its_delay() -
 
     assert keys(chain)[-3:] == ["write-retransmitted", "stale-write", "older-configuration"]
     assert re.match(r"c\d applied an older configuration from n\d", chain[-1].text)
+
+
+def test_a_missed_job_is_told_when_it_was_due() -> None:
+    chain = chain_of(
+        """
+        duration: 20s
+        protocol: raft
+        workload: {name: job-scheduler, interval: 1s, catch_up: 2s}
+        faults: [{at: 4500ms, crash: contenders, restart_after: 10s}]
+        """,
+        "detail.anomalies.jobs_missed",
+    )
+
+    assert only(chain, "job-due").at_ns == 5 * SECOND

@@ -56,7 +56,7 @@ def test_nodes_that_store_nothing_are_refused(target: str) -> None:
 
 
 def test_the_store_of_a_workload_is_refused() -> None:
-    with pytest.raises(UserError, match=r"store nothing|belongs to the workload"):
+    with pytest.raises(UserError, match="belongs to the workload"):
         run([{"at": "1s", "wipe": "r1"}], workload="external-store")
 
 
