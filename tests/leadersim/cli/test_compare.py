@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
 
 from leadersim import compare, load
+from leadersim._run.loading import notices_of
 from tests.support.program import leadersim
 
 TOY = "duration: 2s\nprotocol: raft\nfaults: [{at: 1s, crash: leader}]\n"
