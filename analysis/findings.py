@@ -82,7 +82,7 @@ def _find_all(
     yield from _find_untested(metrics)
     for outcome in preconditions:
         if not outcome.ok:
-            yield Finding("precondition-failed", _fields_of(outcome))
+            yield Finding(outcome.doubt or "precondition-failed", _fields_of(outcome))
     for outcome in expectations:
         if not outcome.ok:
             yield report_unmet(outcome)

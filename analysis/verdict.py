@@ -69,6 +69,7 @@ _IMPLIED_BY = {
         "lost_writes",
         "stale_writes",
         "split_brain_incidents",
+        "split_brain_time",
         VIOLATION_PREFIX + "exclusive_work",
     ),
     "recovery-overdue": ("not_recovered", *_NO_RECOVERY),
@@ -132,7 +133,7 @@ class Verdict(Judged):
     - a violated invariant, or two leaders in one term;
     - a stale write or a lost write;
     - a stale read, unless the settings declare that reads may be stale;
-    - split brain, unless the store checks fencing tokens.
+    - split brain, or two nodes in the critical section of a lock, unless the store checks fencing tokens.
 
     After a fault that the protocol does not claim to tolerate, a violated invariant is recorded, but only its
     harm is unsafe. Two leaders then count only as split brain, and so not at all if they are fenced.

@@ -262,7 +262,7 @@ class Lease(_Protocol):
             ttl: Lease duration: the row expires this long after each acquisition or renewal.
             renew_interval: Interval between renewals. Must be shorter than ttl minus the safety margins; a third of ttl is typical.
             poll_interval: Interval between a waiting contender's attempts to acquire the row.
-            request_timeout: How long a contender waits for a statement's result before it treats the statement as failed.
+            request_timeout: How long a contender waits for a statement's result before it treats the statement as failed. A `timeout` raises it to a quarter of itself.
             rate_bound: Largest clock rate error to tolerate, as a fraction below 1 (0.001 is 1,000 ppm). The holder shortens its lease by about twice this fraction.
             pause_bound: Longest process pause to tolerate. The holder subtracts it from its lease.
             clock_error: Largest error of the database's wall clock to tolerate. The holder subtracts twice this from its lease.
@@ -290,7 +290,7 @@ class LockServer(_Protocol):
             pause_bound: Longest process pause to tolerate. The holder subtracts it from its lease.
             validity_from: When the holder starts counting its lease: when it sends the request (send), or when the reply arrives (reply, unsafe).
             client_clock: The clock on which the holder measures its lease: monotonic, or wall (unsafe).
-            request_timeout: How long a contender waits for a reply before it treats the request as failed.
+            request_timeout: How long a contender waits for a reply before it treats the request as failed. A `timeout` raises it to a quarter of itself.
             poll_interval: Interval between a waiting contender's attempts to acquire the lock.
             waiters: How waiting contenders learn that the lock is free: by asking every poll_interval (poll), or from a notification that the server sends to the longest waiter (notify).
             release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.

@@ -60,13 +60,13 @@ class Comparison(Judged, Displayed):
     duration has cut short can lose, but neither win nor tie. The same holds for a goal that a known deviation
     of the model could flatter, unless the scenario accepts that deviation.
 
-    Configurations are tied if their figures print alike, or if the difference is not significant. So is one
-    that lies between two such.
-    For a mean from 100 runs on, that is judged by the 95 % confidence
-    interval of the paired difference, and with fewer by a one-sided sign test at the 5 % level. With under
-    five runs, which no test can decide, a configuration wins if it is better in each. Percentiles differ if
-    their 95 % confidence intervals do not overlap. Maxima differ if the means do, or if significantly many
-    runs of one configuration exceed all runs of the other.
+    Configurations are tied if their figures print alike, or if the difference is not significant. For a
+    mean from 100 runs on, that is judged by the 95 % confidence interval of the paired difference, and with
+    fewer by a one-sided sign test at the 5 % level. With under five runs, which no test can decide, a
+    configuration wins only if it is more than twice as good in each. Percentiles differ if their 95 %
+    confidence intervals do not overlap. Maxima differ if the means do, or if significantly many runs of one
+    configuration exceed all runs of the other. One that lies between two that tie shares their place, but
+    `tune` does not recommend it.
 
     Use the `summary` of what `leadersim.sweep`, `compare` or `tune` returns rather than creating one.
 
@@ -191,9 +191,11 @@ class Comparison(Judged, Displayed):
         ranked = sorted(filter(self.is_ranked, group), key=lambda summary: goal.value(summary) or 0)
         # One that lies between two that tie has not lost either, as in a step-down test.
         last = max((place for place, s in enumerate(ranked) if self._is_tie(s, ranked[0])), default=-1)
-        if self._is_unfair(group):
+        unbeaten = [s for s in ranked[: last + 1] if not self._is_only_bound(s)]
+        if not unbeaten or self._is_unfair(group):
             return []
-        return [s for s in ranked[: last + 1] if not self._is_only_bound(s)]
+        is_bound_lowest = (goal.value(ranked[0]) or 0) < (goal.value(unbeaten[0]) or 0)
+        return [] if is_bound_lowest else unbeaten
 
     @cached_property
     def best(self) -> list[Summary]:
@@ -423,7 +425,7 @@ class Comparison(Judged, Displayed):
                 "not tested."
             )
             if any(row["hits"] and not row["at_once"] for summary in kept for row in summary.rows("faults")):
-                yield "The fault and the duration must outlast the timeout for that."
+                yield "For that, the leader must be silent for longer than the timeout, within the duration."
         if self.best and self._runs < FEWEST_FOR_A_MEAN:
             yield (
                 f'After only {format_count(self._runs, "run")} each, "none" can hide a true rate of up to '
@@ -528,12 +530,7 @@ class Comparison(Judged, Displayed):
     def _find_ties_with_warnings(self, group: Sequence[Summary]) -> list[Summary]:
         """Return the configurations that only a further warning keeps out of a tie for the first place."""
         best = self._best_of(group)
-        others = (
-            summary
-            for summary in group
-            if summary not in best and self.is_ranked(summary) and warnings_of(summary)
-        )
-        return [other for other in others if best and self._is_tie(other, best[0])]
+        return [summary for summary in self._find_unbeaten(group) if summary not in best]
 
     def _is_tie(self, summary: Summary, best: Summary) -> bool:
         return not (self._is_only_bound(summary) or self._goal.is_worse(summary, best))
@@ -567,7 +564,7 @@ class Comparison(Judged, Displayed):
         if not best:
             return exclusion
         others = [summary for summary in group if summary not in best and self.is_ranked(summary)]
-        equals = [other for other in others if self._is_tie(other, best[0])]
+        equals = self._find_ties_with_warnings(group)
         avoided = [
             title
             for other in equals
@@ -577,7 +574,10 @@ class Comparison(Judged, Displayed):
         name, value = self.name(best[0]), goal.text(best[0])
         if len(best) > 1:
             tied = self._join_names(best)
-            sentences = [f"{tied} tie for the lowest {goal.label}; their differences are not significant."]
+            reason = "more runs are needed to put them in order"
+            if all(self._is_tie(summary, best[0]) for summary in best):
+                reason = "their differences are not significant"
+            sentences = [f"{tied} tie for the lowest {goal.label}; {reason}."]
         elif not others and exclusion:
             sentences = [f"In this scenario, only {name} can be ranked. Its {goal.label} is {value}."]
         elif avoided:
@@ -645,7 +645,8 @@ def tuning_of(comparison: Comparison) -> Tuning:
     """Return the advice that follows from the ranking of a comparison."""
     summaries = comparison.summaries
     ranked = [summary for summary in summaries if comparison.is_ranked(summary)]
-    leading = [] if comparison._is_too_few else comparison._best_of(summaries)
+    best = [] if comparison._is_too_few else comparison._best_of(summaries)
+    leading = [summary for summary in best if comparison._is_tie(summary, best[0])]
     return Tuning(summaries, ranked, leading, comparison._goal, comparison.name, comparison._is_identical)
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -13,14 +13,13 @@ from analysis.measures.columns import by_line, table_rows, times_of
 from analysis.measures.distribution import Observed, largest
 from analysis.measures.election_time import TIMES
 from analysis.measures.metrics import Metrics, format_metric, is_unfinished
+from protocols.api import SECOND
 from sim.trace.expectation import PERCENTILES, Condition
 from sim.trace.records import ReadsChecked
 
-_HARMS_OF_A_FAST_LEADER = (
-    "detail.anomalies.admitted_over_limit",
-    "detail.anomalies.early_starts",
-    "detail.anomalies.early_start.max",
-)
+_COUNTS_OF_A_FAST_LEADER = ("detail.anomalies.admitted_over_limit", "detail.anomalies.early_starts")
+_NEGLIGIBLE_GAIN_S = 0.01
+"""By default, a job may start ten times this early, and requests are five times this far apart."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,7 +78,8 @@ def outcome_in(metrics: Metrics, condition: Condition) -> ConditionOutcome:
     if is_unfinished(metrics, condition.metric):
         return outcome_of(condition, None, metrics[condition.metric])
     outcome = outcome_of(condition, metrics[condition.metric], metrics.at_least(condition.metric))
-    outcome = _allow_for_untested_anomalies(metrics, outcome)
+    if outcome.ok:
+        outcome = allow_for(_find_unseen_anomalies(metrics, condition.metric), outcome)
     if outcome.measured is not None:
         worst = measure_clipping(metrics.facts).find_worst(condition.metric, outcome.measured)
         outcome = allow_for(worst, outcome)
@@ -90,21 +90,25 @@ def outcome_in(metrics: Metrics, condition: Condition) -> ConditionOutcome:
     return outcome
 
 
-def _allow_for_untested_anomalies(metrics: Metrics, outcome: ConditionOutcome) -> ConditionOutcome:
-    """Return a limit that is met as undecided, if the run could not have had such an anomaly."""
-    metric = outcome.condition.metric
-    if outcome.ok and _counts_anomalies_of_nothing(metrics, metric):
-        return replace(outcome, ok=None, doubt="nothing-to-count")
-    if outcome.ok and metrics.facts.start.drift_bound_ppb and metric in _HARMS_OF_A_FAST_LEADER:
-        return allow_for([("needs-fast-leader", math.inf)], outcome)
-    return outcome
+def _find_unseen_anomalies(metrics: Metrics, metric: str) -> Iterator[tuple[Doubt, float]]:
+    """Yield each reason why the run could not show an anomaly, with the worst value that it could hide."""
+    if counts_anomalies_of_nothing(metrics, metric):
+        yield "nothing-to-count", math.inf
+    # What the leader's clock would have gained, had it been fast by the bound of the drift instead of slow.
+    start = metrics.facts.start
+    gain_s = start.drift_bound_ppb * 1e-9 * (start.warm_up_ns + start.duration_ns) / SECOND
+    if gain_s > _NEGLIGIBLE_GAIN_S and metric == "detail.anomalies.early_start.max":
+        yield "needs-fast-leader", gain_s + (metrics[metric] or 0)
+    elif gain_s > _NEGLIGIBLE_GAIN_S and metric in _COUNTS_OF_A_FAST_LEADER:
+        yield "needs-fast-leader", math.inf
 
 
-def _counts_anomalies_of_nothing(metrics: Metrics, metric: str) -> bool:
-    """Return whether a count of anomalies is 0 in a run whose store received no job or other write."""
-    if not metric.startswith("detail.anomalies") or metrics[metric] != 0:
+def counts_anomalies_of_nothing(metrics: Metrics, metric: str) -> bool:
+    """Return whether a count of anomalies is 0 in a run whose external store received no write."""
+    start = metrics.facts.start
+    if not start.resources or start.replication or not metric.startswith("detail.anomalies"):
         return False
-    return metrics["detail.writes.accepted"] == 0 and not metrics["detail.writes.refused"]
+    return not any(metrics[name] for name in (metric, "detail.writes.accepted", "detail.writes.refused"))
 
 
 def _has_judged_all_writes(metrics: Metrics) -> bool:

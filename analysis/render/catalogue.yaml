@@ -91,7 +91,7 @@ stale-write:
     `workload.fenced` to true.
 critical-sections-overlap:
   severity: unsafe
-  title: unfenced overlaps in the critical section
+  title: overlaps in the critical section
   one: In {count:case|cases} a node entered the critical section while another was in it.
   many: >-
     A node entered the critical section while another was in it in {runs:,} of {total:,} runs, at most
@@ -230,10 +230,12 @@ expectation-undecided:
 nothing-to-time:
   severity: inconclusive
   title: nothing to time
-  one: Whether {name} is {expected} cannot be decided, because no change of leader had such a time.
+  one: >-
+    Whether {name} is {expected} cannot be decided, because no change of leader had such a time. A limit on
+    longest_outage also covers a handover.
   many: >-
     Whether {name} is {expected} cannot be decided in {runs:,} of {total:,} runs, because no change of
-    leader had such a time.
+    leader had such a time. A limit on longest_outage also covers a handover.
   about: >-
     Election time and failover time run from the failure of a leader, and handover time from a graceful stop or
     a transfer. If the leader did not change in that way, there is no such time. To bound
@@ -440,14 +442,13 @@ overwritten-update:
   about: Two primaries wrote to the same database, and one of them worked from outdated contents.
 fenced-sections-overlap:
   severity: warning
-  title: overlaps in the critical section
+  title: fenced overlaps in the critical section
   one: In {count:case|cases} a node entered the critical section while another was in it. Fencing protects only the store.
   many: >-
     A node entered the critical section while another was in it in {runs:,} of {total:,} runs, at most
     {count:,} in a run. Fencing protects only the store.
   about: >-
     Fencing tokens protect the data in the store, and nothing else that the critical section does.
-    A holder that is still inside, but whose writes fencing would reject, is not counted.
 duplicate-job:
   severity: warning
   title: duplicate jobs
@@ -1472,7 +1473,7 @@ timeout-below-exchange:
   title: a timeout that is too short for the latency
   one: >-
     {step} can take {needed:seconds} at this latency, but is given up after {timeout:seconds} ({name}). {remedy}
-  about: The step needs one or more round trips, and no leader lasts without it. The fix allows twice that time.
+  about: The step needs one or more round trips, and a leader that misses it loses its role. The fix allows about twice that time.
 heartbeat-below-half-round-trip:
   severity: warning
   rule: true

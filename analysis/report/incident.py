@@ -20,6 +20,7 @@ from analysis.formatting import (
     format_seconds,
     format_share,
 )
+from analysis.measures.expectations import counts_anomalies_of_nothing
 from analysis.measures.facts import Facts
 from analysis.measures.metrics import Metrics
 from analysis.measures.outages import Outage
@@ -234,6 +235,8 @@ def _harm(metrics: Metrics, findings: Sequence[Finding]) -> Iterator[Block]:
     for name, title in titles.items():
         is_open = not codes.isdisjoint(("simulation-failed", *_LEFT_OPEN_BY.get(name, ())))
         if name == "stale_writes" and metrics["same_term"]:  # a store cannot tell such leaders apart
+            is_open = True
+        if counts_anomalies_of_nothing(metrics, name):
             is_open = True
         if metrics[name] == 0 and not is_open:
             absent.append(title)

@@ -102,10 +102,14 @@ class Goal:
         if difference.low is not None:
             return difference.low > 0
         their_values = theirs.values(self.metric)
-        paired = [
-            v - their_values[seed] for seed, v in ours.values(self.metric).items() if seed in their_values
+        pairs = [
+            (value, their_values[seed])
+            for seed, value in ours.values(self.metric).items()
+            if seed in their_values
         ]
-        return min(paired) > 0 or is_mostly_positive(paired)
+        # Under five runs no test can decide. A random timeout of up to twice its minimum cannot explain this.
+        is_far_higher = all(value > 2 * theirs for value, theirs in pairs)
+        return is_far_higher or is_mostly_positive([value - theirs for value, theirs in pairs])
 
     def _interval(self, runs: Runs) -> Estimate:
         """Return the percentile with its confidence interval, after the fault for which it is largest."""

@@ -391,7 +391,7 @@ class Summary(Runs, Judged, Displayed):
             return
         if replay and (not self.ok or (deciding is not None and self.runs > 1)):
             variable = worst.partition(".")[0]
-            call = worst and f"leadersim.run({arguments})  # `{variable}` stands for this object"
+            call = worst and f"leadersim.run({arguments})  # {variable}: what your call returned"
             yield Step("replay", command=replay, call=call)
         if not replay or deciding is None:
             return

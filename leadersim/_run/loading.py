@@ -8,6 +8,7 @@ from __future__ import annotations
 import os
 import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from math import ceil
 from pathlib import Path
@@ -19,7 +20,15 @@ from leadersim._arguments import Overrides, Source, checked, settings
 from leadersim._run.replay_command import shortest
 from leadersim._run.rules import as_settings, finding_of, rules_broken_by
 from leadersim.config import Scenario
-from protocols.api import SECOND, BrokenRule, Remark, fields_of_kind, find_main_timer, timer_fields
+from protocols.api import (
+    SECOND,
+    BrokenRule,
+    Remark,
+    fields_of_kind,
+    find_main_timer,
+    read_timeout_ns,
+    timer_fields,
+)
 from sim.cluster.adverse_settings import find_largest_drift_ppb
 from sim.engine.clock import BILLION
 from sim.errors import Problem, ScenarioError, UserError
@@ -29,7 +38,7 @@ from sim.run import topology_of
 from sim.scenario import model
 from sim.scenario.loading import build, find, parse_path, read_document
 from sim.syntax import yaml_document
-from sim.syntax.quantities import write_flow_style, write_parameter
+from sim.syntax.quantities import write_duration, write_flow_style, write_parameter
 from sim.syntax.selectors import list_candidates
 from sim.syntax.trust import Trust, Trusted
 from sim.trace.wording import join_words
@@ -144,25 +153,40 @@ def notices_of(scenario: model.Scenario) -> tuple[Finding, ...]:
 
 
 def list_broken_rules(scenario: model.Scenario) -> list[BrokenRule]:
-    """Return the rules that a scenario breaks, each with a fix that works as an override of it."""
-    return [_keep_derived_timers(rule, scenario) for rule in rules_broken_by(scenario)]
+    """Return the rules that a scenario breaks. Each fix mends them all, and works as an override."""
+    rules = rules_broken_by(scenario)
+    fix = _keep_derived_timers({name: value for rule in rules for name, value in rule.fix.items()}, scenario)
+    return [replace(rule, fix=fix) if rule.fix else rule for rule in rules]
 
 
-def _keep_derived_timers(rule: BrokenRule, scenario: model.Scenario) -> BrokenRule:
-    """Return the rule with a fix that also states the timers that `timeout` would change along with it."""
+def find_sufficient_timeout(scenario: model.Scenario) -> str:
+    """Return the least of a few multiples of the scenario's `timeout` that breaks no rule, or else ""."""
+    timeout_ns = read_timeout_ns(scenario.protocol.parameters)
+    if not timeout_ns or "timeout" not in scenario.written["protocol"]:
+        return ""
+    for factor in (2, 4, 8, 16):
+        timeout = write_duration(factor * timeout_ns)
+        with suppress(ScenarioError):
+            if not rules_broken_by(load(scenario, [f"protocol.timeout={timeout}"])):
+                return timeout
+    return ""
+
+
+def _keep_derived_timers(fix: dict[str, Any], scenario: model.Scenario) -> dict[str, Any]:
+    """Return a fix that also states the timers that `timeout` would change along with it."""
     parameters = scenario.protocol.parameters
     main = find_main_timer(parameters)
-    if not rule.fix or main is None or "timeout" not in scenario.written["protocol"]:
-        return rule
+    if not fix or main is None or "timeout" not in scenario.written["protocol"]:
+        return fix
     try:
-        fixed = load(scenario, as_settings(parameters, rule.fix)).protocol.parameters
+        fixed = load(scenario, as_settings(parameters, fix)).protocol.parameters
     except ScenarioError:  # the timeout is now too short; a main timer that is stated takes its place
         changed = [main]
     else:
         timers = timer_fields(parameters)
         changed = [each for each in timers if getattr(fixed, each.name) != getattr(parameters, each.name)]
-    kept = {each.name: getattr(parameters, each.name) for each in changed if each.name not in rule.fix}
-    return replace(rule, fix={**rule.fix, **kept})
+    kept = {each.name: getattr(parameters, each.name) for each in changed if each.name not in fix}
+    return fix | kept
 
 
 def find_impatient_clients(scenario: model.Scenario) -> Iterator[Finding]:
@@ -203,8 +227,9 @@ def _find_drift_in_warm_up(scenario: model.Scenario) -> Iterator[Finding]:
     """Yield a finding if the warm-up leaves a scheduler's clock wrong by a tenth of what counts as late."""
     if scenario.workload is None or scenario.workload.name != "job-scheduler" or scenario.clocks.ntp:
         return
-    warm_up = topology_of(scenario).warm_up
-    error_ns = (warm_up.shortest_ns + warm_up.spread_ns) * find_largest_drift_ppb(scenario.clocks) // BILLION
+    topology = topology_of(scenario)
+    drift_ppb = find_largest_drift_ppb(scenario.clocks, topology.group.contenders)
+    error_ns = (topology.warm_up.shortest_ns + topology.warm_up.spread_ns) * drift_ppb // BILLION
     if 10 * error_ns > scenario.workload.parameters.late_after:
         yield Finding("drift-in-warm-up", {"error": error_ns / SECOND})
 

@@ -22,6 +22,7 @@ from protocols.api import SECOND
 from sim.errors import Problem, ScenarioError, UserError
 from sim.interface import Argument
 from sim.syntax import quantities
+from sim.syntax.quantities import write_flow_style
 from sim.syntax.trust import Trusted
 from sim.syntax.yaml_document import SIZE_MAX, decode
 from sim.untrusted.files import read_file
@@ -167,6 +168,8 @@ def configurations(
                 known = {path: numbers[path][text] for path, text in varied.items() if numbers[path]}
                 text, notices = _text(source, scenario), notices_of(scenario)
                 name = label or scenario.protocol.name
+                if len(protocols) > 1:
+                    notices = _advise_for_comparison(notices, scenario, Choice(name, protocol, own))
                 grid.append(Configuration(scenario, name, varied, known, changes, text, notices))
         except ScenarioError as error:
             for problem in error.problems:
@@ -180,6 +183,29 @@ def configurations(
         raise nothing_to_run(skipped)
     _check(grid)
     return tuple(grid)
+
+
+def _advise_for_comparison(
+    notices: tuple[Finding, ...], scenario: Scenario, choice: Choice
+) -> tuple[Finding, ...]:
+    """Return the notices with fixes that a comparison accepts, whose other protocols have other settings."""
+    from leadersim._run.loading import find_sufficient_timeout, load
+
+    mendable = [notice for notice in notices if notice.is_broken_rule and notice.fields["set"]]
+    if not mendable:
+        return notices
+    if timeout := find_sufficient_timeout(scenario):
+        remedy = f"Set timeout={timeout}."
+    elif not choice.overrides:
+        mended = load(scenario, mendable[0].fields["set"]).written["protocol"]
+        block = ", ".join(f"{key}: {write_flow_style(value)}" for key, value in mended.items())
+        remedy = f"To mend it, add --protocol '{choice.label}-mended={{{block}}}'."
+    else:  # the row is written out in full, so the user knows where its settings go
+        return notices
+    return tuple(
+        replace(notice, fields={**notice.fields, "remedy": remedy}) if notice in mendable else notice
+        for notice in notices
+    )
 
 
 def each_of(scenarios: Iterable[Source]) -> list[Source]:

@@ -4,7 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 
-from protocols.api import Assumptions, BrokenRule, EmptyStorage, Environment, Process, ProtocolSpec, Role
+from protocols.api import (
+    SECOND,
+    Assumptions,
+    BrokenRule,
+    EmptyStorage,
+    Environment,
+    Process,
+    ProtocolSpec,
+    Role,
+)
+from protocols.common.validation import round_up
 from protocols.etcd.bootstrap import Bootstrap
 from protocols.etcd.cluster import timer_rules
 from protocols.etcd.election import BlindPut, Contender, KeyPerNode
@@ -31,6 +41,18 @@ def _assume_for_naive(parameters: EtcdParameters) -> Iterator[Assumptions]:
 def _rules(parameters: EtcdParameters, environment: Environment) -> Iterator[BrokenRule]:
     if parameters.servers > 1:
         yield from timer_rules(parameters.heartbeat_interval, parameters.election_timeout, environment)
+    needed_ns = 2 * environment.contender_round_trip_ns + environment.round_trip_ns
+    if parameters.request_timeout <= needed_ns:
+        fields = {
+            "step": "Connecting and committing a request",
+            "needed": needed_ns / SECOND,
+            "timeout": parameters.request_timeout / SECOND,
+            "name": "request_timeout",
+        }
+        fix = {"request_timeout": round_up(2 * needed_ns, SECOND)}
+        yield BrokenRule(
+            "timeout-below-exchange", ("request_timeout",), fix, "the scenario's latency", fields
+        )
 
 
 def _naive_rules(parameters: EtcdParameters, environment: Environment) -> Iterator[BrokenRule]:

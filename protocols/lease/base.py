@@ -25,7 +25,9 @@ from protocols.api import (
     Refused,
     Role,
     Stop,
+    Timers,
     parameter,
+    scale_timers,
 )
 from protocols.common.image import Image
 from protocols.common.script import Call, Script, ScriptRunner, Sleep
@@ -572,3 +574,9 @@ def latency_rules(
         yield BrokenRule("timeout-below-exchange", ("ttl",), fix, "the scenario's latency", fields)
     for rule in reply_rules(name, check, replace(parameters, **fix), environment):
         yield replace(rule, fix={**rule.fix, **fix}) if rule.fix else rule
+
+
+def derive_timers(parameters: Any, timeout_ns: int) -> Timers:
+    """Return the scaled timers, and a request_timeout that does not keep a long lease off a slow network."""
+    request_timeout_ns = max(parameters.request_timeout, timeout_ns // 4)
+    return {**scale_timers(parameters, timeout_ns), "request_timeout": request_timeout_ns}

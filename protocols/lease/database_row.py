@@ -37,6 +37,7 @@ from protocols.lease.base import (
     check_rate_bound,
     check_renewal,
     contender_role,
+    derive_timers,
     hold_for_parameter,
     latency_rules,
     pause_bound_parameter,
@@ -83,7 +84,8 @@ class DatabaseRowParameters:
     request_timeout: int = parameter(
         SECOND,
         "duration",
-        "How long a contender waits for a statement's result before it treats the statement as failed.",
+        "How long a contender waits for a statement's result before it treats the statement as failed. "
+        "A `timeout` raises it to a quarter of itself.",
         1,
     )
     rate_bound: float = rate_bound_parameter()
@@ -727,6 +729,7 @@ SPEC = ProtocolSpec(
     parameters=DatabaseRowParameters,
     roles=(contender_role(RowContender), server_role(Database, lambda parameters: 1 + parameters.replicas)),
     check=check,
+    derive_timers=derive_timers,
     rules=partial(latency_rules, "request_timeout", check),
     assumptions=assume,
     exclusive_leadership=True,

@@ -11,7 +11,7 @@ rule alone does not prevent split brain: `rules` warns if a leader can outlast a
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from protocols.api import (
     SECOND,
@@ -44,6 +44,7 @@ from protocols.lease.base import (
     RequestId,
     clock_must_not_step,
     contender_role,
+    reply_rules,
     server_role,
     unsafe_parameter,
 )
@@ -250,6 +251,13 @@ def notices(parameters: KubernetesParameters) -> Iterator[str]:
 
 
 def rules(parameters: KubernetesParameters, environment: Environment) -> Iterator[BrokenRule]:
+    """Yield the rules that the timers break on this network."""
+    yield from _margin_rules(parameters, environment)
+    stated = replace(parameters, request_timeout=parameters.timeout)
+    yield from reply_rules("request_timeout", check, stated, environment)
+
+
+def _margin_rules(parameters: KubernetesParameters, environment: Environment) -> Iterator[BrokenRule]:
     """Yield a rule if a standby may take the Lease while its partitioned leader still acts."""
     acting, waiting = parameters.acting_with_release, parameters.waiting
     latest = acting + environment.contender_round_trip_ns

@@ -36,6 +36,7 @@ from protocols.lease.base import (
     clock_must_not_step,
     clock_of,
     contender_role,
+    derive_timers,
     hold_for_parameter,
     latency_rules,
     pause_bound_parameter,
@@ -95,7 +96,8 @@ class LockServerParameters:
     request_timeout: int = parameter(
         SECOND,
         "duration",
-        "How long a contender waits for a reply before it treats the request as failed.",
+        "How long a contender waits for a reply before it treats the request as failed. "
+        "A `timeout` raises it to a quarter of itself.",
         1,
     )
     poll_interval: int = parameter(
@@ -560,6 +562,7 @@ SPEC = ProtocolSpec(
     parameters=LockServerParameters,
     roles=(contender_role(LockContender), server_role(LockServer)),
     check=check,
+    derive_timers=derive_timers,
     rules=partial(latency_rules, "request_timeout", check),
     term_name="token",
     assumptions=assume,

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
 
 from sim.accuracy import NOTABLE_DRIFT_PPB
 from sim.engine.clock import BILLION
@@ -38,18 +38,20 @@ def describe_adverse_settings(
         yield f"packet loss of {100 * loss:.3g}%"
     if any(link.bytes_per_second for link in links):
         yield "limited bandwidth"
-    if (drift_ppb := find_largest_drift_ppb(scenario.clocks)) > NOTABLE_DRIFT_PPB:
+    if (
+        drift_ppb := find_largest_drift_ppb(scenario.clocks, scenario.clocks.drift.by_node)
+    ) > NOTABLE_DRIFT_PPB:
         yield f"clock drift of up to {100 * drift_ppb / BILLION:.3g}%"
     if scenario.disk.stalls is not None:
         yield "disk stalls"
 
 
-def find_largest_drift_ppb(clocks: Clocks) -> int:
-    """Return the largest rate error that a clock can have, in either direction, in parts per billion."""
+def find_largest_drift_ppb(clocks: Clocks, nodes: Iterable[str]) -> int:
+    """Return the largest rate error that these nodes can have, in either direction, in parts per billion."""
     model = clocks.drift_model
     rates_ppb = [
         clocks.drift.bound_ppb,
-        *map(_find_extreme, clocks.drift.by_node.values()),
+        *(_find_extreme(clocks.drift.by_node.get(node)) for node in nodes),
         *(abs(piece.rate_ppb) for piece in model.piecewise),
     ]
     if model.random_walk is not None:

@@ -40,7 +40,7 @@ SAFETY = "safety"
 _NOT_GUARANTEED = (
     "stale_writes", "lost_writes", "detail.violations.stale_write", "split_brain_incidents", "same_term",
     "not_recovered", "recovery_timeouts", "detail.missed_faults", "detail.violations.assumptions_broken",
-    "stale_reads",
+    "stale_reads", "detail.anomalies.two_in_critical_section",
 )  # fmt: skip
 SAFETY_CONDITIONS = dict.fromkeys(_NOT_GUARANTEED, ">= 0")
 """Allows all that fails a run without violating a guarantee, such as stale writes to an unfenced store."""

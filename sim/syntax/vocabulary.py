@@ -81,7 +81,7 @@ _SYNONYMS = {
     "early_starts": "early_jobs",
     "late_starts": "late_jobs",
     "updates_overwritten": "overwritten_updates",
-    "two_in_critical_section": "unfenced_overlaps_in_the_critical_section",
+    "two_in_critical_section": "overlaps_in_the_critical_section",
     "missed_notifications": "overlong_waits_for_the_lock",
     "duplicate_numbers": "reused_configuration_numbers",
     "older_after_newer": "configurations_out_of_order",

@@ -218,10 +218,6 @@ class SectionChecker(AnomalyChecker):
         if visit <= self._last_ended.get(node, -1) or visit == current_visit:
             return
         self._hand_over(node, term)
-        if self._parameters.fenced:  # holders with lower terms are fenced off and no longer count
-            self._inside = {
-                other: occupant for other, occupant in self._inside.items() if occupant[0] >= term
-            }
         for other, (other_term, _) in self._inside.items():
             if other != node:
                 detail = f"{other} is in it, under term {other_term}"

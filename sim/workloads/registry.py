@@ -41,7 +41,7 @@ BUILT_IN: dict[str, dict[str, str]] = {
         "early_start.max": "the longest time by which a job started ahead of schedule",
     },
     "distributed-lock": {
-        "two_in_critical_section": "entries into a critical section while another, unfenced node was in it",
+        "two_in_critical_section": "entries into a critical section while another node was in it",
         **UPDATES_LOST,
         "missed_notifications": "times that the lock stayed free for longer than notification_timeout",
         "hand_over.mean": "mean time from one holder losing the lock to the next holder entering",
@@ -91,7 +91,7 @@ class WorkloadSpec:
     notices: Callable[[Any, ProtocolSpec, Any], Iterable[str]] = lambda parameters, protocol, settings: ()
     """Yields a line for each setting that does not have its usual effect with a protocol and its settings."""
     variant: Callable[[Any, ProtocolSpec], str] = lambda parameters, protocol: ""
-    """Returns a few words that results add to the name, if what the workload does depends on the protocol."""
+    """Returns a few words that results add to the name, if the name alone does not say what it does."""
 
 
 def keeps_log(protocol: ProtocolSpec) -> bool:

@@ -240,7 +240,7 @@ def test_a_fix_holds_although_a_timeout_derives_the_other_timers(name: str) -> N
 
 
 @pytest.mark.parametrize("latency", ["900ms", "1500ms"])
-@pytest.mark.parametrize("name", ["lease", "lock-server", "redlock"])
+@pytest.mark.parametrize("name", ["lease", "lock-server", "redlock", "kubernetes", "etcd", "zookeeper"])
 def test_the_advice_for_a_slow_network_lets_a_leader_keep_its_lease(name: str, latency: str) -> None:
     """A lease of 6 s that is renewed after 2 s does not last for three round trips of 1.8 s."""
     assert len(leadersim.run(follow_advice(name, latency)).leaderships) == 1

@@ -204,6 +204,8 @@ def check_verdict(cell: Cell, result: Result, box: BlackBox) -> None:
     # Within the bounds that `check_stale_reads` asserts, the oracle cannot tell how many there were.
     stale_reads = get_figure(result, "stale_reads") if cell.use_case == "database-primary" else 0
     is_harmed = measure_split_brain_s(box) > 0 or stale_reads > 0 or black_box.has_stale_write(box)
+    if cell.use_case == "distributed-lock" and black_box.has_overlapping_sections(box):
+        is_harmed = True
 
     assert result.summary.status == ("fail" if is_harmed else "pass")
 

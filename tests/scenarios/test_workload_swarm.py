@@ -31,7 +31,7 @@ PROTOCOLS = (
 SPLIT_BRAIN_ANOMALIES = {
     "config-updates": ("duplicate_numbers", "older_after_newer"),
     "database-primary": ("stale_writes", "updates_overwritten", "updates_lost"),
-    "distributed-lock": ("two_in_critical_section", "updates_lost"),
+    "distributed-lock": ("updates_lost",),
     "external-store": ("stale_writes",),
     "job-scheduler": ("jobs_run_twice",),
     "rate-limiter": ("admitted_over_limit",),

@@ -34,7 +34,7 @@ WORK: dict[str, dict[str, Any]] = {
 SPLIT_BRAIN_ANOMALY = {
     "config-updates": "duplicate_numbers",
     "database-primary": "stale_writes",
-    "distributed-lock": "two_in_critical_section",
+    "distributed-lock": "updates_lost",
     "external-store": "stale_writes",
     "job-scheduler": "jobs_run_twice",
     "rate-limiter": "admitted_over_limit",
@@ -208,3 +208,47 @@ def test_an_outage_that_is_longer_than_the_duration_is_explained() -> None:
 
     assert "An outage is measured in full" in endless
     assert "An outage is measured in full" not in short
+
+
+@pytest.mark.parametrize(
+    ("parts", "anomaly", "limit"),
+    [
+        ({"protocol": "shedlock", "duration": "10min"}, "jobs_missed", 0),
+        ({"workload": {"name": "job-scheduler", "interval": "1h"}}, "jobs_run_twice", ">= 0"),
+        ({"workload": "job-scheduler", "clocks": {"drift": "50ppm"}}, "early_starts", 0),
+        ({"workload": "job-scheduler", "clocks": {"drift": "1%"}}, "early_start.max", "< 1s"),
+    ],
+)
+def test_a_limit_is_met_if_nothing_unseen_could_break_it(
+    parts: dict[str, object], anomaly: str, limit: object
+) -> None:
+    """ShedLock's jobs reach no store, an allowance always holds, and 1 % of 5 s is far from a second."""
+    expect = {f"detail.anomalies.{anomaly}": limit}
+
+    assert run({"duration": "5s", "protocol": "lease", "expect": expect, **parts}).status == "pass"
+
+
+@pytest.mark.parametrize(
+    ("fenced", "expect", "status", "code"),
+    [
+        (False, {}, "fail", "critical-sections-overlap"),
+        (False, "safety", "unsafe_as_expected", "critical-sections-overlap"),
+        (True, {}, "pass", "fenced-sections-overlap"),
+    ],
+)
+def test_a_paused_holder_is_still_in_the_critical_section(
+    fenced: bool, expect: object, status: str, code: str
+) -> None:
+    result = run(
+        {
+            "warm_up": "auto",
+            "duration": "8s",
+            "protocol": {"name": "lease", "timeout": "2s"},
+            "workload": {"name": "distributed-lock", "hold": "60s", "fenced": fenced},
+            "faults": [{"at": "1s", "pause": "leader", "for": "5s"}],
+            "expect": expect,
+        }
+    )
+
+    assert result.status == status
+    assert code in {finding.code for finding in result.summary.findings}

@@ -321,6 +321,25 @@ def has_stale_write(box: BlackBox) -> bool:
     return False
 
 
+def has_overlapping_sections(box: BlackBox) -> bool:
+    """Return whether a leader entered the critical section before another had left it, or lost its role."""
+    leaders: set[str] = set()
+    inside: set[str] = set()
+    for each in sorted([*box.events, *box.list_delivered("StoreWrite")], key=lambda each: each.at_ns):
+        if isinstance(each, Led):
+            leaders.add(each.node)
+        elif isinstance(each, Followed | Crashed):
+            leaders.discard(each.node)
+            inside.discard(each.node)
+        elif isinstance(each, Message) and each.fields["action"][0] == "leave":
+            inside.discard(each.source)
+        elif isinstance(each, Message) and each.source in leaders:
+            if inside - {each.source}:
+                return True
+            inside.add(each.source)
+    return False
+
+
 def bound_admissions_over_limit(box: BlackBox) -> tuple[int, int]:
     """Return the least and the most admissions that no single limiter with fixed windows could have made.
 

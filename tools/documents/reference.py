@@ -77,6 +77,7 @@ def describe_scenarios() -> Iterator[str]:
     }
     yield from _tabulate_keys(SCHEMA["properties"], SCHEMA["required"], elsewhere)
     faults = [_resolve(each) for each in SCHEMA["properties"]["faults"]["items"]["oneOf"] if "$ref" in each]
+    # Most faults have `for`, and some require it, but it is never their action.
     common = set.intersection(*(set(each["properties"]) for each in faults)) | {"for"}
     yield "\n## Faults\n"
     yield "Each fault has one [timing](syntax.md#timings) and one action. These keys are common to all.\n"
@@ -120,17 +121,17 @@ def _tabulate_keys(
     yield start_table("key", "value", "meaning")
     for key, about in keys.items():
         value = (values or {}).get(key) or _describe_value(about)
-        default = about.get("default")
-        ending = (
-            " Required." if key in required else f" Default: `{_format_yaml(default)}`." if default else ""
-        )
-        ending = "" if "(default" in about.get("description", "") else ending
         meaning = about.get("description", "").rstrip(".")
+        ending = ""
+        if key in required:
+            ending = " Required."
+        elif about.get("default") not in (None, "", [], {}) and "(default" not in meaning:
+            ending = f" Default: `{_format_yaml(about['default'])}`."
         yield f"| `{key}` | {value} | {format_cell(meaning[:1].upper() + meaning[1:])}.{ending} |"
 
 
 def _describe_value(about: dict[str, Any], depth: int = 0) -> str:
-    """Return what a key takes, in a few words."""
+    """Return what a key takes, in a few words. `depth` cuts off types that contain themselves."""
     if "$ref" in about:
         name = about["$ref"].rpartition("/")[2]
         if name in SYNTAX:
@@ -188,8 +189,7 @@ def _describe_settings(described: dict[str, Any], heading: str = "##") -> Iterat
     yield f"\n{heading} {described['name']}\n\n{escape(described['summary'])}\n"
     yield start_table("setting", "default", "meaning")
     for each in described["parameters"]:
-        default = "required" if each["default"] is None else f"`{_format_yaml(each['default'])}`"
-        yield f"| `{each['name']}` | {default} | {format_cell(each['doc'])} |"
+        yield f"| `{each['name']}` | `{_format_yaml(each['default'])}` | {format_cell(each['doc'])} |"
 
 
 def describe_metrics() -> Iterator[str]:

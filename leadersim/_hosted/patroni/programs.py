@@ -195,7 +195,7 @@ class Process:
             self.send_signal(0)
 
     def is_running(self) -> bool:
-        """Return whether this postmaster still exists. Its launcher never does."""
+        """Return whether the process exists. The one that launches the postmaster has always exited."""
         return self._server.phase != "down" and self._server.pid == self.pid
 
     def send_signal(self, number: int) -> None:

@@ -172,10 +172,18 @@ def test_the_conclusion_names_a_protocol_that_only_a_warning_keeps_out_of_a_tie(
     assert [marks[summary] for summary in summaries[:: len(latencies)]] == ["tie", "tie", "warning"]
 
 
+@pytest.mark.parametrize(("runs", "slow_s", "best"), [(3, 2, ["A", "B"]), (3, 3, ["A"]), (5, 2, ["A"])])
+def test_under_five_runs_only_a_far_lower_figure_wins(runs: int, slow_s: int, best: list[str]) -> None:
+    """One of two equal protocols wins all of three runs in a quarter of the comparisons."""
+    summaries = [at("A", 10, *[failover(S)] * runs), at("B", 10, *[failover(slow_s * S)] * runs)]
+
+    assert [summary.protocol for summary in Comparison(summaries, "compare").best] == best
+
+
 def test_a_protocol_between_two_that_tie_has_not_lost() -> None:
     """The means are 1 s, 1.5 s and 1.75 s. Only the last varies so much that it may equal the first."""
-    low, middle = (at(label, 10, *[failover(ns)] * 4) for label, ns in (("Low", S), ("Middle", 3 * S // 2)))
-    varying = at("Varying", 10, *[failover(S // 2)] * 3, failover(11 * S // 2))
+    low, middle = (at(label, 10, *[failover(ns)] * 8) for label, ns in (("Low", S), ("Middle", 3 * S // 2)))
+    varying = at("Varying", 10, *[failover(S // 2)] * 6, *[failover(11 * S // 2)] * 2)
 
     assert Comparison([low, middle], "compare").best == [low]
     assert Comparison([low, middle, varying], "compare").best == [low, middle, varying]

@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-import re
 from pathlib import Path
 
 import pytest
 
-from leadersim import compare, load
-from leadersim._run.loading import notices_of
+from leadersim import compare
 from tests.support.program import leadersim
 
 TOY = "duration: 2s\nprotocol: raft\nfaults: [{at: 1s, crash: leader}]\n"
@@ -64,13 +62,33 @@ def test_a_cut_off_holder_wins_only_if_it_is_also_replaced_sooner(raft_timeout: 
     assert table.loc[table["best"], "protocol"].tolist() == best
 
 
-def test_a_broken_rule_is_called_one_and_its_fix_can_be_set() -> None:
+def test_a_broken_rule_is_called_one_and_its_fix_suits_all_protocols() -> None:
     screen = " ".join(str(compare(WARM | CRASH, ["lease", "kubernetes"], seeds=1, jobs=1)).split())
     fix = screen.partition(" Set ")[2].partition(". ")[0]
+    mended = compare(WARM | CRASH, ["lease", "kubernetes"], overrides=[fix], seeds=1, jobs=1)
 
     assert "kubernetes: settings that break the rule" in screen
-    mended = load(WARM, re.split(", | and ", fix), "kubernetes")
-    assert not any(finding.is_broken_rule for finding in notices_of(mended))
+    assert not any(finding.is_broken_rule for summary in mended.summaries for finding in summary.findings)
+
+
+def test_a_fix_that_no_timeout_gives_is_offered_as_a_further_row() -> None:
+    """Redlock waits 50 ms for a reply, whatever its timeout."""
+    scenario = WARM | {"network": {"latency": "30ms"}}
+    screen = " ".join(str(compare(scenario, ["lease", "redlock"], seeds=1, jobs=1)).split())
+    row = screen.partition(" add --protocol '")[2].partition("'")[0]
+
+    mended = compare(scenario, ["lease", row], seeds=1, jobs=1)
+
+    assert [summary.status for summary in mended.summaries] == ["pass", "pass"]
+
+
+def test_a_lease_with_a_long_timeout_works_on_a_slow_network() -> None:
+    """A round trip of 1 s is as long as the default wait for a reply."""
+    scenario = WARM | {"protocol": {"name": "raft", "timeout": "12s"}, "network": {"latency": "500ms"}}
+
+    compared = compare(scenario, ["lease", "lock-server"], seeds=1, jobs=1)
+
+    assert [summary.status for summary in compared.summaries] == ["pass", "pass"]
 
 
 def test_unequal_numbers_of_nodes_are_named() -> None:

@@ -167,7 +167,7 @@ def test_repeated_request_starts_a_job_once() -> None:
 def test_two_in_the_critical_section(fenced: bool) -> None:
     """n1 enters and is paused; n2 enters, writes and leaves; n1 resumes and overwrites that.
 
-    Where the section is fenced, n1 can do no harm any more once n2 has entered.
+    Where the section is fenced, both are inside all the same, but the write of n1 is rejected.
     """
     bench = Bench("distributed-lock", fenced)
     assert bench.write(10, "n1", 1, "enter", 1).result == 0
@@ -177,7 +177,7 @@ def test_two_in_the_critical_section(fenced: bool) -> None:
     found = bench.anomalies()
 
     assert late.accepted is not fenced
-    assert found["two_in_critical_section"] == (0 if fenced else 1)
+    assert found["two_in_critical_section"] == 1
     assert found["updates_lost"] == (0 if fenced else 1)
 
 
