@@ -5,6 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
+import yaml
 
 from leadersim import compare
 from tests.support.program import leadersim
@@ -75,9 +76,9 @@ def test_a_fix_that_no_timeout_gives_is_offered_as_a_further_row() -> None:
     """Redlock waits 50 ms for a reply, whatever its timeout."""
     scenario = WARM | {"network": {"latency": "30ms"}}
     screen = " ".join(str(compare(scenario, ["lease", "redlock"], seeds=1, jobs=1)).split())
-    row = screen.partition(" add --protocol '")[2].partition("'")[0]
+    row = screen.partition(" add --protocol 'redlock-mended=")[2].partition("'")[0]
 
-    mended = compare(scenario, ["lease", row], seeds=1, jobs=1)
+    mended = compare(scenario, ["lease", yaml.safe_load(row)], seeds=1, jobs=1)
 
     assert [summary.status for summary in mended.summaries] == ["pass", "pass"]
 
