@@ -482,5 +482,5 @@ def test_6_the_better_of_two_sound_configurations_is_named(save: Save) -> None:
     options = "--vary", "protocol.lease_duration=30s,20s,15s", "--set", pause, "--set", "duration=2min"
     tuned = command("tune", path, *options, "--seeds", ENOUGH_TO_RECOMMEND, "--json")
 
-    assert best(compare(path, protocols, 2, "--json")) == [("kubernetes", [])]
+    assert best(compare(path, protocols, 5, "--json")) == [("kubernetes", [])]
     assert best(tuned) == [("kubernetes", ["protocol.lease_duration=20s"])]
