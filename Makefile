@@ -43,13 +43,13 @@ notebook: .venv/.installed-dev ## open the notebooks in JupyterLab
 bench: .venv/.installed-dev ## measure the speed, as ratios and counts (a quarter of an hour)
 	$(BIN)/python -m tools.benchmarks
 
-# Independent parts of the soak. Each takes less than ten minutes on two cores.
+# Independent parts of the soak. Each takes ten to twenty minutes on two cores.
 SOAK_results := tests/property
 SOAK_models := tests/validation tests/repository tests/sim tests/leadersim/hosted
 SOAK_commands := tests/leadersim --ignore=tests/leadersim/hosted
 SOAK_rest := tests $(addprefix --ignore=,$(SOAK_results) $(SOAK_models) tests/leadersim)
 
-soak: .venv/.installed-dev ## run the long random tests (half an hour), or only PART=results, models, commands or rest
+soak: .venv/.installed-dev ## run the long random tests (an hour), or only PART=results, models, commands or rest
 	$(if $(PART),$(if $(SOAK_$(PART)),,$(error PART must be results, models, commands or rest)))
 	$(PYTEST) --numprocesses $(WORKERS) --dist worksteal --hypothesis-profile=explore -m soak $(SOAK_$(PART))
 

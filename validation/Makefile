@@ -21,7 +21,7 @@ bugs: installed ## reproduce the bugs of Python and Go libraries in docs/referen
 	@cd .. && $(BIN)/python -m validation.bugs
 	@cd .. && $(BIN)/python -m validation.bugs.page
 
-gallery: installed ## run libraries that elect leaders under faults, and write docs/reference/gallery.md (a quarter of an hour)
+gallery: installed ## run libraries that elect leaders under faults, and write docs/reference/gallery.md (half an hour)
 	cd .. && $(BIN)/python -m validation.gallery
 
 servers: installed ## record the answers of real PostgreSQL, etcd, Kubernetes and Redis servers for the tests
