@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+import leadersim
 from protocols.raft.messages import AppendEntries, AppendEntriesReply, RequestVoteReply
+from protocols.raft.server import Raft
 from protocols.testing import FollowedNow, LedNow, Sent
 from tests.support.raft import (
     RaftBench,
@@ -190,3 +192,26 @@ def test_messages_of_other_kinds_are_not_listened_to() -> None:
     raft, _ = server()
 
     assert Sent not in raft.handlers
+
+
+def run_with_rare_heartbeats(**keys: object) -> leadersim.Result:
+    """Run three servers whose heartbeats are 10 s apart, with five writes a second."""
+    protocol = {"name": "raft", "nodes": 3, "timeout": "30s"}
+    workload = {"name": "database-primary", "rate": "5/s"}
+    scenario = {"warm_up": "auto", "duration": "10s", "protocol": protocol, "workload": workload}
+    return leadersim.run(scenario | keys, seed=1)
+
+
+def test_a_lost_entry_does_not_wait_for_the_next_heartbeat() -> None:
+    """It is sent again after 0.2 s and 0.6 s, before its client gives up after 1 s."""
+    lossy = {"from": "leader", "to": "followers", "loss": "99.9%"}
+
+    result = run_with_rare_heartbeats(faults=[{"every": "2s", "degrade": lossy, "for": "400ms"}])
+
+    assert result.metrics["downtime"] == 0
+
+
+def test_a_slow_network_causes_no_retransmission(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(Raft, "_retransmit", lambda _: pytest.fail("an entry was sent again"))
+
+    assert run_with_rare_heartbeats(network={"latency": "150ms"}).metrics["downtime"] == 0
