@@ -145,13 +145,23 @@ class FaultHistory:
         wrong clocks are harmless, so one does not clear the faults that have ended since it went wrong.
         """
         recent_ns = from_ns - self._start.recovery_bound_ns
-        suspects = [span.start for span in self._select_in_effect(from_ns, to_ns)]
-        if suspects and all(suspect.category == "clock" for suspect in suspects):
-            since_ns = max(recent_ns, min(from_ns, suspects[-1].at_ns))
-            suspects = [span.start for span in self._select_in_effect(since_ns, to_ns)]
+        suspects = self._select_in_effect(from_ns, to_ns)
+        if suspects and all(span.start.category == "clock" for span in suspects):
+            since_ns = max(recent_ns, min(from_ns, suspects[-1].from_ns))
+            suspects = self._select_in_effect(since_ns, to_ns)
         elif not suspects and not self._start.background_faults:
-            suspects = [span.start for span in self._select_in_effect(recent_ns, to_ns)]
-        return suspects[-1] if len({suspect.fault for suspect in suspects}) == 1 else None
+            suspects = self._select_in_effect(recent_ns, to_ns)
+        if len({span.start.fault for span in suspects}) != 1:
+            return None
+        if self._start.background_faults and self._is_steady(suspects[-1], from_ns, to_ns):
+            return None  # the cluster has worked in this state, so a background fault is as likely
+        return suspects[-1].start
+
+    def _is_steady(self, span: FaultSpan, from_ns: int, to_ns: int) -> bool:
+        """Return whether a crash, pause or partition began well before a period, and lasted through it."""
+        if not span.is_in_timeline or span.start.intermittent:
+            return False
+        return span.from_ns < from_ns - self._start.client_timeout_ns and span.to_ns >= to_ns
 
     def find_suspect_of_loss(self, leader: str, from_ns: int, to_ns: int) -> FaultStarted | None:
         """Return the suspect for the silence of a leader between two times, as `find_suspect` does.

@@ -452,6 +452,15 @@ def test_beside_background_faults_a_cause_must_be_recent_and_in_effect(
     assert lost_at(lost, *faults, LastContact(lost, "a", lost), background_faults=True).cause == cause
 
 
+@pytest.mark.parametrize(("last_contact", "cause"), [(10, "crash"), (39, "unknown")])
+def test_beside_background_faults_a_crash_is_not_blamed_for_a_later_silence(
+    last_contact: int, cause: str
+) -> None:
+    events = *crash_fault(10, "c"), LastContact(40, "a", last_contact)
+
+    assert lost_at(40, *events, background_faults=True).cause == cause
+
+
 def test_no_fault_is_suspected_once_a_leader_was_lost_without_any() -> None:
     needless = [Followed(8, "a", 1, "timeout"), *elected(9, "a", 2)]
     changes = measured(*needless, DISK, Followed(40, "a", 2, "timeout"), *elected(50, "b", 3))
