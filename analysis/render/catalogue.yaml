@@ -1133,7 +1133,7 @@ impatient-clients:
     downtime under a healthy leader. {remedy}
   about: >-
     A write to a replicated log takes two or three round trips, and one to an external store three, or four on a new connection.
-    A leader's own write, without a client, takes one. A request that misses its deadline counts as downtime, which then says nothing about the election.
+    A leader's own write, without a client, takes one, or two on a new connection. A request that misses its deadline counts as downtime, which then says nothing about the election.
 derived-tick:
   severity: note
   title: a tick that follows the timeout
@@ -1144,15 +1144,6 @@ derived-tick:
   about: >-
     Sessions expire only at ticks, so `timeout` sets ZooKeeper's tick to a fifteenth of itself. The servers give each other up
     after `sync_limit` ticks, which is then a third of the timeout, but 10 s with the stock tick.
-drift-in-warm-up:
-  severity: note
-  title: clocks that drift during the warm-up
-  one: >-
-    The clocks also drift during the warm-up, so they are wrong by up to about {error:seconds} at 0 s, and jobs start
-    that much later or earlier. A shorter warm_up, or clocks.ntp, reduces that.
-  about: >-
-    A scheduler follows the wall clock, whose error grows for as long as nothing corrects it. `warm_up: auto` is longer
-    with a longer timeout, so set it to a duration before you compare the lateness of jobs.
 unequal-timeouts:
   severity: note
   title: unequal timeouts

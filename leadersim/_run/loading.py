@@ -29,8 +29,6 @@ from protocols.api import (
     read_timeout_ns,
     timer_fields,
 )
-from sim.cluster.adverse_settings import find_largest_drift_ppb
-from sim.engine.clock import BILLION
 from sim.errors import Problem, ScenarioError, UserError
 from sim.faults.base import Fault
 from sim.faults.process import PowerOff
@@ -148,7 +146,6 @@ def notices_of(scenario: model.Scenario) -> tuple[Finding, ...]:
         found.append(Finding("parameters-left-out", {"parameters": list(scenario.dropped)}))
     found += find_impatient_clients(scenario)
     found += _find_derived_tick(scenario)
-    found += _find_drift_in_warm_up(scenario)
     return tuple(found)
 
 
@@ -193,11 +190,12 @@ def find_impatient_clients(scenario: model.Scenario) -> Iterator[Finding]:
     """Yield a finding if the latency alone can make a request take longer than it may."""
     if scenario.workload is None or scenario.protocol.spec.workload:
         return
-    needed_ns = topology_of(scenario).environment.contender_round_trip_ns
+    round_trips = 2  # a leader's own write, and the handshake of a new connection
     limits_ns = {"client_timeout": scenario.client_timeout_ns}
     if isinstance(clients := scenario.workload.parameters, ClientParameters):
-        needed_ns *= ROUND_TRIPS_MAX
+        round_trips = ROUND_TRIPS_MAX
         limits_ns["workload.deadline"] = clients.deadline
+    needed_ns = round_trips * topology_of(scenario).environment.contender_round_trip_ns
     enough_s = ceil(2 * needed_ns / SECOND)
     if fix := [f"{name}={enough_s}s" for name, limit_ns in limits_ns.items() if limit_ns <= needed_ns]:
         times = {"needed": needed_ns / SECOND, "timeout": min(limits_ns.values()) / SECOND}
@@ -221,17 +219,6 @@ def _find_derived_tick(scenario: model.Scenario) -> Iterator[Finding]:
                 "derived-tick",
                 {"stock": f"stock={{{stock}}}", "name": field.name, "tick": tick, "default": default},
             )
-
-
-def _find_drift_in_warm_up(scenario: model.Scenario) -> Iterator[Finding]:
-    """Yield a finding if the warm-up leaves a scheduler's clock wrong by a tenth of what counts as late."""
-    if scenario.workload is None or scenario.workload.name != "job-scheduler" or scenario.clocks.ntp:
-        return
-    topology = topology_of(scenario)
-    drift_ppb = find_largest_drift_ppb(scenario.clocks, topology.group.contenders)
-    error_ns = (topology.warm_up.shortest_ns + topology.warm_up.spread_ns) * drift_ppb // BILLION
-    if 10 * error_ns > scenario.workload.parameters.late_after:
-        yield Finding("drift-in-warm-up", {"error": error_ns / SECOND})
 
 
 def _may_silence_server(fault: Fault, scenario: model.Scenario) -> bool:

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Iterator
 
 from sim.accuracy import NOTABLE_DRIFT_PPB
 from sim.engine.clock import BILLION
@@ -38,20 +38,17 @@ def describe_adverse_settings(
         yield f"packet loss of {100 * loss:.3g}%"
     if any(link.bytes_per_second for link in links):
         yield "limited bandwidth"
-    if (
-        drift_ppb := find_largest_drift_ppb(scenario.clocks, scenario.clocks.drift.by_node)
-    ) > NOTABLE_DRIFT_PPB:
+    if (drift_ppb := _find_largest_drift_ppb(scenario.clocks)) > NOTABLE_DRIFT_PPB:
         yield f"clock drift of up to {100 * drift_ppb / BILLION:.3g}%"
     if scenario.disk.stalls is not None:
         yield "disk stalls"
 
 
-def find_largest_drift_ppb(clocks: Clocks, nodes: Iterable[str]) -> int:
-    """Return the largest rate error that these nodes can have, in either direction, in parts per billion."""
+def _find_largest_drift_ppb(clocks: Clocks) -> int:
     model = clocks.drift_model
     rates_ppb = [
         clocks.drift.bound_ppb,
-        *(_find_extreme(clocks.drift.by_node.get(node)) for node in nodes),
+        *map(_find_extreme, clocks.drift.by_node.values()),
         *(abs(piece.rate_ppb) for piece in model.piecewise),
     ]
     if model.random_walk is not None:

@@ -30,7 +30,8 @@ class Clock:
 
     __slots__ = (
         "_frozen", "_kernel", "_local_base", "_override_ppb", "_slew_ppb", "_true_base", "_worst_error_ns",
-        "before_boot_ns", "has_stepped", "own_ppb", "rate_ppb", "timers", "wall_offset_ns", "worst_ppb",
+        "before_boot_ns", "has_stepped", "own_ppb", "rate_ppb", "timers", "wall_offset_ns",
+        "warm_up_gain_ns", "worst_ppb",
     )  # fmt: skip
 
     def __init__(self, kernel: Kernel, rate_ppb: int = 0, wall_offset_ns: int = 0) -> None:
@@ -44,6 +45,7 @@ class Clock:
         self._slew_ppb = 0
         self._frozen = False
         self.wall_offset_ns = wall_offset_ns
+        self.warm_up_gain_ns = 0  # `gain_ns` at the end of the warm-up
         self.timers: list[NodeTimer] = []
         self.worst_ppb = abs(rate_ppb)  # the largest rate error so far, fast or slow
         self._worst_error_ns = 0
@@ -63,6 +65,10 @@ class Clock:
     def error_ns(self) -> int:
         """Return how far the wall clock is ahead of true time."""
         return self.wall() - WALL_EPOCH_NS - self._kernel.elapsed_ns
+
+    def gain_ns(self) -> int:
+        """Return the part of `error_ns` that is due to a wrong rate, and not to an offset or a step."""
+        return self.error_ns() - self.wall_offset_ns
 
     def boot(self) -> None:
         """Start the monotonic clock from 0 again. The wall clock has run on, as it has a battery."""

@@ -167,6 +167,7 @@ class Application:
         self.node = node
         self.host: Host = node.host
         self.fenced = fenced
+        self._has_ntp = world.scenario.clocks.ntp is not None
         needs_claim = fenced and not world.protocol.ordered_terms
         self.calls = Calls(node, retry_ns, needs_claim, world.scenario.client_timeout_ns)
         self.claim = self.calls.claim
@@ -182,6 +183,19 @@ class Application:
         """Called when the node learns that it no longer leads. Abandons all unfinished work."""
         self.calls.cancel_all()
         self._work.cancel_all()
+
+    def read_wall_ns(self) -> int:
+        """Return the wall clock, without what it has gained or lost by drift in the warm-up.
+
+        Otherwise a protocol would start its jobs later merely because it has a longer warm-up. With NTP the
+        error does not accumulate, and a correction would remove it a second time.
+        """
+        clock = self.node.clock
+        if self._has_ntp:
+            return clock.wall()
+        if self.node.kernel.now <= 0:
+            return clock.wall() - clock.gain_ns()
+        return clock.wall() - clock.warm_up_gain_ns
 
     def work(self, then: Callable[[], None]) -> None:
         """Call `then` after the duration of one piece of work, on the local clock."""

@@ -102,15 +102,18 @@ class JobScheduler(Application):
         self._schedule_next()
 
     def _read_clock_ns(self) -> int:
-        return self.host.wall() - WALL_EPOCH_NS
+        return self.read_wall_ns() - WALL_EPOCH_NS
 
     def _schedule_next(self) -> None:
-        self._tick.set(max(0, self._next_job * self._parameters.interval - self._read_clock_ns()))
+        wait_ns = self._next_job * self._parameters.interval - self._read_clock_ns()
+        if self.node.kernel.now < 0:  # the timer drifts in the warm-up, although `read_wall_ns` does not
+            wait_ns = min(wait_ns, -self.node.kernel.now // 2 + MS)
+        self._tick.set(max(0, wait_ns))
 
     def _check(self) -> None:
         """Check leadership, then start the job when the work is done."""
         if self._next_job * self._parameters.interval > self._read_clock_ns():
-            self._schedule_next()  # the wall clock was set back while the timer was running
+            self._schedule_next()  # as when the wall clock was set back while the timer was running
             return
         term, job = self.node.leads(), self._next_job
         if term is not None:

@@ -112,7 +112,7 @@ class Limiter(Application):
                 self.on_request(request.client, request)
 
     def _get_window(self) -> int:
-        return self.host.wall() // self._parameters.window
+        return self.read_wall_ns() // self._parameters.window
 
     def on_request(self, client: NodeId, request: Request) -> None:
         """Check leadership and the counter. Forward an admitted request when the work is done."""

@@ -186,15 +186,18 @@ def test_a_slow_leader_does_not_pass_a_limit_that_a_fast_one_breaks(workload: st
     assert (bound.status, fast.status) == ("inconclusive", "fail")
 
 
-@pytest.mark.parametrize(("warm_up", "errors_s"), [("60s", [0.6]), ("0s", [])])
-def test_the_drift_of_a_schedulers_clock_in_the_warm_up_is_stated(
-    warm_up: str, errors_s: list[float]
+@pytest.mark.parametrize(("warm_up", "interval"), [("10s", "1s"), ("100s", "1s"), ("110s", "60s")])
+@pytest.mark.parametrize(("drift", "metric"), [("1%", "late_start"), ({"all": "1%"}, "early_start")])
+def test_a_schedule_is_off_by_the_drift_since_the_end_of_the_warm_up(
+    warm_up: str, interval: str, drift: object, metric: str
 ) -> None:
-    scenario = {"duration": "2s", "protocol": "lease", "workload": "job-scheduler", "clocks": {"drift": "1%"}}
+    """The last job is due at 10 s, when the leader's clock is off by 1 % of that."""
+    workload = {"name": "job-scheduler", "interval": interval}
+    scenario = {"warm_up": warm_up, "duration": "10.5s", "protocol": "lease", "workload": workload}
 
-    findings = run({**scenario, "warm_up": warm_up}).summary.findings
+    result = run({**scenario, "clocks": {"drift": drift}})
 
-    assert [each.fields["error"] for each in findings if each.code == "drift-in-warm-up"] == errors_s
+    assert result.metrics[f"detail.anomalies.{metric}.max"] == pytest.approx(0.1, abs=0.01)
 
 
 def test_an_outage_that_is_longer_than_the_duration_is_explained() -> None:

@@ -42,6 +42,19 @@ def test_clients_allow_for_the_latency_or_the_run_says_that_they_cannot() -> Non
     assert run(LEASE, workload | {"deadline": "2s"}, client_timeout="2s", **keys).metrics["availability"] == 1
 
 
+def test_a_new_leader_whose_handshakes_take_too_long_gets_advice_that_helps() -> None:
+    """At 300 ms a write takes 0.6 s, but 1.2 s on a new connection."""
+    crash = {"at": "1s", "crash": "leader"}
+    keys = {"network": {"latency": "300ms"}, "warm_up": "auto", "duration": "20s", "faults": [crash]}
+    impatient = run({"name": "lease", "timeout": "4s"}, "external-store", **keys)
+    (advice,) = (each for each in impatient.summary.findings if each.code == "impatient-clients")
+    assert impatient.scenario is not None
+
+    patient = leadersim.run(impatient.scenario, seed=1, overrides=advice.fields["set"])
+
+    assert (len(impatient.outages), len(patient.outages)) == (2, 1)
+
+
 def test_clients_stay_with_a_leader_that_becomes_slower_than_their_attempt_timeout() -> None:
     slower = {"at": "2s", "degrade": {"from": "leader", "to": "r1", "latency": "200ms"}, "for": "2s"}
 
