@@ -17,6 +17,8 @@ from dataclasses import dataclass
 
 FEWEST_FOR_A_MEAN = 100
 """The fewest runs for which a mean gets an interval. Fewer could miss a rare long outage."""
+FEWEST_FOR_A_SIGN_TEST = 5
+"""The fewest differences for which `is_mostly_positive` can be true."""
 _BELOW, _ABOVE = 0.025, 0.975
 _TOLERANCE = 1e-9  # absorbs rounding errors in products with fractions such as 9/10
 
@@ -140,7 +142,7 @@ def bound_unseen(runs: int) -> float:
 def is_mostly_positive(differences: Sequence[float]) -> bool:
     """Return whether significantly more differences are positive than negative.
 
-    This is the sign test, one-sided, at the 5 % level. It needs at least five differences that are not zero.
+    This is the sign test, one-sided, at the 5 % level. Differences of zero do not count.
     """
     from scipy.special import bdtr
 

@@ -12,7 +12,7 @@ from analysis.compare.cases import NOT_RUN, Cases, Scenarios, describe_cases
 from analysis.compare.dimensions import Dimension, describe_configurations, dimensions, join_dimensions
 from analysis.compare.three_results import warnings_of
 from analysis.compare.tuning import LEADERS_LOST, Tuning, disqualification_for_tuning
-from analysis.confidence import FEWEST_FOR_A_MEAN, bound_unseen
+from analysis.confidence import FEWEST_FOR_A_MEAN, FEWEST_FOR_A_SIGN_TEST, bound_unseen
 from analysis.formatting import format_count, format_share
 from analysis.grouping import group_by
 from analysis.measures.clipping import WORST_SERVICE
@@ -34,7 +34,7 @@ from analysis.render import (
 )
 from analysis.render.finding import MODEL_LIMIT
 from analysis.summary.figures import count_runs_with_rejections, lacks_failover
-from analysis.summary.findings import has_unfenced_pause, is_lack_of_evidence
+from analysis.summary.findings import SPARED, has_unfenced_pause, is_lack_of_evidence
 from analysis.summary.goal import Goal
 from analysis.summary.layout import comparison_table
 from analysis.summary.summary import SUMMARY_METRICS, Summary, estimate_as_dict
@@ -48,7 +48,6 @@ _SYSTEMS_MAX = 4
 _NEGLIGIBLE_S = 0.001
 _BUGS = ("simulation-failed", "uncaught-exception", "invariant-violated")
 """The findings that show that a protocol has broken one of its own guarantees."""
-_SPARED = Finding("spared-by-timing")
 
 
 class Comparison(Judged, Displayed):
@@ -148,7 +147,7 @@ class Comparison(Judged, Displayed):
             return self._lack_of_workload
         if own is None and self.purpose == "compare":
             if has_unfenced_pause(summary):
-                return _SPARED
+                return SPARED
             return next(
                 (finding for finding in summary.findings if finding.code == "fenced-split-brain"), None
             )
@@ -286,8 +285,9 @@ class Comparison(Judged, Displayed):
         return by_severity(found)
 
     def _qualify_ranking(self) -> Iterator[Finding]:
-        for reason in (self._lack_of_workload, _SPARED):
-            if excluded := [s for s in self.summaries if self.disqualification(s) is reason]:
+        for reason in (self._lack_of_workload, SPARED):
+            unreported = (summary for summary in self.summaries if reason not in summary.findings)
+            if excluded := [s for s in unreported if self.disqualification(s) is reason]:
                 yield replace(reason, place=self._describe(excluded))
         unmeasured = [s for s in self.summaries if self.disqualification(s) is None and not self.is_ranked(s)]
         if unmeasured and not (self.purpose == "tune" and self._is_too_few):
@@ -413,6 +413,9 @@ class Comparison(Judged, Displayed):
 
     def _limits(self) -> Iterator[str]:
         """Yield what the figures in the table do not prove."""
+        if impatient := [finding for finding in self.findings if finding.code == "impatient-clients"]:
+            slowest = max(impatient, key=lambda finding: finding.fields["needed"])
+            yield f"Requests can fail from the latency alone. {slowest.fields['remedy']}"
         if favoured := [summary for group in self._groups for summary in _find_favoured(group)]:
             yield (
                 f"The downtime favours {self._describe(favoured)}: a leader that reaches no server still "
@@ -553,7 +556,7 @@ class Comparison(Judged, Displayed):
             if self._find_flattering(min(ranked, key=lambda summary: self._goal.value(summary) or 0)):
                 yield f"The lowest {self._goal.label} may be due to a known deviation of the model."
             else:
-                yield f"The lowest {self._goal.label} is only a lower bound. Lengthen the duration."
+                yield f"The lowest {self._goal.label} is only a lower bound, as an outage was cut off."
         if excluded := [s for s in group if not self.is_ranked(s) and s not in untested]:
             yield f"These findings rule out {self._describe(excluded)}: {self._reasons(excluded)}."
 
@@ -575,7 +578,7 @@ class Comparison(Judged, Displayed):
         if len(best) > 1:
             tied = self._join_names(best)
             reason = "more runs are needed to put them in order"
-            if all(self._is_tie(summary, best[0]) for summary in best):
+            if self._runs >= FEWEST_FOR_A_SIGN_TEST and all(self._is_tie(s, best[0]) for s in best):
                 reason = "their differences are not significant"
             sentences = [f"{tied} tie for the lowest {goal.label}; {reason}."]
         elif not others and exclusion:

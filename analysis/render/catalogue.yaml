@@ -311,7 +311,7 @@ goal-needs-workload:
   title: no workload with which to measure downtime
   one: >-
     There is no ranking by {goal}, because only frequent requests or writes show all that this scenario does
-    to clients. Use a workload such as database-primary.
+    to clients. Use a workload such as external-store, or database-primary for writes to a replicated log.
   about: >-
     Without them, a leader that keeps its role under latency or packet loss has no downtime, even if it could
     serve nobody, so the longest timeout would always win. `tune` can also minimise `no_leader_share`.
@@ -362,7 +362,8 @@ fault-missed:
   many: "This fault hit no node in {runs:,} of {total:,} runs, and so tested nothing there: {fault}."
   about: >-
     The selector of a fault matched no node when it struck, as `leader` does while there is none; let it strike
-    later, or add `warm_up: auto` if it came before the first leader. Or it never struck, because the event for which
+    later, or add `warm_up: auto` if it came before the first leader. A lock that changes hands often has no
+    holder in between, so strike with `when: {event: leader_elected}`. Or it never struck, because the event for which
     it waits did not come, or came only in the warm-up, or the run had ended. For a fault that
     is too rare to strike in any run, use `leadersim year`.
 guarantee-not-checked:
@@ -666,7 +667,9 @@ goal-beyond-model:
 outage-outlasts-duration:
   severity: warning
   title: outages beyond the duration
-  one: Some outages outlast the scenario's duration, and downtime counts only until then. Lengthen it.
+  one: >-
+    Some outages outlast the scenario's duration, and downtime counts only until then. Lengthen it, unless they
+    keep recurring.
   about: Such a downtime is a lower bound, so it can lose in a ranking, but neither win nor tie.
 less-stable:
   severity: warning

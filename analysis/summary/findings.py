@@ -27,6 +27,7 @@ UNTESTED = (
 """The warnings that the runs may not have tested what they were meant to."""
 UNSAFE_SETTINGS = ("unsafe-settings", "stale-leader-after-partition", "no-safety-margin")
 """The broken rules that keep a configuration out of every ranking, unless its store checks fencing tokens."""
+SPARED = Finding("spared-by-timing")
 _UNDECIDED = (*UNTESTED, "stale-writes-pending")
 _RULING_OUT = (*_UNDECIDED, *UNSAFE_SETTINGS)
 SUBJECTS = ("name", "property", "fault", "notice", "bound", "pattern", "line")
@@ -211,8 +212,12 @@ def _on_the_workload(runs: Runs, has_faults: bool) -> Iterator[Finding]:
 
 def has_unfenced_pause(runs: Runs) -> bool:
     """Return whether a leader was replaced during a pause, after which the store would accept its writes."""
-    is_exceeded = any(row["bound"] == "pause" and row["exceeded_by"] for row in runs.rows("assumptions"))
-    return is_exceeded and runs.setting("fencing") == "unfenced" and bool(runs.runs_with("stale_leader_time"))
+    if runs.setting("fencing") != "unfenced" or not runs.runs_with("stale_leader_time"):
+        return False
+    pauses = {row["fault"] for row in runs.rows("faults") if row["action"] == "pause"}
+    if any(row["fault"] in pauses for row in runs.rows("leader_changes")):
+        return True
+    return any(row["bound"] == "pause" and row["exceeded_by"] for row in runs.rows("assumptions"))
 
 
 def on_assumptions(runs: Runs, protocol: str, was_unsafe: bool) -> Iterator[Finding]:

@@ -107,3 +107,13 @@ def test_an_error_names_the_protocol_unless_all_have_it(tmp_path: Path) -> None:
 
     assert "protocol.lease_duration: with raft: " in of_raft
     assert "network.los: unknown key" in of_both
+
+
+def test_raft_that_only_timing_spared_gets_a_warning() -> None:
+    """Raft declares no limit on pauses. No job is due while its leader is paused."""
+    workload = {"name": "job-scheduler", "interval": "1h"}
+    scenario = WARM | {"faults": [{"at": "1s", "pause": "leader", "for": "12s"}], "workload": workload}
+
+    raft, _ = compare(scenario, ["raft", "lease"], seeds=1, jobs=1).summaries
+
+    assert "spared-by-timing" in [finding.code for finding in raft.findings]
