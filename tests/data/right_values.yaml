@@ -266,7 +266,7 @@ quiet-database:
   per_run: {downtime: 16.9, availability_percent: 89.6}
 
 # The old leader serves until it is replaced, and is then fenced out.
-# The failover ends with the successor's first commit, 1 ms after the store has accepted its first write.
+# The failover ends with the election, since the successor writes to the store without waiting for a commit.
 raft-store-fenced:
   scenario:
     duration: 20s
@@ -274,7 +274,7 @@ raft-store-fenced:
     workload: {name: external-store, rate: 2/s, fenced: true}
     faults:
       - {at: 4s..6s, partition: [[leader], [others]], for: 10s}
-  changes: [{fault: 0, count: 10, election: 0.165, failover: 0.169}]
+  changes: [{fault: 0, count: 10, election: 0.165, failover: 0.165}]
   per_run: {downtime: 0, availability_percent: 100.0, split_brain: 9.85, rejected_writes: 20}
 
 # Both leaders reach the store. The split brain stands beside the availability, and fails the run.
@@ -285,7 +285,7 @@ raft-store-unfenced:
     workload: {name: external-store, rate: 2/s}
     faults:
       - {at: 4s..6s, partition: [[leader], [others]], for: 10s}
-  changes: [{fault: 0, count: 10, election: 0.165, failover: 0.169}]
+  changes: [{fault: 0, count: 10, election: 0.165, failover: 0.165}]
   per_run: {downtime: 0, availability_percent: 100.0, split_brain: 9.85, stale_writes: 20}
 
 # The percentiles are over changes, so --set duration=15s gives the same median within its sampling error.
