@@ -491,8 +491,8 @@ protocols:
         warning: Under heavy packet loss these figures are too optimistic. The simulated servers exchange datagrams, and
           lose their leader less often than PySyncObj does over TCP.
       - text: Servers exchange datagrams, as in the paper. The real programs use TCP, and lose their leader more often
-          under heavy packet loss. Lost entries are sent again as soon as TCP would, but a lost vote can cost another
-          election timeout. For etcd, use `etcd-cluster`; for the Go library, `hashicorp-raft`.
+          under heavy packet loss. Lost entries are sent again about as soon as TCP would, but a lost vote can cost
+          another election timeout. For etcd, use `etcd-cluster`; for the Go library, `hashicorp-raft`.
         name: packet-loss
         when: {fault: [heavy loss], of: server}
         warning: Under heavy packet loss these figures may not hold for a real program. The servers exchange

@@ -34,9 +34,9 @@ from analysis.render import (
 )
 from analysis.render.finding import MODEL_LIMIT
 from analysis.summary.figures import count_runs_with_rejections, lacks_failover
-from analysis.summary.findings import SPARED, has_unfenced_pause, is_lack_of_evidence
+from analysis.summary.findings import is_lack_of_evidence
 from analysis.summary.goal import Goal
-from analysis.summary.layout import comparison_table
+from analysis.summary.layout import comparison_table, on_slow_requests
 from analysis.summary.summary import SUMMARY_METRICS, Summary, estimate_as_dict
 from analysis.verdict import Judged, decide, would_matter
 from sim.interface import Argument
@@ -48,6 +48,8 @@ _SYSTEMS_MAX = 4
 _NEGLIGIBLE_S = 0.001
 _BUGS = ("simulation-failed", "uncaught-exception", "invariant-violated")
 """The findings that show that a protocol has broken one of its own guarantees."""
+_NOT_COMPARABLE = ("spared-by-timing", "fenced-split-brain")
+"""The warnings that keep a configuration out of the ranking of `compare`."""
 
 
 class Comparison(Judged, Displayed):
@@ -57,7 +59,7 @@ class Comparison(Judged, Displayed):
     not recover, is not ranked. Nor does `compare` rank one with fenced split brain, because a second leader
     lowers the downtime. It names no winner where a protocol was not tested. A downtime that the scenario's
     duration has cut short can lose, but neither win nor tie. The same holds for a goal that a known deviation
-    of the model could flatter, unless the scenario accepts that deviation.
+    of the model could flatter, unless the scenario accepts that deviation. If it does not lose, nothing wins.
 
     Configurations are tied if their figures print alike, or if the difference is not significant. For a
     mean from 100 runs on, that is judged by the 95 % confidence interval of the paired difference, and with
@@ -146,11 +148,7 @@ class Comparison(Judged, Displayed):
         if own is None and self._goal.metric in WORST_SERVICE and summary.runs_with("may_miss_outages"):
             return self._lack_of_workload
         if own is None and self.purpose == "compare":
-            if has_unfenced_pause(summary):
-                return SPARED
-            return next(
-                (finding for finding in summary.findings if finding.code == "fenced-split-brain"), None
-            )
+            return next((finding for finding in summary.findings if finding.code in _NOT_COMPARABLE), None)
         return own
 
     def _reasons(self, excluded: Sequence[Summary]) -> str:
@@ -191,7 +189,7 @@ class Comparison(Judged, Displayed):
         # One that lies between two that tie has not lost either, as in a step-down test.
         last = max((place for place, s in enumerate(ranked) if self._is_tie(s, ranked[0])), default=-1)
         unbeaten = [s for s in ranked[: last + 1] if not self._is_only_bound(s)]
-        if not unbeaten or self._is_unfair(group):
+        if not unbeaten or self._is_unfair(group) or self._depends_on_deviation(ranked):
             return []
         is_bound_lowest = (goal.value(ranked[0]) or 0) < (goal.value(unbeaten[0]) or 0)
         return [] if is_bound_lowest else unbeaten
@@ -285,10 +283,8 @@ class Comparison(Judged, Displayed):
         return by_severity(found)
 
     def _qualify_ranking(self) -> Iterator[Finding]:
-        for reason in (self._lack_of_workload, SPARED):
-            unreported = (summary for summary in self.summaries if reason not in summary.findings)
-            if excluded := [s for s in unreported if self.disqualification(s) is reason]:
-                yield replace(reason, place=self._describe(excluded))
+        if excluded := [s for s in self.summaries if self.disqualification(s) is self._lack_of_workload]:
+            yield replace(self._lack_of_workload, place=self._describe(excluded))
         unmeasured = [s for s in self.summaries if self.disqualification(s) is None and not self.is_ranked(s)]
         if unmeasured and not (self.purpose == "tune" and self._is_too_few):
             place = ", ".join(map(self.name, unmeasured))
@@ -413,7 +409,8 @@ class Comparison(Judged, Displayed):
 
     def _limits(self) -> Iterator[str]:
         """Yield what the figures in the table do not prove."""
-        if impatient := [finding for finding in self.findings if finding.code == "impatient-clients"]:
+        impatient = [finding for finding in self.findings if finding.code == "impatient-clients"]
+        if impatient and any(on_slow_requests(self.summaries)):
             slowest = max(impatient, key=lambda finding: finding.fields["needed"])
             yield f"Requests can fail from the latency alone. {slowest.fields['remedy']}"
         if favoured := [summary for group in self._groups for summary in _find_favoured(group)]:
@@ -541,6 +538,11 @@ class Comparison(Judged, Displayed):
     def _is_only_bound(self, summary: Summary) -> bool:
         return bool(self._goal.is_cut_short(summary) or self._find_flattering(summary))
 
+    def _depends_on_deviation(self, ranked: Sequence[Summary]) -> bool:
+        """Return whether a configuration that its model may flatter has not lost against the lowest goal."""
+        first = min(ranked, key=lambda summary: self._goal.value(summary) or 0)
+        return any(self._find_flattering(s) and not self._goal.is_worse(s, first) for s in ranked)
+
     def _find_flattering(self, summary: Summary) -> list[Finding]:
         """Return the warnings of the deviations that could make the goal look better than it is."""
         limits = (finding for finding in summary.findings if finding.code == MODEL_LIMIT)
@@ -553,7 +555,7 @@ class Comparison(Judged, Displayed):
         elif self._is_unfair(group):
             yield "The protocol with the lowest downtime does not elect sooner, so there is no winner."
         elif (ranked := list(filter(self.is_ranked, group))) and not self._best_of(group):
-            if self._find_flattering(min(ranked, key=lambda summary: self._goal.value(summary) or 0)):
+            if self._depends_on_deviation(ranked):
                 yield f"The lowest {self._goal.label} may be due to a known deviation of the model."
             else:
                 yield f"The lowest {self._goal.label} is only a lower bound, as an outage was cut off."

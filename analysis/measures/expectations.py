@@ -95,6 +95,7 @@ def _find_unseen_anomalies(metrics: Metrics, metric: str) -> Iterator[tuple[Doub
     if counts_anomalies_of_nothing(metrics, metric):
         yield "nothing-to-count", math.inf
     # What the leader's clock would have gained, had it been fast by the bound of the drift instead of slow.
+    # This is an upper bound: the warm-up counts only with NTP, of which the records know nothing.
     start = metrics.facts.start
     gain_s = start.drift_bound_ppb * 1e-9 * (start.warm_up_ns + start.duration_ns) / SECOND
     if gain_s > _NEGLIGIBLE_GAIN_S and metric == "detail.anomalies.early_start.max":

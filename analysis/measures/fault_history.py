@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Sequence, Set
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from sim.trace.records import (
     FaultEnded,
     FaultStarted,
+    NodeAssessed,
     Record,
     RunStarted,
 )
@@ -18,12 +19,14 @@ from sim.trace.records import (
 class FaultSpan:
     """One occurrence of a fault, from its start to its end or the end of the run.
 
-    `was_undone` is false if it is instantaneous, or still in effect when the run ends.
+    `was_undone` is false if it is instantaneous, or still in effect when the run ends. `has_cut_off` is
+    whether a node was partitioned from its quorum as it began.
     """
 
     start: FaultStarted
     to_ns: int
     was_undone: bool = False
+    has_cut_off: bool = False
 
     @property
     def from_ns(self) -> int:
@@ -71,8 +74,11 @@ def fault_spans(records: Sequence[Record]) -> list[FaultSpan]:
     """Return every occurrence of a fault, ordered by its start. An instantaneous fault has no duration."""
     occurrences: list[FaultSpan] = []
     active: dict[tuple[int, tuple[str, ...]], list[FaultStarted]] = {}
+    cut_off_ns: set[int] = set()
     for record in records:
-        if type(record) is FaultStarted:
+        if type(record) is NodeAssessed and record.is_partitioned:
+            cut_off_ns.add(record.at_ns)
+        elif type(record) is FaultStarted:
             if record.at_once:
                 occurrences.append(FaultSpan(record, record.at_ns))
             else:
@@ -81,7 +87,8 @@ def fault_spans(records: Sequence[Record]) -> list[FaultSpan]:
             start = active[record.fault, record.targets].pop(0)
             occurrences.append(FaultSpan(start, record.at_ns, was_undone=True))
     occurrences += [FaultSpan(start, records[-1].at_ns) for starts in active.values() for start in starts]
-    return sorted(occurrences, key=lambda span: (span.from_ns, span.start.fault))
+    spans = [replace(span, has_cut_off=True) if span.from_ns in cut_off_ns else span for span in occurrences]
+    return sorted(spans, key=lambda span: (span.from_ns, span.start.fault))
 
 
 @dataclass(frozen=True, slots=True)
@@ -141,8 +148,9 @@ class FaultHistory:
         """Return the only entry of `faults:` that was in effect between two times, in its latest occurrence.
 
         If none was, it is the only one that had ended within the recovery bound before. Background faults can
-        strike at any time, so beside them a fault must be in effect, and have begun within that bound. Most
-        wrong clocks are harmless, so one does not clear the faults that have ended since it went wrong.
+        strike at any time, so beside them a fault must be in effect, and have begun within that bound; a node
+        that has been down or cut off for a while is no suspect. Most wrong clocks are harmless, so one does
+        not clear the faults that have ended since it went wrong.
         """
         recent_ns = from_ns - self._start.recovery_bound_ns
         suspects = self._select_in_effect(from_ns, to_ns)
@@ -161,6 +169,8 @@ class FaultHistory:
         """Return whether a crash, pause or partition began well before a period, and lasted through it."""
         if not span.is_in_timeline or span.start.intermittent:
             return False
+        if span.start.category == "partition" and not span.has_cut_off:
+            return False  # a partial partition can cause one election after another
         return span.from_ns < from_ns - self._start.client_timeout_ns and span.to_ns >= to_ns
 
     def find_suspect_of_loss(self, leader: str, from_ns: int, to_ns: int) -> FaultStarted | None:

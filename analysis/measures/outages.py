@@ -1,8 +1,8 @@
 """Find the outages of a run, and whether the protocol recovered in time.
 
 An *outage* is a period after the first effective leader in which some running client is not served, as
-`timeline` defines that. Failed requests and stalled writes that are less than the client timeout apart belong
-to one outage. If there was a leader throughout, a period of at most that timeout, and at most a second,
+`timeline` defines that. Failed requests and stalled writes that follow an outage within the client timeout
+belong to it. If there was a leader throughout, a period of at most that timeout, and at most a second,
 only adds downtime. After a warm-up, outages count from the time 0, even if there has been no leader yet.
 """
 
@@ -145,7 +145,7 @@ def _select_outages(timeline: Timeline, timeout_ns: int) -> Iterator[tuple[int, 
     """Yield the start of each outage, and its end or None."""
     merged: list[_UnservedPeriod] = []
     for period in _find_unserved_periods(timeline):
-        last = merged[-1] if merged and merged[-1].has_failures and period.has_failures else None
+        last = merged[-1] if merged and period.has_failures else None
         if last and last.to_ns is not None and period.from_ns - last.to_ns < timeout_ns:
             last.to_ns = period.to_ns
             last.lacks_leader |= period.lacks_leader

@@ -12,6 +12,7 @@ which something has changed. A moment holds until the next one:
     10.28 s  Served n2     n2        n2           100 %
 
 `Led` records an election, and `Served` that the new leader is ready, as Raft's is with its first commit.
+A leader that writes to an external store need not wait for that.
 
 The three results are read from this table. `election_time` measures the distance between its rows,
 `split_brain` looks for rows with two leaders, and `availability` averages the last column over time.

@@ -789,11 +789,12 @@ drift-untested:
     brain. Try the fault `partition: [leader, others]`.
   about: >-
     One number for `clocks.drift` is the worst case for split brain, which needs a leader that keeps running while it is
-    replaced. After a crash or a handover, the fast clocks of the others only shorten the failover.
+    replaced. After a crash or a handover, the fast clocks of the others only shorten the failover. Early jobs and
+    requests over a rate limit take a leader whose clock is fast, as with `drift: {contenders: 1%}`.
 adverse-settings:
   severity: note
   title: the network, clocks or disks as a cause
-  one: "Possible causes among the scenario's settings: {settings:and}."
+  one: "These settings may have contributed: {settings:and}."
   about: >-
     The settings of `network:`, `clocks:`, `disk:` and `nodes:` can do harm as faults do, alone or together with one. Those
     named here are large beside the protocol's timers or `client_timeout`. `leadersim explain` tries the run without them.

@@ -57,6 +57,6 @@ def remarks_on(outage: Outage) -> Iterator[str]:
     if not outage.recovered:
         yield f"it had not ended after {length}, when the simulation stopped"
     elif outage.is_partial:
-        yield f"some clients were not served for {length}"
+        yield f"service was partial for {length}"
     elif outage.duration_ns > NOTABLE * outage.downtime_ns:
         yield f"it lasted {length} in all"

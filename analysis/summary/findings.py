@@ -27,7 +27,6 @@ UNTESTED = (
 """The warnings that the runs may not have tested what they were meant to."""
 UNSAFE_SETTINGS = ("unsafe-settings", "stale-leader-after-partition", "no-safety-margin")
 """The broken rules that keep a configuration out of every ranking, unless its store checks fencing tokens."""
-SPARED = Finding("spared-by-timing")
 _UNDECIDED = (*UNTESTED, "stale-writes-pending")
 _RULING_OUT = (*_UNDECIDED, *UNSAFE_SETTINGS)
 SUBJECTS = ("name", "property", "fault", "notice", "bound", "pattern", "line")
@@ -210,9 +209,11 @@ def _on_the_workload(runs: Runs, has_faults: bool) -> Iterator[Finding]:
         yield Finding("asynchronous-replication")
 
 
-def has_unfenced_pause(runs: Runs) -> bool:
+def _has_unfenced_pause(runs: Runs) -> bool:
     """Return whether a leader was replaced during a pause, after which the store would accept its writes."""
     if runs.setting("fencing") != "unfenced" or not runs.runs_with("stale_leader_time"):
+        return False
+    if runs.runs_with("detail.at_end.paused_leaders"):  # it has yet to resume; see `ended-too-early`
         return False
     pauses = {row["fault"] for row in runs.rows("faults") if row["action"] == "pause"}
     if any(row["fault"] in pauses for row in runs.rows("leader_changes")):
@@ -221,7 +222,12 @@ def has_unfenced_pause(runs: Runs) -> bool:
 
 
 def on_assumptions(runs: Runs, protocol: str, was_unsafe: bool) -> Iterator[Finding]:
-    """Yield, for each limit that the protocol assumes, how close the worst run came to it."""
+    """Yield, for each limit that the protocol assumes, how close the worst run came to it.
+
+    An unfenced store tolerates no pause, even if the protocol declares no such limit, as Raft does not.
+    """
+    if not was_unsafe and _has_unfenced_pause(runs):
+        yield Finding("spared-by-timing")
     rows = (row for row in runs.rows("assumptions") if row["assumed"] is not None and row["measured"])
     for group in group_by(rows, itemgetter("bound", "assumed", "property")).values():
         worst = max(group, key=lambda row: row["measured"])

@@ -108,8 +108,8 @@ class Goal:
             if seed in their_values
         ]
         # Under five runs no test can decide. A random timeout of up to twice its minimum cannot explain this.
-        is_far_higher = all(value > 2 * theirs for value, theirs in pairs)
-        return is_far_higher or is_mostly_positive([value - theirs for value, theirs in pairs])
+        is_far_higher = all(our > 2 * their for our, their in pairs)
+        return is_far_higher or is_mostly_positive([our - their for our, their in pairs])
 
     def _interval(self, runs: Runs) -> Estimate:
         """Return the percentile with its confidence interval, after the fault for which it is largest."""

@@ -130,6 +130,8 @@ def _comparison_legend(summaries: Sequence[Runs]) -> Iterator[str]:
     yield from _on_few_elections(summaries)
     yield from on_kinds_of_elections(summaries)
     yield from on_blocked_elections(summaries)
+    if any(row["from_last_contact"] for summary in summaries for row in summary.rows("leader_changes")):
+        yield "Some elections are timed from the last contact with a leader that was not seen to fail."
     yield from _on_safety(summaries)
 
 

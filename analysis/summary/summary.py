@@ -40,10 +40,8 @@ from analysis.render.catalogue import catalogue
 from analysis.render.finding import HARM_NOT_SIMULATED, MODEL_LIMIT
 from analysis.summary.details import of_many_runs
 from analysis.summary.findings import (
-    SPARED,
     UNSAFE_SETTINGS,
     disqualification,
-    has_unfenced_pause,
     of_all_runs,
     of_single_runs,
     on_assumptions,
@@ -144,12 +142,9 @@ class Summary(Runs, Judged, Displayed):
     def findings(self) -> list[Finding]:
         """What was found in the runs, the most severe first. It may be empty."""
         found = [*of_single_runs(self), *self._overall]
-        was_unsafe = any(finding.severity is Severity.UNSAFE for finding in found)
-        found += on_assumptions(self, self.protocol, was_unsafe)
-        # Raft declares no limit on pauses, since its log needs none. An external store still does.
-        is_warned = was_unsafe or any(finding.code == "safety-not-guaranteed" for finding in found)
-        if not is_warned and has_unfenced_pause(self):
-            found.append(SPARED)
+        found += on_assumptions(
+            self, self.protocol, any(finding.severity is Severity.UNSAFE for finding in found)
+        )
         codes = list(catalogue())
         found.sort(key=lambda finding: codes.index(finding.code))
         return by_severity([*found, *self._notices])

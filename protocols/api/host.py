@@ -311,7 +311,7 @@ class KeepsLog(Protocol):
 
     @property
     def log(self) -> ReplicatedLog:
-        """The log. A leader with a log counts as serving from its first commit."""
+        """The log. A leader whose clients use the log counts as serving from its first commit."""
 
 
 class SupportsLeads(Protocol):

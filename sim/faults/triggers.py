@@ -30,7 +30,7 @@ REQUEST_SENT = "request_sent"
 EVENTS: dict[str, str] = {
     "leader_elected": "led",  # a node starts to act as leader
     "leader_lost": "followed",  # it steps down, or crashes as leader
-    "leader_serves": "served",  # a new leader is ready: elected and, if it has a log, past its first commit
+    "leader_serves": "served",  # a new leader is elected and, if it has a log, past its first commit
     "service_leader_elected": "service_led",  # a server of a coordination service becomes its leader
     "service_leader_lost": "service_followed",
     "crashed": "crashed",

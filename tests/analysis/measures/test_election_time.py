@@ -10,8 +10,10 @@ import pytest
 import leadersim
 from analysis.measures.distribution import Observed
 from analysis.measures.election_time import LeaderChange
+from analysis.measures.fault_history import FaultHistory
 from analysis.measures.metrics import Metrics
 from analysis.measures.succession import Leader
+from protocols.api import SECOND
 from sim.trace.records import (
     Crashed,
     FaultEnded,
@@ -459,6 +461,23 @@ def test_beside_background_faults_a_crash_is_not_blamed_for_a_later_silence(
     events = *crash_fault(10, "c"), LastContact(40, "a", last_contact)
 
     assert lost_at(40, *events, background_faults=True).cause == cause
+
+
+@pytest.mark.parametrize(("other_side", "later_cause"), [("a follower", "partition"), ("others", "unknown")])
+def test_beside_packet_loss_only_a_partial_partition_stays_a_suspect(
+    other_side: str, later_cause: str
+) -> None:
+    scenario = {
+        "warm_up": "auto",
+        "duration": "20s",
+        "protocol": {"name": "raft", "nodes": 3, "timeout": "4s"},
+        "network": {"loss": "0.1%"},
+        "faults": [{"at": "1s", "partition": ["leader", other_side]}],
+    }
+    facts = leadersim.run(scenario).metrics.facts
+    history, at_ns = FaultHistory(facts.start, facts.faults), 15 * SECOND
+
+    assert history.name_cause(history.find_suspect(at_ns, at_ns), at_ns) == later_cause
 
 
 def test_no_fault_is_suspected_once_a_leader_was_lost_without_any() -> None:

@@ -334,8 +334,14 @@ def test_an_outage_before_a_leader_change_is_not_part_of_it() -> None:
     ]
 
 
+def test_a_stall_within_the_client_timeout_of_a_failover_continues_its_outage() -> None:
+    (outage,) = outages(*crash_fault(40, "a", 1), *SUCCESSOR, Stalled(60, "b", 2, 46 + BOUND, 60))
+
+    assert (outage.from_ns, outage.to_ns, outage.downtime_ns) == (40, 60, 20 - (BOUND - 1))
+
+
 def test_an_outage_after_a_leader_change_is_not_part_of_it() -> None:
-    events = [UNRELATED, *crash_fault(40, "a", 1), *SUCCESSOR, Stalled(60, "b", 2, 48, 60)]
+    events = [UNRELATED, *crash_fault(40, "a", 1), *SUCCESSOR, Stalled(60, "b", 2, 47 + BOUND, 60)]
 
     assert [(outage.cause, outage.leader_change) for outage in outages(*events)] == [
         ("crash", True),

@@ -116,11 +116,11 @@ def test_the_end_of_the_run_does_not_end_a_stall_unless_a_leader_was_effective(
 
 
 def test_a_fenced_store_shuts_out_the_old_leader_once_its_successor_is_effective() -> None:
-    """b is elected at 25, is ready at 27 and crashes at 40. a considers itself leader throughout."""
+    """a leads from 5 on, and b from 25 to its crash at 40. With a store, neither waits for a commit."""
     events = [*SERVICE, Led(25, "b", 2), Served(27, "b", 2), *crash(40, "b", 2)]
 
-    assert build_timeline(recorded(*events, resources="r")).gaps == [(0, 8)]
-    assert build_timeline(recorded(*events, resources="r", fenced=True)).gaps == [(0, 8), (40, END)]
+    assert build_timeline(recorded(*events, resources="r")).gaps == [(0, 5)]
+    assert build_timeline(recorded(*events, resources="r", fenced=True)).gaps == [(0, 5), (40, END)]
 
 
 def test_what_is_over_within_an_instant_takes_no_time() -> None:
@@ -144,7 +144,7 @@ def test_a_leader_that_is_no_server_needs_a_resource_and_nobody_else() -> None:
         return build_timeline(recorded(*events, contenders=("x",), resources=resources)).gaps
 
     assert missing() == [(0, 8), (20, END)]
-    assert missing("r") == [(0, 8), (30, 40), (50, END)]
+    assert missing("r") == [(0, 5), (30, 40), (50, END)]
 
 
 def test_a_contender_could_lead_while_it_reaches_a_service_with_a_quorum() -> None:

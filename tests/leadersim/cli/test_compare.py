@@ -109,11 +109,28 @@ def test_an_error_names_the_protocol_unless_all_have_it(tmp_path: Path) -> None:
     assert "network.los: unknown key" in of_both
 
 
-def test_raft_that_only_timing_spared_gets_a_warning() -> None:
+@pytest.mark.parametrize(("pause", "is_warned"), [("12s", True), ("1h", False)])
+def test_raft_that_only_timing_spared_gets_a_warning(pause: str, is_warned: bool) -> None:
     """Raft declares no limit on pauses. No job is due while its leader is paused."""
     workload = {"name": "job-scheduler", "interval": "1h"}
-    scenario = WARM | {"faults": [{"at": "1s", "pause": "leader", "for": "12s"}], "workload": workload}
+    scenario = WARM | {"faults": [{"at": "1s", "pause": "leader", "for": pause}], "workload": workload}
 
     raft, _ = compare(scenario, ["raft", "lease"], seeds=1, jobs=1).summaries
 
-    assert "spared-by-timing" in [finding.code for finding in raft.findings]
+    assert any(finding.code == "spared-by-timing" for finding in raft.findings) == is_warned
+
+
+@pytest.mark.parametrize(("accept", "best"), [([], []), (["packet-loss"], ["raft", "lease"])])
+def test_a_deviation_of_one_model_does_not_give_a_tie_to_the_other(
+    accept: list[str], best: list[str]
+) -> None:
+    scenario = WARM | {
+        "duration": "3s",
+        "faults": [],
+        "network": {"loss": "5%"},
+        "workload": "external-store",
+    }
+
+    result = compare(scenario | {"accept": accept}, ["raft", "lease"], seeds=1, jobs=1)
+
+    assert [summary.protocol for summary in result.summary.best] == best

@@ -211,6 +211,16 @@ def test_a_lost_entry_does_not_wait_for_the_next_heartbeat() -> None:
     assert result.metrics["downtime"] == 0
 
 
+def test_a_new_leader_sends_its_first_entry_again() -> None:
+    lossy = {"from": "followers", "to": "leader", "loss": "99.9%"}
+    loss = {"when": {"event": "leader_elected"}, "degrade": lossy, "for": "100ms"}
+
+    metrics = run_with_rare_heartbeats(duration="70s", faults=[{"at": "1s", "crash": "leader"}, loss]).metrics
+
+    (change,) = metrics.facts.leader_changes
+    assert 0.2 < change.failover.value - change.election.value < 0.25
+
+
 def test_a_slow_network_causes_no_retransmission(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Raft, "_retransmit", lambda _: pytest.fail("an entry was sent again"))
 

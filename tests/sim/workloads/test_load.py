@@ -52,7 +52,9 @@ def test_a_new_leader_whose_handshakes_take_too_long_gets_advice_that_helps() ->
 
     patient = leadersim.run(impatient.scenario, seed=1, overrides=advice.fields["set"])
 
-    assert (len(impatient.outages), len(patient.outages)) == (2, 1)
+    assert patient.metrics["downtime"] == pytest.approx(patient.metrics["election_time"])
+    (outage,), (change,) = impatient.metrics.facts.outages, impatient.metrics.facts.leader_changes
+    assert outage.duration_ns / 1e9 >= change.election.value + 1.2
 
 
 def test_clients_stay_with_a_leader_that_becomes_slower_than_their_attempt_timeout() -> None:
