@@ -32,6 +32,14 @@ class DiskSettings(Protocol):
         """The probability that a crash leaves some of the unsynced records on the disk."""
 
 
+class ClockSettings(Protocol):
+    """The `clocks:` block of a scenario."""
+
+    @property
+    def ntp(self) -> object | None:
+        """How the wall clocks are corrected, or None if they are not."""
+
+
 class NodeSettings(Protocol):
     """The `nodes:` block of a scenario."""
 
@@ -66,6 +74,10 @@ class ScenarioSettings(Protocol):
     @property
     def client_timeout_ns(self) -> int:
         """How long a write may wait before its leader counts as stalled."""
+
+    @property
+    def clocks(self) -> ClockSettings:
+        """How clocks behave without faults."""
 
     @property
     def disk(self) -> DiskSettings:

@@ -193,7 +193,7 @@ class Application:
         clock = self.node.clock
         if self._has_ntp:
             return clock.wall()
-        if self.node.kernel.now <= 0:
+        if self.node.now <= 0:
             return clock.wall() - clock.gain_ns()
         return clock.wall() - clock.warm_up_gain_ns
 

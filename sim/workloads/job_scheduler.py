@@ -106,8 +106,9 @@ class JobScheduler(Application):
 
     def _schedule_next(self) -> None:
         wait_ns = self._next_job * self._parameters.interval - self._read_clock_ns()
-        if self.node.kernel.now < 0:  # the timer drifts in the warm-up, although `read_wall_ns` does not
-            wait_ns = min(wait_ns, -self.node.kernel.now // 2 + MS)
+        if self.node.now < 0:
+            # Timers drift in the warm-up, unlike `read_wall_ns`, so approach its end in ever shorter waits.
+            wait_ns = min(wait_ns, -self.node.now // 2 + MS)
         self._tick.set(max(0, wait_ns))
 
     def _check(self) -> None:

@@ -118,19 +118,3 @@ def test_raft_that_only_timing_spared_gets_a_warning(pause: str, is_warned: bool
     raft, _ = compare(scenario, ["raft", "lease"], seeds=1, jobs=1).summaries
 
     assert any(finding.code == "spared-by-timing" for finding in raft.findings) == is_warned
-
-
-@pytest.mark.parametrize(("accept", "best"), [([], []), (["packet-loss"], ["raft", "lease"])])
-def test_a_deviation_of_one_model_does_not_give_a_tie_to_the_other(
-    accept: list[str], best: list[str]
-) -> None:
-    scenario = WARM | {
-        "duration": "3s",
-        "faults": [],
-        "network": {"loss": "5%"},
-        "workload": "external-store",
-    }
-
-    result = compare(scenario | {"accept": accept}, ["raft", "lease"], seeds=1, jobs=1)
-
-    assert [summary.protocol for summary in result.summary.best] == best

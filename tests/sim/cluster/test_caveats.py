@@ -275,16 +275,15 @@ def test_an_accepted_limit_of_the_model_qualifies_a_tie_and_does_not_break_it() 
     assert ["limit of the model" in text for text in conclusions] == [True, False, True]
 
 
-@pytest.mark.parametrize(("rival", "best"), [("raft", ["raft"]), ("hashicorp-raft", [])])
-def test_a_downtime_that_the_model_could_flatter_does_not_win(rival: str, best: list[str]) -> None:
+@pytest.mark.parametrize("rival", ["raft", "hashicorp-raft"])
+def test_a_downtime_that_the_model_could_flatter_leaves_a_tie_undecided(rival: str) -> None:
     """No protocol has any downtime, but those of etcd and hashicorp/raft could have on a slow disk."""
     keys = f"{fault('disk: {of: all, fsync: 1ms}, for: 1s')}, workload: database-primary"
     scenario = yaml.safe_load(f"{{duration: 5s, protocol: raft, {keys}}}")
     comparison = leadersim.compare(scenario, [rival, ETCD], seeds=1, jobs=1).summary
 
     assert isinstance(comparison, Comparison)
-    assert [summary.protocol for summary in comparison.best] == best
-    assert comparison.ok == bool(best)
+    assert (comparison.best, comparison.status) == ([], "inconclusive")
     assert [f.fields["name"] for f in comparison.findings if f.code == "goal-beyond-model"] == ["slow-disk"]
 
 

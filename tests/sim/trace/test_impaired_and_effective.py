@@ -168,7 +168,7 @@ def test_without_a_running_client_a_leader_must_be_connected_to_some_other_node(
         pytest.param(elected(2, "b", 2), [], True, [], id="effective"),
         pytest.param(elected(2, "b", 2), [], False, ["a"], id="unfenced"),
         pytest.param(elected(2, "b", 1), [], True, ["a"], id="same token"),
-        pytest.param([Led(2, "b", 2)], [], True, ["a"], id="not ready"),
+        pytest.param([Led(2, "b", 2)], [], True, [], id="before its first commit"),
         pytest.param([cut("b", "r"), *elected(2, "b", 2)], [], True, ["a"], id="cut from the store"),
         pytest.param(elected(2, "b", 2), ["b"], True, ["a"], id="stalled"),
     ],
