@@ -6,6 +6,7 @@ import pytest
 
 import leadersim
 from leadersim._run.loading import load
+from leadersim._steps.replay import Replayer, load_steps
 from protocols.etcd.client import Endpoint, EtcdClient
 from tests.support.scenarios import scenario_file
 
@@ -72,3 +73,26 @@ def test_the_member_that_granted_the_first_lease_may_get_its_keep_alives(
     leadersim.run({"duration": "4s", "protocol": {"name": "etcd", "nodes": 15}, "nodes": {"start": "3s"}})
 
     assert any(grant is stream for grant, stream, *_ in picks.values())
+
+
+def test_a_commit_that_waits_for_the_disk_needs_the_voters_that_were_added_meanwhile() -> None:
+    """n1 and n2 have the first write, and are a majority until n3 and n4 become voters."""
+    replicate = [
+        {"node": "n2", "receive": "AppendEntries", "from": "n1"},
+        {"node": "n1", "receive": "AppendEntriesReply", "from": "n2"},
+    ]
+    steps = [
+        {"node": "n1", "timer": "election"},
+        {"node": "n2", "receive": "RequestVote", "from": "n1"},
+        {"node": "n1", "receive": "RequestVoteReply", "from": "n2"},
+        *replicate,
+        {"node": "n1", "request": "put"},
+        {"node": "n1", "do": "stall_disk"},
+        {"node": "n1", "request": "put"},
+        *replicate,
+        {"node": "n1", "members": {"voters": ["n1", "n2", "n3", "n4"]}},
+        {"node": "n1", "do": "resume_disk"},
+    ]
+    protocol = {"name": "raft", "nodes": 4, "voters": 2, "tick": "100ms", "membership": "joint"}
+
+    assert Replayer(load_steps({"protocol": protocol, "steps": steps})).finding is None
