@@ -107,30 +107,6 @@ def three_digits(value: float) -> str:
     return text.rstrip("0").rstrip(".") if "." in text else text
 
 
-def format_estimate(value: float) -> str:
-    """Format a number with two significant digits, or as an integer if it is larger.
-
-    >>> format_estimate(0.0312), format_estimate(3.14), format_estimate(15.9), format_estimate(1234.5)
-    ('0.031', '3.1', '16', '1,234')
-    """
-    if value >= 9.95 or not value:
-        return f"{value:,.0f}"
-    return f"{value:.2g}" if value >= 0.001 else f"{value:.5f}".rstrip("0").rstrip(".")
-
-
-def format_frequency(per_year: float) -> str:
-    """Format how often something happens.
-
-    >>> format_frequency(16), format_frequency(1.2), format_frequency(1 / 12)
-    ('16 times a year', 'once a year', 'once in 12 years')
-    """
-    if per_year >= 1.5:
-        return f"{format_estimate(per_year)} times a year"
-    if per_year > 0.67:
-        return "once a year"
-    return f"once in {format_estimate(1 / max(per_year, 1e-9))} years"
-
-
 def format_percent(fraction: float) -> str:
     """Format a fraction as a percentage, with enough digits that it is not rounded to 0% or 100%."""
     for digits in range(2, 9):

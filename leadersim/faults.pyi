@@ -40,7 +40,6 @@ _duration: TypeAlias = str | Literal[0]
 _timeOrRange_uniform = TypedDict('_timeOrRange_uniform', {'uniform': Sequence[_duration]})
 _timeOrRange: TypeAlias = str | Literal[0] | _timeOrRange_uniform
 _time: TypeAlias = str | Literal[0]
-_faultRate: TypeAlias = str | Literal['machine-fails', 'rack-fails', 'rack-loses-packets', 'network-maintenance']
 _Membership = TypedDict('_Membership', {'of': NotRequired[_nodes], 'voters': NotRequired[_nodes], 'learners': NotRequired[_nodes], 'remove': NotRequired[_nodes]})
 _signedDuration: TypeAlias = str | Literal[0]
 _rateError: TypeAlias = str | Literal[0]
@@ -83,7 +82,7 @@ _Degrading = TypedDict('_Degrading', {'latency': NotRequired[_durations], 'loss'
 _Flapping = TypedDict('_Flapping', {'between': Sequence[_nodes], 'up': str, 'down': str})
 
 class Campaign(_Campaign):
-    def __init__(self, campaign: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None) -> None:
+    def __init__(self, campaign: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None) -> None:
         r"""Make a node start an election now, without waiting for its timeout.
 
         Args:
@@ -93,9 +92,8 @@ class Campaign(_Campaign):
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: at random, at this mean rate (a Poisson process)
-            seen: at random, at an observed rate, such as 4 in 18 months
-            from_: with `rate` or `seen`: the earliest time (default 0s)
-            until: with `every`, `rate` or `seen`: no occurrence from this time on
+            from_: with `rate`: the earliest time (default 0s)
+            until: with `every` or `rate`: no occurrence from this time on
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -104,7 +102,7 @@ class Campaign(_Campaign):
         """
 
 class DeleteLock(_DeleteLock):
-    def __init__(self, delete_lock: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, key: str | None = None) -> None:
+    def __init__(self, delete_lock: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, key: str | None = None) -> None:
         r"""Delete the lock of a contender from its store: the znode, the key, the row or the Lease. Where waiting contenders have a znode or key of their own, this deletes their place in the queue. A lock that all share is deleted if it names one of the targets.
 
         Args:
@@ -114,9 +112,8 @@ class DeleteLock(_DeleteLock):
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: at random, at this mean rate (a Poisson process)
-            seen: at random, at an observed rate, such as 4 in 18 months
-            from_: with `rate` or `seen`: the earliest time (default 0s)
-            until: with `every`, `rate` or `seen`: no occurrence from this time on
+            from_: with `rate`: the earliest time (default 0s)
+            until: with `every` or `rate`: no occurrence from this time on
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -126,7 +123,7 @@ class DeleteLock(_DeleteLock):
         """
 
 class Members(_Members):
-    def __init__(self, members: _Membership, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None) -> None:
+    def __init__(self, members: _Membership, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None) -> None:
         r"""Ask a leader to add, promote or remove members.
 
         Args:
@@ -136,9 +133,8 @@ class Members(_Members):
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: at random, at this mean rate (a Poisson process)
-            seen: at random, at an observed rate, such as 4 in 18 months
-            from_: with `rate` or `seen`: the earliest time (default 0s)
-            until: with `every`, `rate` or `seen`: no occurrence from this time on
+            from_: with `rate`: the earliest time (default 0s)
+            until: with `every` or `rate`: no occurrence from this time on
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -147,7 +143,7 @@ class Members(_Members):
         """
 
 class Transfer(_Transfer):
-    def __init__(self, transfer: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, to: _nodes | None = None) -> None:
+    def __init__(self, transfer: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, to: _nodes | None = None) -> None:
         r"""Ask a leader to hand its leadership over to another node.
 
         Args:
@@ -157,9 +153,8 @@ class Transfer(_Transfer):
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: at random, at this mean rate (a Poisson process)
-            seen: at random, at an observed rate, such as 4 in 18 months
-            from_: with `rate` or `seen`: the earliest time (default 0s)
-            until: with `every`, `rate` or `seen`: no occurrence from this time on
+            from_: with `rate`: the earliest time (default 0s)
+            until: with `every` or `rate`: no occurrence from this time on
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -169,7 +164,7 @@ class Transfer(_Transfer):
         """
 
 class ClockFault(_ClockFault):
-    def __init__(self, clock: _ToClocks, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None) -> None:
+    def __init__(self, clock: _ToClocks, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None) -> None:
         r"""Step a node's wall clock, change the rate of its clocks, or freeze them.
 
         Args:
@@ -179,9 +174,8 @@ class ClockFault(_ClockFault):
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: at random, at this mean rate (a Poisson process)
-            seen: at random, at an observed rate, such as 4 in 18 months
-            from_: with `rate` or `seen`: the earliest time (default 0s)
-            until: with `every`, `rate` or `seen`: no occurrence from this time on
+            from_: with `rate`: the earliest time (default 0s)
+            until: with `every` or `rate`: no occurrence from this time on
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -191,7 +185,7 @@ class ClockFault(_ClockFault):
         """
 
 class DiskFault(_DiskFault):
-    def __init__(self, disk: _ToDisks, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None) -> None:
+    def __init__(self, disk: _ToDisks, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None) -> None:
         r"""Make a disk stall, sync slowly, fill up, lie about fsync, corrupt data or tear writes.
 
         Args:
@@ -201,9 +195,8 @@ class DiskFault(_DiskFault):
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: at random, at this mean rate (a Poisson process)
-            seen: at random, at an observed rate, such as 4 in 18 months
-            from_: with `rate` or `seen`: the earliest time (default 0s)
-            until: with `every`, `rate` or `seen`: no occurrence from this time on
+            from_: with `rate`: the earliest time (default 0s)
+            until: with `every` or `rate`: no occurrence from this time on
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -213,7 +206,7 @@ class DiskFault(_DiskFault):
         """
 
 class Bridge(_Bridge):
-    def __init__(self, bridge: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, mode: Literal['drop', 'hold'] | None = None) -> None:
+    def __init__(self, bridge: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, mode: Literal['drop', 'hold'] | None = None) -> None:
         r"""Partition the servers into two halves. Only the bridge nodes can reach both.
 
         Args:
@@ -223,9 +216,8 @@ class Bridge(_Bridge):
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: at random, at this mean rate (a Poisson process)
-            seen: at random, at an observed rate, such as 4 in 18 months
-            from_: with `rate` or `seen`: the earliest time (default 0s)
-            until: with `every`, `rate` or `seen`: no occurrence from this time on
+            from_: with `rate`: the earliest time (default 0s)
+            until: with `every` or `rate`: no occurrence from this time on
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -236,7 +228,7 @@ class Bridge(_Bridge):
         """
 
 class Cut(_Cut):
-    def __init__(self, cut: _FromTo, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, mode: Literal['drop', 'hold'] | None = None) -> None:
+    def __init__(self, cut: _FromTo, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, mode: Literal['drop', 'hold'] | None = None) -> None:
         r"""Cut links in one direction only (an asymmetric partition).
 
         Args:
@@ -246,9 +238,8 @@ class Cut(_Cut):
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: at random, at this mean rate (a Poisson process)
-            seen: at random, at an observed rate, such as 4 in 18 months
-            from_: with `rate` or `seen`: the earliest time (default 0s)
-            until: with `every`, `rate` or `seen`: no occurrence from this time on
+            from_: with `rate`: the earliest time (default 0s)
+            until: with `every` or `rate`: no occurrence from this time on
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -259,7 +250,7 @@ class Cut(_Cut):
         """
 
 class Degrade(_Degrade):
-    def __init__(self, degrade: _Degrading, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration) -> None:
+    def __init__(self, degrade: _Degrading, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration) -> None:
         r"""Degrade links: change their latency, loss, duplication, reordering or bandwidth.
 
         Args:
@@ -269,9 +260,8 @@ class Degrade(_Degrade):
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: at random, at this mean rate (a Poisson process)
-            seen: at random, at an observed rate, such as 4 in 18 months
-            from_: with `rate` or `seen`: the earliest time (default 0s)
-            until: with `every`, `rate` or `seen`: no occurrence from this time on
+            from_: with `rate`: the earliest time (default 0s)
+            until: with `every` or `rate`: no occurrence from this time on
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -281,7 +271,7 @@ class Degrade(_Degrade):
         """
 
 class Flap(_Flap):
-    def __init__(self, flap: _Flapping, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration, mode: Literal['drop', 'hold'] | None = None) -> None:
+    def __init__(self, flap: _Flapping, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration, mode: Literal['drop', 'hold'] | None = None) -> None:
         r"""Cut and restore links alternately.
 
         Args:
@@ -291,9 +281,8 @@ class Flap(_Flap):
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: at random, at this mean rate (a Poisson process)
-            seen: at random, at an observed rate, such as 4 in 18 months
-            from_: with `rate` or `seen`: the earliest time (default 0s)
-            until: with `every`, `rate` or `seen`: no occurrence from this time on
+            from_: with `rate`: the earliest time (default 0s)
+            until: with `every` or `rate`: no occurrence from this time on
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -304,7 +293,7 @@ class Flap(_Flap):
         """
 
 class Heal(_Heal):
-    def __init__(self, heal: Literal[True] | None = None, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None) -> None:
+    def __init__(self, heal: Literal[True] | None = None, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None) -> None:
         r"""End all partitions, cuts and degradations.
 
         Args:
@@ -314,9 +303,8 @@ class Heal(_Heal):
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: at random, at this mean rate (a Poisson process)
-            seen: at random, at an observed rate, such as 4 in 18 months
-            from_: with `rate` or `seen`: the earliest time (default 0s)
-            until: with `every`, `rate` or `seen`: no occurrence from this time on
+            from_: with `rate`: the earliest time (default 0s)
+            until: with `every` or `rate`: no occurrence from this time on
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -325,7 +313,7 @@ class Heal(_Heal):
         """
 
 class Isolate(_Isolate):
-    def __init__(self, isolate: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, direction: Literal['both', 'in', 'out'] | None = None, silent_after: str | None = None, mode: Literal['drop', 'hold'] | None = None) -> None:
+    def __init__(self, isolate: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, direction: Literal['both', 'in', 'out'] | None = None, silent_after: str | None = None, mode: Literal['drop', 'hold'] | None = None) -> None:
         r"""Isolate nodes from all other nodes, and from each other.
 
         Args:
@@ -335,9 +323,8 @@ class Isolate(_Isolate):
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: at random, at this mean rate (a Poisson process)
-            seen: at random, at an observed rate, such as 4 in 18 months
-            from_: with `rate` or `seen`: the earliest time (default 0s)
-            until: with `every`, `rate` or `seen`: no occurrence from this time on
+            from_: with `rate`: the earliest time (default 0s)
+            until: with `every` or `rate`: no occurrence from this time on
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -350,7 +337,7 @@ class Isolate(_Isolate):
         """
 
 class Partition(_Partition):
-    def __init__(self, partition: Sequence[_nodes], *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, mode: Literal['drop', 'hold'] | None = None) -> None:
+    def __init__(self, partition: Sequence[_nodes], *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, mode: Literal['drop', 'hold'] | None = None) -> None:
         r"""Partition the network into groups that cannot reach each other. Nodes that are in no group keep all their links.
 
         Args:
@@ -360,9 +347,8 @@ class Partition(_Partition):
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: at random, at this mean rate (a Poisson process)
-            seen: at random, at an observed rate, such as 4 in 18 months
-            from_: with `rate` or `seen`: the earliest time (default 0s)
-            until: with `every`, `rate` or `seen`: no occurrence from this time on
+            from_: with `rate`: the earliest time (default 0s)
+            until: with `every` or `rate`: no occurrence from this time on
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -373,7 +359,7 @@ class Partition(_Partition):
         """
 
 class ResetConnections(_ResetConnections):
-    def __init__(self, reset_connections: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, to: _nodes | None = None) -> None:
+    def __init__(self, reset_connections: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, to: _nodes | None = None) -> None:
         r"""Reset TCP connections while both ends stay up, as a restarted proxy or `ss --kill` does. Data in flight is lost. Either end may connect again at once.
 
         Args:
@@ -383,9 +369,8 @@ class ResetConnections(_ResetConnections):
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: at random, at this mean rate (a Poisson process)
-            seen: at random, at an observed rate, such as 4 in 18 months
-            from_: with `rate` or `seen`: the earliest time (default 0s)
-            until: with `every`, `rate` or `seen`: no occurrence from this time on
+            from_: with `rate`: the earliest time (default 0s)
+            until: with `every` or `rate`: no occurrence from this time on
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -395,7 +380,7 @@ class ResetConnections(_ResetConnections):
         """
 
 class Ring(_Ring):
-    def __init__(self, ring: Literal[True] | None = None, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, mode: Literal['drop', 'hold'] | None = None) -> None:
+    def __init__(self, ring: Literal[True] | None = None, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, mode: Literal['drop', 'hold'] | None = None) -> None:
         r"""Partition the servers so that each reaches a different majority. This is Jepsen's majorities-ring. It has no effect on three servers or fewer.
 
         Args:
@@ -405,9 +390,8 @@ class Ring(_Ring):
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: at random, at this mean rate (a Poisson process)
-            seen: at random, at an observed rate, such as 4 in 18 months
-            from_: with `rate` or `seen`: the earliest time (default 0s)
-            until: with `every`, `rate` or `seen`: no occurrence from this time on
+            from_: with `rate`: the earliest time (default 0s)
+            until: with `every` or `rate`: no occurrence from this time on
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -418,7 +402,7 @@ class Ring(_Ring):
         """
 
 class Crash(_Crash):
-    def __init__(self, crash: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, restart_after: _faultDuration | Literal['never'] | None = None, process: str | None = None) -> None:
+    def __init__(self, crash: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, restart_after: _faultDuration | Literal['never'] | None = None, process: str | None = None) -> None:
         r"""Kill the process (SIGKILL). Its machine stays up, and closes its connections. Unsynced writes are lost. `restart_after` restarts the process from its disk.
 
         Args:
@@ -428,9 +412,8 @@ class Crash(_Crash):
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: at random, at this mean rate (a Poisson process)
-            seen: at random, at an observed rate, such as 4 in 18 months
-            from_: with `rate` or `seen`: the earliest time (default 0s)
-            until: with `every`, `rate` or `seen`: no occurrence from this time on
+            from_: with `rate`: the earliest time (default 0s)
+            until: with `every` or `rate`: no occurrence from this time on
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -442,7 +425,7 @@ class Crash(_Crash):
         """
 
 class Freeze(_Freeze):
-    def __init__(self, freeze: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration) -> None:
+    def __init__(self, freeze: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration) -> None:
         r"""Freeze the whole machine, as the migration of a virtual machine does. Nothing answers. Its clocks show the elapsed time afterwards, and it then handles queued messages and expired timers.
 
         Args:
@@ -452,9 +435,8 @@ class Freeze(_Freeze):
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: at random, at this mean rate (a Poisson process)
-            seen: at random, at an observed rate, such as 4 in 18 months
-            from_: with `rate` or `seen`: the earliest time (default 0s)
-            until: with `every`, `rate` or `seen`: no occurrence from this time on
+            from_: with `rate`: the earliest time (default 0s)
+            until: with `every` or `rate`: no occurrence from this time on
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -464,7 +446,7 @@ class Freeze(_Freeze):
         """
 
 class Pause(_Pause):
-    def __init__(self, pause: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration, process: str | None = None) -> None:
+    def __init__(self, pause: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration, process: str | None = None) -> None:
         r"""Pause the process, as SIGSTOP or a garbage collection does. Its kernel still answers. The kernel accepts connections and acknowledges data, and the clocks keep running. The process handles queued messages and expired timers when it resumes.
 
         Args:
@@ -474,9 +456,8 @@ class Pause(_Pause):
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: at random, at this mean rate (a Poisson process)
-            seen: at random, at an observed rate, such as 4 in 18 months
-            from_: with `rate` or `seen`: the earliest time (default 0s)
-            until: with `every`, `rate` or `seen`: no occurrence from this time on
+            from_: with `rate`: the earliest time (default 0s)
+            until: with `every` or `rate`: no occurrence from this time on
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -487,7 +468,7 @@ class Pause(_Pause):
         """
 
 class PowerOff(_PowerOff):
-    def __init__(self, power_off: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, restart_after: _faultDuration | Literal['never'] | None = None) -> None:
+    def __init__(self, power_off: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, restart_after: _faultDuration | Literal['never'] | None = None) -> None:
         r"""Make the machine die, as a power failure or a kernel panic does. Its peers hear nothing. Unsynced writes are lost. `restart_after` restarts the machine, and the process from its disk. Its monotonic clock then starts from 0 again.
 
         Args:
@@ -497,9 +478,8 @@ class PowerOff(_PowerOff):
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: at random, at this mean rate (a Poisson process)
-            seen: at random, at an observed rate, such as 4 in 18 months
-            from_: with `rate` or `seen`: the earliest time (default 0s)
-            until: with `every`, `rate` or `seen`: no occurrence from this time on
+            from_: with `rate`: the earliest time (default 0s)
+            until: with `every` or `rate`: no occurrence from this time on
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -510,7 +490,7 @@ class PowerOff(_PowerOff):
         """
 
 class Restart(_Restart):
-    def __init__(self, restart: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None) -> None:
+    def __init__(self, restart: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None) -> None:
         r"""Restart a process that is down. If its machine is off, all nodes on that machine start.
 
         Args:
@@ -520,9 +500,8 @@ class Restart(_Restart):
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: at random, at this mean rate (a Poisson process)
-            seen: at random, at an observed rate, such as 4 in 18 months
-            from_: with `rate` or `seen`: the earliest time (default 0s)
-            until: with `every`, `rate` or `seen`: no occurrence from this time on
+            from_: with `rate`: the earliest time (default 0s)
+            until: with `every` or `rate`: no occurrence from this time on
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -531,7 +510,7 @@ class Restart(_Restart):
         """
 
 class Slow(_Slow):
-    def __init__(self, slow: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration, factor: str) -> None:
+    def __init__(self, slow: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration, factor: str) -> None:
         r"""Slow down the process, so that it takes longer to handle each message.
 
         Args:
@@ -541,9 +520,8 @@ class Slow(_Slow):
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: at random, at this mean rate (a Poisson process)
-            seen: at random, at an observed rate, such as 4 in 18 months
-            from_: with `rate` or `seen`: the earliest time (default 0s)
-            until: with `every`, `rate` or `seen`: no occurrence from this time on
+            from_: with `rate`: the earliest time (default 0s)
+            until: with `every` or `rate`: no occurrence from this time on
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -554,7 +532,7 @@ class Slow(_Slow):
         """
 
 class Stop(_Stop):
-    def __init__(self, stop: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, restart_after: _faultDuration | Literal['never'] | None = None, grace_period: str | None = None, process: str | None = None) -> None:
+    def __init__(self, stop: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, restart_after: _faultDuration | Literal['never'] | None = None, grace_period: str | None = None, process: str | None = None) -> None:
         r"""Shut the process down gracefully (SIGTERM). The process does what the real program does, such as releasing its lock. If that is nothing, the run says so, and counts a failover instead of a handover. `restart_after` restarts the process from its disk.
 
         Args:
@@ -564,9 +542,8 @@ class Stop(_Stop):
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: at random, at this mean rate (a Poisson process)
-            seen: at random, at an observed rate, such as 4 in 18 months
-            from_: with `rate` or `seen`: the earliest time (default 0s)
-            until: with `every`, `rate` or `seen`: no occurrence from this time on
+            from_: with `rate`: the earliest time (default 0s)
+            until: with `every` or `rate`: no occurrence from this time on
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -579,7 +556,7 @@ class Stop(_Stop):
         """
 
 class Wipe(_Wipe):
-    def __init__(self, wipe: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, restart_after: _faultDuration | Literal['never'] | None = None) -> None:
+    def __init__(self, wipe: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, restart_after: _faultDuration | Literal['never'] | None = None) -> None:
         r"""Kill the process and erase its disk, as when a volume or a data directory is lost. `restart_after` restarts the process with its configuration and no data. A process that is already down restarts when the fault that ended it says so, unless this one has a later `restart_after`.
 
         Args:
@@ -589,9 +566,8 @@ class Wipe(_Wipe):
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: at random, at this mean rate (a Poisson process)
-            seen: at random, at an observed rate, such as 4 in 18 months
-            from_: with `rate` or `seen`: the earliest time (default 0s)
-            until: with `every`, `rate` or `seen`: no occurrence from this time on
+            from_: with `rate`: the earliest time (default 0s)
+            until: with `every` or `rate`: no occurrence from this time on
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -602,7 +578,7 @@ class Wipe(_Wipe):
         """
 
 class Lose(_Lose):
-    def __init__(self, lose: Literal['request', 'reply'], *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _faultRate | None = None, seen: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, isolate_for: str | None = None) -> None:
+    def __init__(self, lose: Literal['request', 'reply'], *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, isolate_for: str | None = None) -> None:
         r"""Lose one request of a service, or its reply, by resetting its connection at both ends. The trigger `request_sent` selects the request. The program sees the same reset in both cases, so it cannot know whether the server has executed the request.
 
         Args:
@@ -612,9 +588,8 @@ class Lose(_Lose):
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: at random, at this mean rate (a Poisson process)
-            seen: at random, at an observed rate, such as 4 in 18 months
-            from_: with `rate` or `seen`: the earliest time (default 0s)
-            until: with `every`, `rate` or `seen`: no occurrence from this time on
+            from_: with `rate`: the earliest time (default 0s)
+            until: with `every` or `rate`: no occurrence from this time on
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)

@@ -28,7 +28,6 @@ class Argument(Enum):
     CASES = auto()
     FSYNC = auto()
     HEALTH_CHECK = auto()
-    MAX_INCIDENTS = auto()
     MEMBERS = auto()
     OUT = auto()
     OVERRIDES = auto()

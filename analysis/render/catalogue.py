@@ -13,7 +13,6 @@ from typing import Any
 from analysis.formatting import (
     capitalise,
     format_count,
-    format_frequency,
     format_percent,
     format_seconds,
     format_share,
@@ -92,7 +91,6 @@ _FORMATS: dict[str, Callable[[Any], str]] = {
     "seconds": format_seconds,
     "percent": format_percent,
     "share": format_share,
-    "often": format_frequency,
     "and": join_words,
     "or": lambda items: join_words(items, "or"),
     "sentence": capitalise,

@@ -88,21 +88,18 @@
     round(overlap.mute["voted"], 3) == 0.048 and leadersim.run(mute, protocol="voted").split_brain.from_s.min() >= 2
 
 7-a-year:
-  about 40 s of downtime and 17 s of split brain: >-
-    round(year.figures["downtime"].mean, -1) == 40 and round(year.figures["split_brain_time"].mean) == 17
-  span a factor of three: year.table.loc[figures].eval("high / low").round().eq(3).all()
-  mostly because the rate comes from only 12 observed faults: all(year.figures[name].by_rates for name in figures)
-  A freeze of up to 15 s is downtime, but the leader keeps its lease: >-
-    (cost := freezes.runs.groupby("vary.faults.0.for_s").mean(numeric_only=True)).leader_changes.loc[:15].eq(0).all()
-    and cost.downtime.loc[:15].round().tolist() == [5, 10, 15]
-  takes over after about 18 s: cost.downtime.loc[20:].round().eq(18).all()
-  10 s of split brain, however long the freeze was: cost.split_brain_time.loc[20:].round().eq(10).all()
+  The short freeze is downtime, but the leader keeps its lease: once.loc["short-freeze"].round().tolist() == [0, 10, 0, 0]
+  which is 10 s of split brain: round(once.split_brain_time["long-freeze"]) == 10
+  about two minutes of downtime and 20 s of split brain: >-
+    105 < year.downtime.sum() < 135 and round(year.split_brain_time.sum()) == 20
+  The short freezes cause the most downtime, and the long ones all of the split brain: >-
+    year.downtime.idxmax() == "short-freeze" and year.query("split_brain_time > 0").index.tolist() == ["long-freeze"]
   halves the split brain and the stale writes: >-
-    (means[settings[0]] / means["as it is"])[figures[1:]].round(1).tolist() == [1, 0.5, 0.5]
+    (totals[settings[0]] / totals["as it is"])[figures[1:]].round(1).tolist() == [1, 0.5, 0.5]
   It also adds about 50% to the downtime: >-
-    (means[settings[1]] / means["as it is"])[figures[1:]].round(1).tolist() == [1.5, 0, 0]
+    (totals[settings[1]] / totals["as it is"])[figures[1:]].round(1).tolist() == [1.5, 0, 0]
   Fencing leaves the split brain as it is, but prevents all stale writes: >-
-    (means[settings[2]] / means["as it is"])[figures[1:]].round(1).tolist() == [1, 1, 0]
+    (totals[settings[2]] / totals["as it is"])[figures[1:]].round(1).tolist() == [1, 1, 0]
 
 8-your-own-service:
   Both write for 18 s: round(result.metrics["split_brain_time"]) == 18 and result.metrics["stale_writes"] > 0

@@ -22,7 +22,7 @@ from urllib.request import urlopen
 
 import pytest
 
-from tests.e2e.test_untrusted_folder import SCENARIO, SHADOWED, YEARLY
+from tests.e2e.test_untrusted_folder import SCENARIO, SHADOWED
 from tests.support.paths import ROOT
 from tests.support.program import COMMAND, leadersim, script
 
@@ -143,12 +143,11 @@ def write(folder: Path, files: Mapping[str, str | Path | None]) -> None:
 def saved(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return a folder with scenarios, and with what the commands save of them."""
     folder = tmp_path_factory.mktemp("saved")
-    write(folder, {"s.yaml": SCENARIO, "year.yaml": YEARLY})
+    write(folder, {"s.yaml": SCENARIO})
     for arguments in (
         "run s.yaml -o run",
         "run s.yaml --seeds 2 -o sweep",
         "run s.yaml --seeds 2 --save-baseline baseline.json",
-        "year year.yaml --max-incidents 22 -o year",
     ):
         assert leadersim(*arguments.split(), "--jobs", "1", folder=folder).returncode == 0
     return folder
@@ -209,7 +208,6 @@ CASES: dict[str, tuple[int, Mapping[str, str | Path | None]]] = {
     "run --baseline baseline.json -o page.html": (0, {}),
     "compare s.yaml --protocol raft,etcd-cluster --set timeout=150ms --seeds 2 -o page.md": (0, {}),
     "tune s.yaml --vary protocol.nodes=3,5 --seeds 2": (3, {}),
-    "year y.yaml --max-incidents 22 --jobs 2 -o out": (0, {"y.yaml": f"{YEARLY}description: /etc/group\n"}),
     "fuzz bully --cases 4 --jobs 2 --corpus c": (3, {"c/a.yaml": ".." / TOKEN, "c/b.yaml": None}),
     "explain s.yaml -o page.html --jobs 2": (0, {}),
     "report sweep run -o page.html": (0, {}),
@@ -241,7 +239,6 @@ CASES: dict[str, tuple[int, Mapping[str, str | Path | None]]] = {
     "run s.yaml -o link/page.md": (2, {"link": Path(".git")}),
     "run s.yaml --seeds 2 -o sweep --resume": (2, {"sweep/outages": ".." / OUTSIDE}),
     "run s.yaml --seeds 2 -o new": (2, {"new/.lock": None}),
-    "year year.yaml -o year --resume": (2, {"year/incidents": ".." / OUTSIDE / "year/incidents"}),
     "fuzz bully --cases 4 --corpus link": (2, {"link": OUTSIDE}),
     "check deploy/etcd.yml -o link": (2, {"link": OUTSIDE}),
 }  # fmt: skip

@@ -14,7 +14,6 @@ from subprocess import PIPE, CompletedProcess, Popen
 import pytest
 
 from leadersim._run import replay_command
-from tests.e2e.test_untrusted_folder import YEARLY
 from tests.support.program import COMMAND, leadersim, python, script
 
 WITHOUT_POSIX = """\
@@ -47,7 +46,6 @@ def without_posix(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Python:
     (tmp_path / "site").mkdir()
     (tmp_path / "site" / "sitecustomize.py").write_text(WITHOUT_POSIX)
     (tmp_path / "toy.yaml").write_text(TOY)
-    (tmp_path / "year.yaml").write_text(YEARLY)
     monkeypatch.setenv("PYTHONPATH", str(tmp_path / "site"))
     return lambda code, *arguments: python(script(tmp_path / "bin", code), *arguments, folder=tmp_path)
 
@@ -72,7 +70,6 @@ def test_the_other_commands_run(without_posix: Python) -> None:
         "report one -o page.html": 0,
         "show protocols": 0,
         "fuzz lock-server --cases 4 --jobs 2": 3,  # too few test cases to pass
-        "year year.yaml --max-incidents 22 --jobs 1 -o year": 0,
     }
     code = (
         "from pathlib import Path\nfrom leadersim._cli import status\n"

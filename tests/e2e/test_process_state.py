@@ -32,14 +32,12 @@ class Cycle:
         self.itself = self
 
 TOY = dict(schema=2, name="toy", duration="2s", protocol="raft", faults=[dict(at="1s", crash="leader")])
-YEARLY = TOY | dict(protocol="kubernetes", faults=[dict(rate="2/year", crash="leader", restart_after="1s")])
 CALLS = (
     "leadersim.run(TOY, trace='full').write('out')",
     "leadersim.plots.lanes(leadersim.read('out'))",
     "leadersim.report([leadersim.run(TOY)])",
     "leadersim.sweep(TOY, seeds=range(6), jobs=2, out='sweep')",
     "leadersim.fuzz('bully', cases=4, jobs=2)",
-    "leadersim.year(YEARLY, jobs=2, max_incidents=22)",
 )
 gc.set_threshold(900, 11, 12)
 for call in CALLS:

@@ -1,4 +1,4 @@
-"""Sweeps, `fuzz` and `year` on a real `dask scheduler` with real `dask worker` processes.
+"""Sweeps and `fuzz` on a real `dask scheduler` with real `dask worker` processes.
 
 The tests share one cluster on the loopback interface. Each asks for the workers that it needs, and they are
 ordered so that few have to be started.
@@ -26,15 +26,9 @@ from leadersim._sweep import dispatch, pools
 from tests.e2e.test_sweep import TOY, content, environment, wait_until
 from tests.support.paths import ROOT
 from tests.support.program import leadersim
-from tests.support.years import first_round_only
 
 pytestmark = pytest.mark.slow
 
-YEAR = {
-    "duration": "1h",
-    "protocol": {"name": "kubernetes", "nodes": 2},
-    "faults": [{"rate": "0.5/year", "pause": "leader", "for": {"uniform": ["5s", "40s"]}}],
-}
 MINE = """\
 from dataclasses import replace
 from leadersim import protocol
@@ -147,16 +141,16 @@ def test_the_loggers_of_dask_get_their_levels_back(
         assert logging.getLogger("distributed").level == 15
 
 
-def test_a_year_is_the_local_one_although_a_worker_is_killed(
-    cluster: Cluster, monkeypatch: pytest.MonkeyPatch
+def test_a_sweep_is_the_local_one_although_a_worker_is_killed(
+    cluster: Cluster, toy: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     cluster.scale(2)
     before_call(5, lambda _: cluster.scale(1), monkeypatch)
-    with first_round_only():
-        remote, local = api.year(YEAR, scheduler=str(cluster.file)), api.year(YEAR, jobs=1)
+    remote = api.sweep(toy, seeds=40, scheduler=str(cluster.file))
+    local = api.sweep(toy, seeds=40, jobs=1)
 
     assert len(cluster.workers) == 1
-    assert remote.rows == local.rows
+    assert remote.runs.equals(local.runs)
 
 
 def test_own_protocol_is_sent_and_fuzzed_as_here_although_a_worker_is_killed(

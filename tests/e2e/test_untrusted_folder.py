@@ -20,13 +20,6 @@ duration: 2s
 protocol: {name: raft, nodes: 3}
 faults: [{at: 1s, crash: leader}]
 """
-YEARLY = """\
-schema: 2
-name: theirs
-duration: 1h
-protocol: {name: kubernetes}
-faults: [{rate: 2/year, crash: leader, restart_after: 1s}]
-"""
 # What a new interpreter imports first, what leadersim needs, and what libraries try although it is missing.
 SHADOWED = (
     "multiprocessing",

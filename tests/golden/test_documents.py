@@ -211,7 +211,6 @@ SMALLER = {
     r"10\.0\.0\.1": "127.0.0.1",
     r"--seeds \d+": "--seeds 3",
     r"^leadersim compare": r"\g<0> --seeds 3",
-    r"^leadersim year": r"\g<0> --max-incidents 40",
     # The page's screen has the whole incident. The two faults of this one are closer together.
     r"^leadersim explain incident\.yaml": (
         r"\g<0> --jobs 1 --set workload.rate=0.5/s --set duration=110s --set faults.1.at=14:01:45"

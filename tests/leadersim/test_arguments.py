@@ -28,7 +28,6 @@ VALID: dict[str, dict[str, Any]] = {
     "compare": {"scenarios": VALUES, "protocols": ["raft", "bully"], "seeds": 1, "jobs": 1},
     "tune": {"scenario": VALUES, "vary": {"protocol.nodes": [1, 3]}, "seeds": 1, "jobs": 1},
     "explain": {"scenario": VALUES},
-    "year": {"scenario": {"duration": "1s", "protocol": {"name": "lease", "nodes": 1}}, "jobs": 1},
     "fuzz": {"protocol": "bully", "cases": 1},
     "load": {"scenario": VALUES},
     "loads": {"text": "{duration: 1s, protocol: raft}"},

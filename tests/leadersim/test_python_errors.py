@@ -72,7 +72,7 @@ def test_the_call_that_a_result_suggests_replays_the_run_that_failed() -> None:
 
 def test_each_argument_exists_under_both_of_its_names(capsys: pytest.CaptureFixture[str]) -> None:
     keywords = {*inspect.signature(leadersim.load).parameters}
-    for name in ("run", "compare", "check", "fuzz", "year"):
+    for name in ("run", "compare", "check", "fuzz"):
         keywords.update(inspect.signature(getattr(leadersim, name)).parameters)
         status([name, "--help"])
 

@@ -11,7 +11,7 @@ import io
 import re
 import shlex
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import nullcontext, redirect_stderr, redirect_stdout
+from contextlib import redirect_stderr, redirect_stdout
 from dataclasses import replace
 from pathlib import Path
 from random import Random
@@ -30,7 +30,6 @@ from protocols import registry
 from protocols.api import SECOND
 from tests.support.answers import too_wide
 from tests.support.screens import Screen, visible
-from tests.support.years import first_round_only
 
 pytestmark = pytest.mark.slow
 
@@ -45,7 +44,6 @@ SCENARIOS: dict[str, dict[str, Any]] = {
         "faults": [{"at": "10s", "crash": "contenders"}],
         "expect": {"longest_outage": "< 1s", "stale_writes": 0},
     },
-    "yearly": {"protocol": LEASE, "workload": STORE, "faults": [{"rate": "4/year", **PAUSE}]},
     # The second node's clock is further ahead than the lease is long, which a rule of the protocol forbids.
     "ruled-out": {
         "protocol": {
@@ -72,7 +70,6 @@ ANSWERING = [
     "compare crash.yaml --protocol kubernetes,lock-server --seeds 2 --set faults=[]",
     "tune pause.yaml --vary protocol.lease_duration=30s,15s --seeds 3 --minimise failover_time.p90",
     "explain pause.yaml",
-    "year yearly.yaml",
     "run --baseline baseline.json",
 ]
 """Commands that judge or rank. Together they have each kind of result and each exit code of a verdict."""
@@ -96,10 +93,8 @@ OTHERS = [
 
 
 @pytest.fixture(autouse=True)
-def _folder(
-    request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> Iterator[None]:
-    """Work in a folder with the scenarios, and keep years and explanations short."""
+def _folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Work in a folder with the scenarios, and keep explanations short."""
     monkeypatch.setattr("leadersim._explain.ablation.FAILURES_WANTED", 5)
     monkeypatch.setattr("leadersim._explain.ablation.CONFIRMING_FAILURES", 5)
     for name, written in SCENARIOS.items():
@@ -108,8 +103,6 @@ def _folder(
     (tmp_path / "etcd.yml").write_text("name: a\nheartbeat-interval: 100\nelection-timeout: 1000\n", "utf-8")
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("NO_COLOR", "1")
-    with first_round_only() if "yearly" in request.node.name else nullcontext():
-        yield
 
 
 class Terminal(io.StringIO):
@@ -130,10 +123,7 @@ def executed(line: str, stream: type[io.StringIO] = io.StringIO) -> Screen:
             path.read_text("utf-8").replace("nodes: 3", "nodes: 3\n  lease_duration: 30s"), "utf-8"
         )
     words = shlex.split(line)
-    if (
-        words[0] in ("run", "compare", "tune", "explain", "year", "fuzz", "check")
-        and "--dry-run" not in words
-    ):
+    if words[0] in ("run", "compare", "tune", "explain", "fuzz", "check") and "--dry-run" not in words:
         words += ["--jobs", "1"]
     with redirect_stdout(stream()) as out, redirect_stderr(io.StringIO()) as err:
         code = Exit(status(words))
@@ -208,7 +198,6 @@ def test_the_catalogue_decides_nothing(line: str, monkeypatch: pytest.MonkeyPatc
         "compare ruled-out.yaml --protocol lease,lock-server --seeds 2",
         "tune pause.yaml --vary protocol.lease_duration=5s,15s,30s --seeds 2",  # 5s is below renew_deadline
         "explain ruled-out.yaml",
-        "year yearly.yaml --set protocol.lease_duration=5s --set protocol.unsafe=true",
     ],
 )
 def test_the_rules_of_a_protocol_decide_by_being_broken(line: str, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -272,7 +261,6 @@ SAME_IN_PYTHON: dict[str, Callable[[], Any]] = {
         leadersim.tune("pause.yaml", LEASES, seeds=3, jobs=1).summary
     ),
     "explain pause.yaml": lambda: leadersim.explain("pause.yaml", jobs=1),
-    "year yearly.yaml": lambda: leadersim.year("yearly.yaml", jobs=1),
 }
 
 

@@ -50,7 +50,7 @@ def test_scenario_passes_with_its_own_seed(name: str) -> None:
     assert scenario.preconditions or name.startswith("comparison/")
     assert not re.search("^seed: [0-9]+$", FILES[name].read_text("utf-8"), re.MULTILINE), "say why this seed"
     assert result.verdict.reasons == ()
-    assert result.verdict.expectations or name.startswith(("yearly/", "comparison/"))  # these check none
+    assert result.verdict.expectations or name.startswith("comparison/")  # these check none
     assert_passed_means_safe(result)
     if FILES[name].is_relative_to(FOLDER):
         assert_screen_fits(result)

@@ -7,7 +7,6 @@ from typing import Any
 import pytest
 
 import leadersim
-from tests.support.years import first_round_only
 
 RAFT = {"name": "raft", "nodes": 3}
 CLIENTS = {"name": "database-primary", "rate": "20/s"}
@@ -98,13 +97,3 @@ def test_a_percentile_that_one_fault_exceeds_fails_although_another_is_too_rare(
 
     assert min(line.runs for line in summary.times("election_time")) < 30
     assert summary.status == "fail"
-
-
-@pytest.mark.slow
-def test_a_year_counts_a_change_whose_last_contact_precedes_the_fault() -> None:
-    """Each stall outlasts the lease of 30 s."""
-    stall = {"rate": "12/year", "disk": {"of": "servers", "stall": True}, "for": "70s"}
-    with first_round_only():
-        year = leadersim.year({"protocol": "lease", "duration": "1h", "faults": [stall]}, jobs=1)
-
-    assert year.figures["leader_changes"].mean == pytest.approx(12, rel=0.1)

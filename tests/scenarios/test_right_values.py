@@ -22,7 +22,6 @@ from leadersim._hosted import patroni
 from protocols.api import MS, SECOND
 from tests.support.paths import ROOT
 from tests.support.screens import command
-from tests.support.years import first_round_only
 
 pytestmark = pytest.mark.slow
 
@@ -197,17 +196,6 @@ def test_tune_charges_a_long_lease_in_full() -> None:
     for summary, ttl_s in zip(sweep.summaries, (60, 6), strict=True):
         downtimes = summary.values("downtime").values()
         assert 2 / 3 * ttl_s - 0.1 < min(downtimes) <= max(downtimes) < ttl_s + 1.1
-
-
-def test_year_counts_the_whole_wait_for_a_successor() -> None:
-    """Twelve isolations each cost 20 to 30 s of a lease of 30 s and half a poll: 25.5 s on average."""
-    faults = [{"rate": "12/year", "isolate": "leader", "for": "60s"}]
-    with first_round_only():
-        year = leadersim.year(
-            scenario({"duration": "1h", "protocol": "lock-server", "faults": faults}), jobs=1
-        )
-
-    assert year.figures["downtime"].mean == pytest.approx(12 * 25.5, rel=0.1)
 
 
 # Random faults --------------------------------------------------------------------------------------

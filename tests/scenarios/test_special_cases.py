@@ -182,11 +182,11 @@ def test_a_database_that_is_down_between_two_runs_of_a_job_costs_nothing() -> No
 
 
 @pytest.mark.slow
-def test_a_year_of_an_hourly_job_misses_the_runs_at_which_its_database_is_down() -> None:
-    """Twelve outages of half an hour each meet six of the hourly runs."""
+def test_an_hourly_job_misses_the_runs_at_which_its_database_is_down() -> None:
+    """An outage of two hours meets two of the hourly runs."""
     protocol = {"name": "shedlock", "interval": "1h", "job_duration": "1min"}
-    faults = [{"rate": "12/year", "crash": "s1", "restart_after": "30min"}]
+    faults = [{"at": "90min", "crash": "s1", "restart_after": "2h"}]
 
-    year = leadersim.year({"duration": "1h", "protocol": protocol, "faults": faults}, jobs=1)
+    result = leadersim.run({"duration": "5h", "protocol": protocol, "faults": faults})
 
-    assert year.figures["jobs_missed"].mean == pytest.approx(6, rel=0.25)
+    assert result.metrics["detail.anomalies.jobs_missed"] == 2

@@ -91,11 +91,6 @@ def describe_scenarios() -> Iterator[str]:
         yield from _tabulate_keys(
             {key: about for key, about in fault["properties"].items() if key not in common}, [action]
         )
-    yield "\n## Published fault rates\n\nThese names can be the `rate` of a fault.\n"
-    yield start_table("name", "rate", "what happens", "source")
-    for each in TOPICS["rates"].items():
-        cells = " | ".join(format_cell(each[key]) for key in ("rate", "description", "source"))
-        yield f"| `{each['name']}` | {cells} |"
     yield "\n## Parts of a scenario\n"
     for name, about in TYPES.items():
         if about.get("type") == "object" and about not in faults:

@@ -99,7 +99,6 @@ def test_the_screen_fits_and_the_saved_runs_replay_without_secrets(sentinel: Run
     assert "hunter2" not in "".join([text, errors, *(path.read_text() for path in Path("out").iterdir())])
     for name in ("machine-dead", "min-replicas-partition-60s"):
         assert_replays(Path(f"out/{name}.yaml"))
-    assert leadersim.load("out/year.yaml").workload
 
 
 @pytest.mark.slow

@@ -16,13 +16,11 @@ from analysis.result import Result
 from leadersim._explain import explanation
 from leadersim._fuzz import fuzzer, search
 from leadersim._sweep import SweepPlan, run_sweep
-from leadersim._year import Year
 from leadersim.errors import SweepLost
 from protocols import registry
 from sim.errors import UserError
 from tests.leadersim.fuzz.test_fuzzing import NOT_FINISHED
 from tests.support.program import leadersim
-from tests.support.years import first_round_only
 
 TOY = "schema: 2\nname: toy\nduration: 2s\nprotocol: raft\nfaults: [{at: 1s, crash: leader}]\n"
 
@@ -104,7 +102,6 @@ def test_a_run_shows_its_answer_although_the_disk_is_full(
     [
         "explain toy.yaml --set expect.leader_changes=9 -o toy.yaml/small.yaml",
         "explain toy.yaml --set expect.leader_changes=9 -o small.txt",
-        "year frozen-vms --show worst -o toy.yaml/worst.yaml",
         "run toy.yaml --save-baseline toy.yaml/baseline.json",
         "run toy.yaml --seeds 2 -o toy.yaml/report.html",
     ],
@@ -115,30 +112,11 @@ def test_a_useless_output_path_is_refused_before_the_work(
     """The work may take minutes."""
     too_late = raising(AssertionError("the work has begun"))
     monkeypatch.setattr(explanation, "diagnose", too_late)
-    monkeypatch.setattr(Year, "simulate", too_late)
     monkeypatch.setattr("leadersim._cli.sweep_runner.SweepRunner.run", too_late)
     done = leadersim(*command.split(), folder=tmp_path)
 
     assert done.returncode == 2, done.stderr
     assert len(done.stderr.splitlines()) == 1, done.stderr
-
-
-@pytest.mark.slow
-def test_an_interrupted_year_shows_its_figures_so_far(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """The figures are those of a year that stops after its first round of incidents."""
-    faults = "faults=[{rate: 0.2/year, crash: leader, restart_after: 1s}]"
-    arguments = ("year", "frozen-vms", "--set", faults, "--jobs", "1")
-    with first_round_only():
-        first_round = leadersim(*arguments, folder=tmp_path)
-    monkeypatch.setattr("leadersim._year.results.needed", raising(KeyboardInterrupt()))
-    done = leadersim(*arguments, folder=tmp_path)
-
-    assert done.returncode == 130
-    assert done.stdout.split("\n\n")[:2] == first_round.stdout.split("\n\n")[:2]
-    assert "[year-interrupted]" in done.stdout
-    assert "incidents so far" in done.stderr
 
 
 def test_an_interrupted_sweep_counts_its_runs_against_the_plan(

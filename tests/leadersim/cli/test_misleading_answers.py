@@ -14,7 +14,6 @@ from leadersim._cli.output.console import Exit
 from tests.support import screens
 from tests.support.paths import ROOT
 from tests.support.screens import command, durations, shows
-from tests.support.years import first_round_only
 
 pytestmark = pytest.mark.slow
 
@@ -260,16 +259,6 @@ def test_tune_refuses_a_setting_without_effect() -> None:
     assert not screen.out
     assert screen.code is Exit.BAD_INPUT
     assert "election_timeout" in screen.text
-
-
-def test_a_year_without_a_workload_has_downtime_and_leaves_stale_writes_unchecked() -> None:
-    """Four minutes a year without packets. There is no workload, so stale writes are not measured."""
-    with first_round_only():
-        screen = command("year", case("y2-packet-loss"))
-
-    assert pytest.approx(4 * 60, rel=0.1) in durations(screen.text)
-    assert "not checked" in screen.text
-    assert "no stale write" not in screen.text
 
 
 def scenario(folder: Path, text: str) -> Path:

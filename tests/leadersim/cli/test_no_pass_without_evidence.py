@@ -231,18 +231,6 @@ def test_a_baseline_repeats_every_run_that_may_have_changed_or_had_failed() -> N
     assert checked("--seeds", "50") == (3, 50)
 
 
-@pytest.mark.slow
-def test_a_year_cannot_check_expectations() -> None:
-    faults = [{"rate": "0.5/year", "crash": "leader", "restart_after": "1s"}]
-    scenario = {"protocol": "kubernetes", "duration": "3s", "faults": faults}
-    years = [
-        leadersim.year(scenario | more, max_incidents=10, jobs=1)
-        for more in ({}, {"expect": {"downtime": "< 1ms"}}, LIVENESS)
-    ]
-
-    assert [year.status for year in years] == ["pass", "inconclusive", "inconclusive"]
-
-
 # fuzz ---------------------------------------------------------------------------------------------
 
 

@@ -129,12 +129,10 @@ def test_a_baseline_checks_a_new_expectation_in_all_its_seeds(tmp_path: Path) ->
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("hasty")
-@pytest.mark.parametrize("command", [["explain"], ["year", "--max-incidents", "24"]])
-def test_markdown_is_written_by_every_command_that_has_an_answer(command: list[str], tmp_path: Path) -> None:
-    rated = RAFT | {"faults": [{"rate": "12/year", "crash": "leader", "restart_after": "1s"}]}
-    path = written(tmp_path, "raft", rated if command[0] == "year" else RAFT)
+def test_markdown_is_written_by_explain(tmp_path: Path) -> None:
+    path = written(tmp_path, "raft", RAFT)
 
-    status([*command, path, "--jobs", "1", "-o", str(tmp_path / "answer.md")])
+    status(["explain", path, "--jobs", "1", "-o", str(tmp_path / "answer.md")])
 
     assert (tmp_path / "answer.md").read_text().startswith("## raft")
 

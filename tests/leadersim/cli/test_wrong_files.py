@@ -34,7 +34,6 @@ ACCEPTED = {
     "tune {} --vary protocol.nodes=3,5": SCENARIO,
     "explain {}": SCENARIO,
     "fuzz bully {}": SCENARIO,
-    "year {}": SCENARIO,
     "play {} --no-browser": SCENARIO,
     "check {}": ("deploy.yaml", "zoo.cfg"),
     "report {}": (*SCENARIO, "out", "out/trace.jsonl"),

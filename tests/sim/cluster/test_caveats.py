@@ -288,30 +288,6 @@ def test_a_downtime_that_the_model_could_flatter_leaves_a_tie_undecided(rival: s
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("accept", "status"), [("[]", "inconclusive"), ("[linearizable-reads]", "pass")])
-def test_a_year_passes_only_if_the_hidden_harm_is_accepted(accept: str, status: str) -> None:
-    reads = "workload: {name: database-primary, rate: 20/min, reads: 50%}"
-    keys = f"{reads}, accept: {accept}, faults: [{{rate: 5/year, crash: a follower, restart_after: 1s}}]"
-    scenario = yaml.safe_load(f"{{duration: 5s, protocol: zookeeper-ensemble, {keys}}}")
-
-    assert leadersim.year(scenario, max_incidents=22, jobs=1).status == status
-
-
-@pytest.mark.slow
-def test_a_year_keeps_each_limit_and_each_note() -> None:
-    restart = "{rate: 5/year, crash: all, restart_after: 1s}"
-    faults = f"[{{rate: 5/year, stop: leader, restart_after: 1s}}, {{rate: 5/year, {STALL}}}, {restart}]"
-    scenario = yaml.safe_load(f"{{duration: 5s, protocol: {ETCD}, accept: instant-stop, faults: {faults}}}")
-    year = leadersim.year(scenario, max_incidents=63, jobs=1)
-
-    assert {each.fields["name"] for each in year.findings if each.code == "model-limit"} >= {
-        "instant-stop",
-        "late-first-election",
-    }
-    assert "fault-effect" in [each.code for each in year.findings]
-
-
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("requirement", "settings", "status", "names"),
     [

@@ -15,7 +15,6 @@ from sim.faults import FAULTS, Fault
 from sim.faults.base import TimeRange
 from sim.faults.triggers import EVENTS, TermCondition
 from sim.rng.distributions import Constant, Exponential, Uniform
-from sim.syntax.quantities import ObservedCount, rate
 from sim.syntax.selectors import EACH, WORDS, Selector
 
 SMALL = """\
@@ -67,8 +66,6 @@ def check(fault: Fault, expected: dict[str, Any]) -> None:
             "rate: 6/min, from: 1s, until: 20s",
             {"rate.period_ns": 10 * S, "first_time": ("from", S), "until": 20 * S},
         ),
-        ("rate: machine-fails", {"rate": rate("0.56/year")}),
-        ("seen: 4 in 18 months", {"seen": ObservedCount(4, 18 * 730 * 3600 * S), "at": None}),
         ("when: {event: leader_elected}", {"when.event": "leader_elected", "first_time": ("delay", 0)}),
         (
             "when: {event: saved, node: leader, record: hard_state, nth: 3}, delay: 5ms, times: 2",
@@ -201,7 +198,7 @@ def test_each_node_has_a_rate_of_its_own() -> None:
     found = faults(
         "rate: 24/year, pause: each contender, for: 2s",
         "rate: 24/year, pause: a contender, for: 2s",
-        "seen: 6 in 1 year, crash: each server",
+        "rate: 6/year, crash: each server",
         "at: 2s, crash: n1",
     )
 
