@@ -1,1 +1,1 @@
-"""Several configurations side by side: how they differ, how they rank, and what `tune` recommends."""
+"""Several configurations side by side: how they differ, and how they rank."""

@@ -1,4 +1,4 @@
-"""`tune` and baselines as a shell sees them: the answer, the exit code, and bad input."""
+"""Baselines as a shell sees them: the answer, the exit code, and bad input."""
 
 from __future__ import annotations
 
@@ -8,7 +8,6 @@ from subprocess import CompletedProcess
 
 import pytest
 
-from leadersim._sweep import plan
 from tests.support import program
 
 TOY = """\
@@ -23,7 +22,6 @@ faults:
 expect:
   same_term: 0
 """
-TIMEOUTS = "protocol.election_timeout=[5ms,10ms],[25ms,50ms],[100ms,200ms],[300ms,600ms]"
 
 
 @pytest.fixture
@@ -38,80 +36,11 @@ def leadersim(folder: Path, *arguments: str) -> CompletedProcess[str]:
     return program.leadersim(*arguments, "--jobs", "1", folder=folder)
 
 
-def tune(folder: Path, *more: str) -> CompletedProcess[str]:
-    """Try four election timeouts, with the leader to change only after the crash."""
-    no_other = "expect.leader_changes=1"
-    return leadersim(folder, "tune", "toy.yaml", "--vary", TIMEOUTS, "--set", no_other, *more)
-
-
-@pytest.mark.slow
-def test_tune_finds_the_fastest_timeout_that_passes(folder: Path) -> None:
-    """25 ms are too short for messages of up to 20 ms after heartbeats of 20 ms; 5 ms are not allowed."""
-    done = tune(folder)
-    text = " ".join(done.stdout.split())
-
-    assert (done.returncode, done.stderr) == (0, "")
-    assert "election_timeout=[100ms,200ms]" in text.partition(" RECOMMENDED ")[2].partition("replay:")[0]
-    assert [line.split()[0] for line in done.stdout.splitlines() if line.endswith(" best")] == [
-        "[100ms,200ms]"
-    ]
-    assert "note protocol.election_timeout=[5ms,10ms]: " in text
-    assert "None of 100 runs failed, but the true rate of failures may be as high as 3%" in text
-
-
-@pytest.mark.slow
-def test_tune_does_not_say_that_a_setting_failed_if_it_only_was_not_tested(folder: Path) -> None:
-    """With the longer timeout, the first election takes over a third of the run."""
-    timeouts = "protocol.election_timeout=[100ms,200ms],[1500ms,2s]"
-    options = ("--set", "duration=4s", "--set", "faults=[]")
-    found = json.loads(leadersim(folder, "tune", "toy.yaml", "--vary", timeouts, *options, "--json").stdout)
-
-    assert [each["disqualification"] for each in found["configurations"]] == [None, "first-leader-late"]
-    assert "fail" not in [each["status"] for each in found["configurations"]]
-
-
-@pytest.mark.slow
-def test_tune_minimises_a_percentile_with_enough_seeds(folder: Path) -> None:
-    """Longer timeouts that split more votes have the longer tail. A p99 needs 300 runs."""
-    timeouts = "protocol.election_timeout=[100ms,200ms],[300ms,350ms]"
-    arguments = ("tune", "toy.yaml", "--vary", timeouts, "--minimise", "failover_time.p99", "--json")
-    found = json.loads(leadersim(folder, *arguments, "--seeds", "300", "--set", "faults.0.at=900ms").stdout)
-    few = leadersim(folder, *arguments, "--seeds", "5")
-
-    assert plan(folder / "toy.yaml", seeds=None, purpose="tune", goal="failover_time.p99").seeds == range(600)
-    assert found["goal"] == "failover_time.p99"
-    assert [each["vary"]["protocol.election_timeout"] for each in found["best"]] == ["[100ms,200ms]"]
-    assert "failover_time.p99" in found["text"]["figures"][0]["columns"]
-    assert few.returncode == 3
-    assert json.loads(few.stdout)["best"] == []
-
-
-@pytest.mark.slow
-def test_tune_does_not_advise_after_few_runs(folder: Path) -> None:
-    """The exit code is 3 with too few runs, and 1 if no setting passes."""
-    few = tune(folder, "--seeds", "5", "--json")
-    hopeless = tune(folder, "--seeds", "5", "--set", "expect.leader_changes=9")
-
-    found = json.loads(few.stdout)
-    assert few.returncode == 3
-    assert found["best"] == []
-    assert found["goal"] == "downtime"
-    refused = [each["fields"]["vary"] for each in found["findings"] if each["code"] == "setting-refused"]
-    assert refused == [{"protocol.election_timeout": "[5ms,10ms]"}]
-    assert hopeless.returncode == 1
-    assert "\nNO RECOMMENDATION " in hopeless.stdout
-
-
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        ("tune toy.yaml", "--vary"),
-        ("tune toy.yaml --vary network.loss=0% --minimise latncy.p99", "did you mean 'detail.latency.p99'?"),
-        ("tune toy.yaml --vary network.loss=0% --minimise downtime.p95", "unknown percentile 'p95'"),
-        ("tune toy.yaml --vary network.loss=0% --minimise failover.p99", "'failover_time.p99'"),
         ("run --baseline none.json -o out", "only as .html or .md"),
         ("run toy.yaml --dry-run -o out", "cannot be combined with --out"),
-        ("tune toy.yaml --vary network.los=0%", "network.los"),
         ("run toy.yaml --save-baseline b.json --seeds 3..9", "start at 0"),
         ("run none.yaml --save-baseline b.json", "none.yaml"),
         ("run toy.yaml --save-baseline /proc/b.json --seeds 1", "cannot write /proc/b.json"),

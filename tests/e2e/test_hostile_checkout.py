@@ -207,7 +207,7 @@ CASES: dict[str, tuple[int, Mapping[str, str | Path | None]]] = {
     "run p.yaml": (0, {"p.yaml": PATRONI, "p.yml": "scope: a\netcd3: {host: a}\n"}),
     "run --baseline baseline.json -o page.html": (0, {}),
     "compare s.yaml --protocol raft,etcd-cluster --set timeout=150ms --seeds 2 -o page.md": (0, {}),
-    "tune s.yaml --vary protocol.nodes=3,5 --seeds 2": (3, {}),
+    "compare s.yaml --vary protocol.nodes=3,5 --seeds 2": (0, {}),
     "fuzz bully --cases 4 --jobs 2 --corpus c": (3, {"c/a.yaml": ".." / TOKEN, "c/b.yaml": None}),
     "explain s.yaml -o page.html --jobs 2": (0, {}),
     "report sweep run -o page.html": (0, {}),

@@ -183,7 +183,7 @@ def test_mentioned_commands_exist(page: Path) -> None:
 def shell_steps(page: Path) -> list[str]:
     """Return the `sh` blocks, steps of CI workflows and table cells of a page that run leadersim."""
     text = page.read_text("utf-8")
-    steps = re.findall(r"\| `(leadersim (?:run|compare|tune|explain) .*)` \|$", text, re.MULTILINE)
+    steps = re.findall(r"\| `(leadersim (?:run|compare|explain) .*)` \|$", text, re.MULTILINE)
     for language, content in BLOCK.findall(text):
         if language == "sh":
             steps.append(content)

@@ -79,8 +79,8 @@ expect: {same_term: 0}
             "compare", "compare leader-dies.yaml --protocol raft,bully --seeds 100", marks=pytest.mark.slow
         ),
         pytest.param(
-            "tune",
-            "tune leader-dies.yaml --protocol etcd-cluster --set duration=20s --set faults.0.at=12s..13s "
+            "compare-vary",
+            "compare leader-dies.yaml --protocol etcd-cluster --set duration=20s --set faults.0.at=12s..13s "
             "--set 'faults.1={at: 6s..7s, pause: leader, for: 1500ms}' "
             "--vary protocol.election_timeout=1s,2s",
             marks=pytest.mark.slow,

@@ -26,7 +26,6 @@ VALID: dict[str, dict[str, Any]] = {
     "verify_determinism": {"scenario": VALUES},
     "sweep": {"scenarios": VALUES, "seeds": 1, "jobs": 1},
     "compare": {"scenarios": VALUES, "protocols": ["raft", "bully"], "seeds": 1, "jobs": 1},
-    "tune": {"scenario": VALUES, "vary": {"protocol.nodes": [1, 3]}, "seeds": 1, "jobs": 1},
     "explain": {"scenario": VALUES},
     "fuzz": {"protocol": "bully", "cases": 1},
     "load": {"scenario": VALUES},

@@ -1,21 +1,17 @@
-"""`run`, `tune`, `explain` and `check` apply the same rules: what one proposes, the others accept."""
+"""`run`, `explain` and `check` apply the same rules: what one proposes, the others accept."""
 
 from __future__ import annotations
 
-import json
-import shlex
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 import leadersim
-from analysis.compare.comparison import Comparison
 from analysis.render import Finding
 from leadersim._check.deployment import deployments_of
 from leadersim._check.election import Options
 from leadersim._check.readers import read
-from leadersim._cli import status
 from leadersim._explain.ablation import diagnose
 from leadersim._explain.failure import signature_of
 from leadersim._explain.mitigations import mitigations
@@ -138,45 +134,6 @@ def test_the_environment_has_the_longest_median_round_trips() -> None:
 
 
 @pytest.mark.slow
-def test_the_command_that_tune_prints_leads_to_a_recommendation(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
-    """750 ms are under ten round trips, and 1500 ms do not outlast the pause that is added."""
-    protocol = {"name": "etcd-cluster", "heartbeat_interval": "150ms", "election_timeout": "1500ms"}
-    values = {"schema": 2, "duration": "22s", "protocol": protocol, "network": {"latency": "70ms"}}
-    (tmp_path / "etcd.yaml").write_text(json.dumps(values | {"faults": [CRASH]}))
-    timeouts = {"protocol.election_timeout": ["750ms", "1500ms", "3s"]}
-    first = leadersim.tune(tmp_path / "etcd.yaml", timeouts, jobs=1, out=tmp_path / "out").summary
-    assert isinstance(first, Comparison)
-    (command,) = (each.fields["command"] for each in first.findings if each.code == "fault-to-add")
-
-    assert first.best == []
-    assert [*map(first.is_ranked, first.summaries)] == [False, True, True]
-    assert leadersim.read(tmp_path / "out").summary.status == "inconclusive"
-    assert status([*shlex.split(command)[1:], "--jobs", "1", "--json"]) == 0
-    best = json.loads(capsys.readouterr().out)["best"]
-    assert [each["vary"] for each in best] == [{"protocol.election_timeout": "3s"}]
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("is_labelled", [True, False])
-def test_the_command_that_tune_prints_keeps_the_protocols_apart(
-    is_labelled: bool, capsys: pytest.CaptureFixture[str]
-) -> None:
-    """Without labels of their own, they are called "raft nodes=3" and "raft nodes=5"."""
-    sizes = {f"size {nodes}": {"name": "raft", "nodes": nodes} for nodes in (3, 5)}
-    values = {"duration": "4s", "protocol": "raft", "faults": [{"at": "2s", "crash": "leader"}]}
-    timeouts = {"protocol.election_timeout": ["[150ms, 300ms]", "[600ms, 900ms]"]}
-    first = leadersim.tune(values, timeouts, protocols=sizes if is_labelled else [*sizes.values()], jobs=1)
-    (command,) = (each.fields["command"] for each in first.summary.findings if each.code == "fault-to-add")
-
-    status([*shlex.split(command)[1:], "--seeds", "1", "--jobs", "1", "--json"])
-    repeated = json.loads(capsys.readouterr().out)["configurations"]
-    assert [each["protocol"] for each in repeated] == [each.protocol for each in first.summaries]
-    assert [each["system"] for each in repeated] == [each.system for each in first.summaries]
-
-
-@pytest.mark.slow
 def test_a_search_without_time_finds_the_longer_lease_and_names_the_rest() -> None:
     """A standby waits for the lease, so a failover takes 15 s longer with one of 30 s."""
     case = {
@@ -195,11 +152,10 @@ def test_a_search_without_time_finds_the_longer_lease_and_names_the_rest() -> No
     assert ("protocol.renew_deadline=5s",) in [each.settings for each in diagnosis.untried]
 
 
-@pytest.mark.parametrize("damage", [{}, {"set": [1], "command": 1}], ids=["missing", "not text"])
-@pytest.mark.parametrize("code", ["unsafe-settings", "fault-to-add"])
-def test_saved_advice_is_refused_without_its_settings_or_command(code: str, damage: dict[str, Any]) -> None:
-    fields = {"notice": "a", "remedy": "b", "fault": "c", "duration": 1, "short": "d", "long": "e"}
-    saved = {"code": code, "place": "", "fields": fields | {"set": ["duration=1s"], "command": "leadersim"}}
+@pytest.mark.parametrize("damage", [{}, {"set": [1]}], ids=["missing", "not text"])
+def test_saved_advice_is_refused_without_its_settings(damage: dict[str, Any]) -> None:
+    fields = {"notice": "a", "remedy": "b"}
+    saved = {"code": "unsafe-settings", "place": "", "fields": fields | {"set": ["duration=1s"]}}
     Finding.from_dict(saved)
 
     with pytest.raises((LookupError, TypeError)):

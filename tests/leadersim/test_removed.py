@@ -9,9 +9,11 @@ from leadersim._cli import status
 
 COMMANDS = {
     "year leader-crash": "run --seeds",
+    "tune leader-crash --vary nodes=3,5": "compare --vary",
 }
 NAMES = {
     "year": "sweep",
+    "tune": "compare",
 }
 
 

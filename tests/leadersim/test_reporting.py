@@ -51,7 +51,7 @@ def edit(folder: Path, **values: Any) -> None:
     [
         ["run"],
         ["compare", "--protocol", "raft,bully"],
-        ["tune", "--vary", "protocol.nodes=3,5", "--minimise", "failover_time"],
+        ["compare", "--vary", "protocol.nodes=3,5"],
     ],
 )
 def test_a_directory_has_the_summary_that_was_printed(

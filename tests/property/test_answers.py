@@ -66,9 +66,9 @@ ANSWERING = [
     "run dead.yaml --seeds 2",
     f"run pause.yaml --seeds 2 --vary {FIVE_LEASES}",
     "compare pause.yaml --protocol kubernetes,lock-server,lease --seeds 3",
-    "tune crash.yaml --vary protocol.lease_duration=30s,15s --seeds 100",
+    "compare crash.yaml --vary protocol.lease_duration=30s,15s --seeds 3",
     "compare crash.yaml --protocol kubernetes,lock-server --seeds 2 --set faults=[]",
-    "tune pause.yaml --vary protocol.lease_duration=30s,15s --seeds 3 --minimise failover_time.p90",
+    "compare pause.yaml --vary protocol.lease_duration=30s,15s --seeds 3",
     "explain pause.yaml",
     "run --baseline baseline.json",
 ]
@@ -123,7 +123,7 @@ def executed(line: str, stream: type[io.StringIO] = io.StringIO) -> Screen:
             path.read_text("utf-8").replace("nodes: 3", "nodes: 3\n  lease_duration: 30s"), "utf-8"
         )
     words = shlex.split(line)
-    if words[0] in ("run", "compare", "tune", "explain", "fuzz", "check") and "--dry-run" not in words:
+    if words[0] in ("run", "compare", "explain", "fuzz", "check") and "--dry-run" not in words:
         words += ["--jobs", "1"]
     with redirect_stdout(stream()) as out, redirect_stderr(io.StringIO()) as err:
         code = Exit(status(words))
@@ -196,7 +196,7 @@ def test_the_catalogue_decides_nothing(line: str, monkeypatch: pytest.MonkeyPatc
     [
         "run ruled-out.yaml",
         "compare ruled-out.yaml --protocol lease,lock-server --seeds 2",
-        "tune pause.yaml --vary protocol.lease_duration=5s,15s,30s --seeds 2",  # 5s is below renew_deadline
+        "compare pause.yaml --vary protocol.lease_duration=5s,15s,30s --seeds 2 --set protocol.unsafe=true",
         "explain ruled-out.yaml",
     ],
 )
@@ -208,7 +208,9 @@ def test_the_rules_of_a_protocol_decide_by_being_broken(line: str, monkeypatch: 
 
     assert after.code == before.code
     assert differences(before, after, (*PROSE, *QUOTING)) == []
-    assert after.out != before.out or not line.startswith(("run", "tune"))  # these two quote the rule
+    assert after.out != before.out or not line.startswith(
+        ("run", "compare pause")
+    )  # these two quote the rule
 
 
 # No line exceeds the terminal -----------------------------------------------------------------------
@@ -257,8 +259,8 @@ SAME_IN_PYTHON: dict[str, Callable[[], Any]] = {
     "compare pause.yaml --protocol kubernetes,lock-server --seeds 3": lambda: (
         leadersim.compare("pause.yaml", ["kubernetes", "lock-server"], seeds=3, jobs=1).summary
     ),
-    "tune pause.yaml --vary protocol.lease_duration=30s,15s --seeds 3": lambda: (
-        leadersim.tune("pause.yaml", LEASES, seeds=3, jobs=1).summary
+    "compare pause.yaml --vary protocol.lease_duration=30s,15s --seeds 3": lambda: (
+        leadersim.compare("pause.yaml", vary=LEASES, seeds=3, jobs=1).summary
     ),
     "explain pause.yaml": lambda: leadersim.explain("pause.yaml", jobs=1),
 }

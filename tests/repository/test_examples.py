@@ -15,7 +15,7 @@ from tests.support.scenarios import TEST_SCENARIOS
 MOST_EXAMPLES = 60
 PAGES = [ROOT / "README.md", *DOCUMENTS]
 PACKAGES = ("leadersim", "analysis", "sim", "protocols")
-COMMAND = re.compile(r"leadersim (?:run|compare|tune|explain|play) ([a-z][\w/-]*\w)(?:`| --|\n)")
+COMMAND = re.compile(r"leadersim (?:run|compare|explain|play) ([a-z][\w/-]*\w)(?:`| --|\n)")
 """A command line with a scenario that is given by its name."""
 
 

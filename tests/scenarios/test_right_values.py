@@ -187,10 +187,10 @@ def test_compare_ranks_an_isolated_holder_by_the_wait_for_its_successor() -> Non
     assert p50(swept(ISOLATED, 20).values("failover_time").values()) == 17.1
 
 
-def test_tune_charges_a_long_lease_in_full() -> None:
+def test_compare_charges_a_long_lease_in_full() -> None:
     """The successor waits for two thirds to all of the TTL, and for up to one poll of a second."""
     written = ISOLATED | {"protocol": "lock-server"}
-    sweep = leadersim.tune(scenario(written), {"protocol.ttl": ["60s", "6s"]}, seeds=20, jobs=1)
+    sweep = leadersim.compare(scenario(written), vary={"protocol.ttl": ["60s", "6s"]}, seeds=20, jobs=1)
 
     assert isinstance(sweep.summary, Comparison)
     for summary, ttl_s in zip(sweep.summaries, (60, 6), strict=True):

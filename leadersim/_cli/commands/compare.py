@@ -23,15 +23,21 @@ def compare(**flags: Any) -> Exit:
     leadersim compare crashed-leader --protocol raft,mine:SPEC \\
         --protocol 'short={name: lease, timeout: 2s}' \\
         --protocol 'log={protocol: raft, workload: database-primary}'
+    leadersim compare my.yaml --vary timeout=15s,40s,60s
 
     A name keeps those settings of the scenario that the protocol has, and a mapping replaces them all.
     Each protocol must meet `expect:` and `preconditions:`, except those of a shipped example.
     Each scenario and varied value is ranked by itself, among the protocols that pass and recover in every
     run and never have split brain. The command fails if there is none, or if a protocol violates one of its
     own guarantees.
+
+    With --vary, one protocol is enough, and the default is the scenario's own. Nothing is ranked then, and
+    the exit code is that of the worst row.
     """
     request = Request.of(**flags)
     need_paths(request)
-    if len(request.protocols) < 2:
-        raise click.UsageError("expected --protocol with two or more names", click.get_current_context())
+    if len(request.protocols) < 2 and not request.vary:
+        raise click.UsageError(
+            "expected --protocol with two or more names, or --vary", click.get_current_context()
+        )
     return measure(request, "compare")

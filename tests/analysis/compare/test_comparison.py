@@ -13,7 +13,7 @@ from matplotlib.axes import Axes
 import leadersim
 from analysis import plots
 from analysis.compare.cases import NOT_RUN, Cases
-from analysis.compare.comparison import Comparison, Purpose
+from analysis.compare.comparison import Comparison
 from analysis.compare.dimensions import describe_configurations, find_varied_dimensions
 from analysis.render import Answer, Column, Finding, Table, terminal
 from analysis.summary.summary import Summary
@@ -253,11 +253,6 @@ def test_a_narrow_table_drops_the_columns_that_say_least(width: int, kept: list[
     )
 
 
-def test_tune_does_not_rank_one_drift_against_another() -> None:
-    with pytest.raises(UserError, match="drift"):
-        leadersim.tune("partitioned-leader", {"drift": ["0%", "10%"]}, seeds=1)
-
-
 def test_a_fault_that_waits_for_the_first_election_does_not_rule_out_raft() -> None:
     """Raft's leader becomes effective only a round trip after it was elected."""
     slow = {"when": {"event": "leader_elected"}, "times": 1, "clock": {"of": "leader", "rate": "-1%"}}
@@ -282,14 +277,10 @@ def test_nobody_wins_against_a_protocol_that_was_not_tested(code: str, latencies
     assert "rule out" not in words(comparison)
 
 
-@pytest.mark.parametrize("purpose", ["compare", "tune"])
 @pytest.mark.parametrize(("bound_s", "winners"), [(1, []), (2, ["exact"]), (3, ["exact"])])
-def test_a_downtime_that_was_cut_short_can_only_lose(
-    purpose: Purpose, bound_s: int, winners: list[str], monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr("analysis.compare.comparison.FEWEST_FOR_A_MEAN", 1)
+def test_a_downtime_that_was_cut_short_can_only_lose(bound_s: int, winners: list[str]) -> None:
     cut = summary_of(lambda _: failover(5 * S), 1, "cut", duration_ns=(4 + bound_s) * S)
-    comparison = Comparison([cut, summary_of(lambda _: failover(2 * S), 1, "exact")], purpose)
+    comparison = Comparison([cut, summary_of(lambda _: failover(2 * S), 1, "exact")], "compare")
 
     assert [summary.protocol for summary in comparison.best] == winners
     assert comparison.ok == bool(winners)

@@ -14,7 +14,7 @@ COMMANDS = {
     "run toy.yaml leader-crash-stop": "PASSED",
     "run toy.yaml --seeds 2": "PASSED",
     "compare toy.yaml --protocol raft,bully --seeds 2": "RANKED",
-    "tune toy.yaml --vary protocol.nodes=3,5 --seeds 2": "NO RECOMMENDATION",
+    "compare toy.yaml --vary protocol.nodes=3,5 --seeds 2": "PASSED",
 }
 
 

@@ -38,7 +38,7 @@ def values(metric: str, runs: list[leadersim.Result]) -> list[Any]:
 
 
 def best(name: str, *arguments: object) -> list[Any]:
-    """Return the configurations that `compare` ranks first or that `tune` recommends."""
+    """Return the configurations that `compare` ranks first."""
     return list(command(name, *arguments, "--json").json["best"])
 
 
@@ -79,11 +79,11 @@ def test_a_cluster_that_never_recovers_has_no_failover_time_and_no_best_protocol
         assert 35 <= metrics["downtime"] <= 40
 
 
-def test_tune_recommends_nothing_if_no_run_recovers() -> None:
-    """No run recovers, so neither lease duration is recommended."""
-    screen = command("tune", case("a2-tune-never-back"), "--vary", "protocol.lease_duration=15s,30s")
+def test_no_varied_value_passes_if_no_run_recovers() -> None:
+    """No run recovers, so neither lease duration passes."""
+    screen = command("compare", case("a2-varied-never-back"), "--vary", "protocol.lease_duration=15s,30s")
 
-    assert "\nNO RECOMMENDATION " in screen.out
+    assert "PASSED" not in screen.out
     assert "not-recovered" in screen.codes
     assert screen.code is not Exit.PASS
 
@@ -194,12 +194,15 @@ def test_a_leader_that_receives_nothing_causes_split_brain_and_stale_writes() ->
     assert shows(screen.text, metrics["split_brain_time"])
 
 
-def test_tune_recommends_fencing() -> None:
+def test_only_the_fenced_setting_passes() -> None:
     """Both settings have the same downtime, but only one has no stale writes."""
     options = ("--vary", "workload.fenced=false,true", "--set", "workload.rate=1/s")
-    screen = command("tune", case("d1-tune-no-difference"), *options)
+    screen = command("compare", case("d1-varied-no-difference"), *options)
 
-    assert "fenced=true" in screen.out.partition("\nRECOMMENDED ")[2].partition("replay:")[0]
+    assert re.findall(r"(?m)^  (true|false) .* (\w+)$", screen.out) == [
+        ("false", "UNSAFE"),
+        ("true", "PASSED"),
+    ]
     assert "stale-write" in screen.codes
     assert not re.search(screens.REASSURANCE, screen.text)
 
@@ -251,10 +254,10 @@ def test_stale_write_of_the_readme_is_no_bug_in_raft() -> None:
     assert ["workload.fenced=true"] in [each["set"] for each in explained["mitigations"]]
 
 
-def test_tune_refuses_a_setting_without_effect() -> None:
+def test_compare_refuses_a_setting_without_effect() -> None:
     """The scenario's servers count ticks, so they ignore `election_timeout`."""
     values = "protocol.election_timeout=[150ms,300ms],[1s,2s]"
-    screen = command("tune", case("tune-without-effect"), "--vary", values, may_refuse=True)
+    screen = command("compare", case("varied-without-effect"), "--vary", values, may_refuse=True)
 
     assert not screen.out
     assert screen.code is Exit.BAD_INPUT

@@ -38,9 +38,9 @@ def written(folder: Path, name: str, values: dict[str, Any]) -> str:
 
 def test_timers_that_allow_split_brain_are_not_ranked_although_no_run_has_any() -> None:
     """A leader acts for renew_deadline + retry_period = 6 s, and a lease of 5 s may be taken before that."""
-    tuned = leadersim.tune(CRASH, {"protocol.lease_duration": ["5s", "15s"]}, seeds=2, jobs=1)
+    compared = leadersim.compare(CRASH, vary={"protocol.lease_duration": ["5s", "15s"]}, seeds=2, jobs=1)
 
-    short, long = (summary.as_dict() for summary in tuned.summaries)
+    short, long = (summary.as_dict() for summary in compared.summaries)
     assert short["status"] == "pass"
     assert short["disqualification"] == "stale-leader-after-partition"
     assert long["disqualification"] is None

@@ -31,7 +31,7 @@ ACCEPTED = {
     "run {}": SCENARIO,
     "run {} --seeds 2": SCENARIO,
     "compare {} --protocol raft,bully": SCENARIO,
-    "tune {} --vary protocol.nodes=3,5": SCENARIO,
+    "compare {} --vary protocol.nodes=3,5": SCENARIO,
     "explain {}": SCENARIO,
     "fuzz bully {}": SCENARIO,
     "play {} --no-browser": SCENARIO,

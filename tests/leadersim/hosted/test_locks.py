@@ -103,7 +103,7 @@ def test_a_lease_ends_at_the_time_that_the_service_names() -> None:
 
 @pytest.mark.slow
 def test_arguments_of_main_are_settings() -> None:
-    """An argument of `main` can be set in a scenario, so that `tune` can try other leases."""
+    """An argument of `main` can be set in a scenario, so that `--vary` can try other leases."""
     runs = [leadersim.run(scenario("COROUTINE", CUT, lease=lease)) for lease in ("3s", "9s")]
     short, long = (run.metrics["failover_time"] or 0 for run in runs)
 

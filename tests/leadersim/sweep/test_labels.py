@@ -172,7 +172,7 @@ def test_a_wrong_protocol_option_is_refused(argument: str, folder: Path) -> None
     [
         {"numbers": {"network.latency": [float("nan"), "seconds"]}},
         {"numbers": {"network.latency": [1, "seconds"]}},  # the other configuration has a float
-        {"candidate": {"timeouts": {"ttl": 10**400}}},
+        {"numbers": {"network.latency": [10**400, "seconds"]}},
         {"values": json.loads('{"a":' * 400 + "1" + "}" * 400)},
     ],
     ids=["not a number", "another type", "too large", "too deep"],

@@ -54,7 +54,7 @@ def test_a_feature_that_is_off_anyway_may_be_switched_off() -> None:
 
 
 def test_a_setting_without_effect_cannot_be_varied(tmp_path: Path) -> None:
-    """`tune` must not recommend one of several identical configurations."""
+    """`--vary` must not show identical configurations as different ones."""
     file = tmp_path / "ticks.yaml"
     file.write_text("{schema: 2, duration: 5s, protocol: {name: raft, tick: 100ms}}", "utf-8")
 

@@ -1,8 +1,8 @@
 schema: 2
-name: d1-tune-no-difference
-duration: 60s
+name: a2-varied-never-back
+duration: 30s
 protocol: {name: kubernetes}
 network: {latency: 2ms}
 workload: {name: external-store, rate: 5/s}
 faults:
-  - {at: 10s..15s, pause: leader, for: 25s}
+  - {at: 10s..15s, crash: contenders}

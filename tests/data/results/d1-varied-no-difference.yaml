@@ -1,8 +1,8 @@
 schema: 2
-name: a2-tune-never-back
-duration: 30s
+name: d1-varied-no-difference
+duration: 60s
 protocol: {name: kubernetes}
 network: {latency: 2ms}
 workload: {name: external-store, rate: 5/s}
 faults:
-  - {at: 10s..15s, crash: contenders}
+  - {at: 10s..15s, pause: leader, for: 25s}
