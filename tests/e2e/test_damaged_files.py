@@ -76,25 +76,10 @@ def _results(file: Path, random: Random) -> Iterator[list[str]]:
     ]
 
 
-def _with(*command: str) -> Callable[[Path, Random], Iterator[list[str]]]:
-    return lambda file, random: iter([[*command, str(file)]])
-
-
 def _cases(folder: Path) -> list[tuple[int, Case]]:
     """Return every kind of file, with how often it is tried."""
     run(TOY, trace="summary").write(folder / "made")
     sweep(TOY, seeds=range(2), out=folder / "sweep", jobs=1)
-    status(
-        [
-            "run",
-            str(ROOT / "scenarios/basics/leader-crash.yaml"),
-            "--save-baseline",
-            "made.json",
-            "--seeds",
-            "1",
-            "-q",
-        ]
-    )
     scenarios = [path.read_bytes() for path in all_scenarios()]
     tables = [
         b"latency_ms\n1\n2\n",
@@ -127,7 +112,6 @@ def _cases(folder: Path) -> list[tuple[int, Case]]:
         (12, ("x.csv", tables, table)),
         (8, ("x.jsonl", [(made / "trace.jsonl").read_bytes()], _results)),
         (3, ("x.part", [next((folder / "sweep/runs").iterdir()).read_bytes()], part)),
-        (2, ("x.json", [Path("made.json").read_bytes()], _with("run", "--seeds", "1", "--baseline"))),
     ]  # fmt: skip
 
 

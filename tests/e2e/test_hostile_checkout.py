@@ -147,7 +147,6 @@ def saved(tmp_path_factory: pytest.TempPathFactory) -> Path:
     for arguments in (
         "run s.yaml -o run",
         "run s.yaml --seeds 2 -o sweep",
-        "run s.yaml --seeds 2 --save-baseline baseline.json",
     ):
         assert leadersim(*arguments.split(), "--jobs", "1", folder=folder).returncode == 0
     return folder
@@ -205,7 +204,6 @@ CASES: dict[str, tuple[int, Mapping[str, str | Path | None]]] = {
     "run s.yaml -o page.html --verbose": (0, {}),
     "run s.yaml --seeds 3 --jobs 2 -o out": (0, {}),
     "run p.yaml": (0, {"p.yaml": PATRONI, "p.yml": "scope: a\netcd3: {host: a}\n"}),
-    "run --baseline baseline.json -o page.html": (0, {}),
     "compare s.yaml --protocol raft,etcd-cluster --set timeout=150ms --seeds 2 -o page.md": (0, {}),
     "compare s.yaml --vary protocol.nodes=3,5 --seeds 2": (0, {}),
     "fuzz bully --cases 4 --jobs 2 --corpus c": (3, {"c/a.yaml": ".." / TOKEN, "c/b.yaml": None}),
@@ -225,7 +223,6 @@ CASES: dict[str, tuple[int, Mapping[str, str | Path | None]]] = {
     "run key.yaml": (2, {"key.yaml": f"{SCENARIO}{json.dumps(FORGERY)}: 1\n"}),
     "run data.yaml --set description=data.csv": (2, {"data.yaml": DATA, "data.csv": TOKEN}),
     "run git.yaml": (2, {"git.yaml": PATRONI.replace("p.yml", ".git/config")}),
-    "run --baseline link.json": (2, {"link.json": OUTSIDE / "baseline.json"}),
     "report run": (2, {"run/result.json": ".." / TOKEN}),
     "report run -o a.md": (2, {"run/trace.jsonl": ".." / OUTSIDE / "run/trace.jsonl"}),
     "report run -o a.csv": (2, {"run/close-up.json": None}),

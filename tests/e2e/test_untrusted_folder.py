@@ -117,7 +117,7 @@ def test_python_m_does_not_import_libraries_from_the_folder(
     assert done.returncode == 0, done.stderr
 
 
-@pytest.mark.parametrize("flags", ["--trust", "--protocol mine:SPEC", "--trust --baseline b.json"])
+@pytest.mark.parametrize("flags", ["--trust", "--protocol mine:SPEC"])
 def test_a_dry_run_never_makes_the_folder_importable(theirs: Path, tmp_path: Path, flags: str) -> None:
     """The module `subprocess` tries to import `msvcrt`, which Linux does not have."""
     for name in ("mine", "msvcrt"):

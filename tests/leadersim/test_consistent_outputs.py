@@ -1,4 +1,4 @@
-"""The terminal, notebooks, the report and a baseline say the same of the same runs."""
+"""The terminal, notebooks and the report say the same of the same runs."""
 
 from __future__ import annotations
 
@@ -18,12 +18,11 @@ RUN = ("run", "leader-crash", "--seeds", "8", "--set", "workload.rate=10/s")
 @pytest.mark.slow
 def test_all_outputs_agree_on_the_same_runs(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """Two faults, eight runs: median and maximum of the times after each, and the mean downtime."""
-    runs, baseline = tmp_path / "runs", tmp_path / "baseline.json"
+    runs = tmp_path / "runs"
     assert status([*RUN, "--jobs", "1", "--out", str(runs)]) == 0
     terminal = capsys.readouterr().out
     assert status([*RUN, "--jobs", "1", "--json"]) == 0
     (configuration,) = json.loads(capsys.readouterr().out)["configurations"]
-    assert status([*RUN, "--save-baseline", str(baseline)]) == 0
     notebook = leadersim.distributions(runs).dropna(subset="fault")
     page = leadersim.report(runs)
 
@@ -39,6 +38,4 @@ def test_all_outputs_agree_on_the_same_runs(tmp_path: Path, capsys: pytest.Captu
             assert [text in line for text in texts] == [True, True]
             assert "".join(f'<td class="number">{text}</td>' for text in texts) in page
     downtime_s = leadersim.availability(runs)["downtime_s"].item()
-    (kept,) = json.loads(baseline.read_text())["configurations"]
     assert configuration["means"]["downtime"]["value"] == pytest.approx(downtime_s)
-    assert kept["metrics"]["downtime"][0] == pytest.approx(downtime_s)

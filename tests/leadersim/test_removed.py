@@ -10,6 +10,8 @@ from leadersim._cli import status
 COMMANDS = {
     "year leader-crash": "run --seeds",
     "tune leader-crash --vary nodes=3,5": "compare --vary",
+    "run --baseline b.json": "expect:",
+    "run leader-crash --save-baseline=b.json": "expect:",
 }
 NAMES = {
     "year": "sweep",

@@ -7,13 +7,10 @@ import pytest
 import leadersim
 from analysis.render import Displayed
 from analysis.verdict import Judged
-from leadersim._sweep.baseline import BaselineCheck
 
 PUBLIC = [value for name in leadersim.__all__ if isinstance(value := getattr(leadersim, name), type)]
 RESULTS = [
-    kind
-    for kind in (*PUBLIC, BaselineCheck)
-    if issubclass(kind, Displayed) or "status" in (*dir(kind), *kind.__annotations__)
+    kind for kind in PUBLIC if issubclass(kind, Displayed) or "status" in (*dir(kind), *kind.__annotations__)
 ]
 
 

@@ -8,7 +8,6 @@ import pytest
 
 import leadersim
 from leadersim._play.playground import Playground
-from leadersim._sweep import baseline
 from tests.support.screens import command
 
 
@@ -22,15 +21,6 @@ def file(tmp_path: Path) -> Path:
 
 def test_an_unfinished_split_brain_has_no_mean(file: Path) -> None:
     assert leadersim.run(file).summary.mean("split_brain_time") is None
-
-
-@pytest.mark.slow
-def test_a_baseline_leaves_an_unfinished_split_brain_out(file: Path) -> None:
-    saved = file.with_suffix(".json")
-    command("run", file, "--safety", "--seeds", 100, "--save-baseline", saved)
-    (recorded,) = baseline.read(saved)
-
-    assert "split_brain_time" in {*recorded.censored} - {*recorded.metrics}
 
 
 def test_the_list_of_metrics_has_a_lower_bound(file: Path) -> None:

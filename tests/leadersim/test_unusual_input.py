@@ -25,17 +25,13 @@ def test_more_seeds_than_can_be_counted_are_invalid_input() -> None:
     assert status(["run", "leader-crash-stop", "--seeds", f"0..{2**64 - 1}"]) == Exit.BAD_INPUT
 
 
-def test_a_baseline_check_that_loses_its_workers_is_incomplete(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_sweep_that_loses_its_workers_is_incomplete(monkeypatch: pytest.MonkeyPatch) -> None:
     def lost(*_: object) -> Iterator[object]:
         yield from ()
         raise SweepLost("all workers are dead")
 
-    file = str(tmp_path / "baseline.json")
-    assert status(["run", "leader-crash-stop", "--seeds", "1", "--save-baseline", file]) == Exit.PASS
     monkeypatch.setattr("leadersim._cli.sweep_runner.run_sweep", lost)
-    assert status(["run", "--baseline", file]) == Exit.INCOMPLETE
+    assert status(["run", "leader-crash-stop", "--seeds", "2"]) == Exit.INCOMPLETE
 
 
 def test_replay_refuses_a_bare_list_of_steps() -> None:

@@ -70,7 +70,6 @@ ANSWERING = [
     "compare crash.yaml --protocol kubernetes,lock-server --seeds 2 --set faults=[]",
     "compare pause.yaml --vary protocol.lease_duration=30s,15s --seeds 3",
     "explain pause.yaml",
-    "run --baseline baseline.json",
 ]
 """Commands that judge or rank. Together they have each kind of result and each exit code of a verdict."""
 OTHERS = [
@@ -80,7 +79,6 @@ OTHERS = [
     "run crash.yaml pause.yaml --seeds 2",
     "compare pause.yaml --protocol kubernetes,lock-server --seeds 2 -v",
     "run crash.yaml --dry-run",
-    "run crash.yaml --seeds 5 --save-baseline saved.json",
     "explain crash.yaml",
     "fuzz kubernetes --cases 2",
     "show",
@@ -115,13 +113,7 @@ class Terminal(io.StringIO):
 
 
 def executed(line: str, stream: type[io.StringIO] = io.StringIO) -> Screen:
-    """Run a command in this process. For a baseline, the failover has become slower since it was saved."""
-    if "--baseline" in line and not Path("baseline.json").exists():
-        executed("run crash.yaml --seeds 30 --save-baseline baseline.json")
-        path = Path("crash.yaml")
-        path.write_text(
-            path.read_text("utf-8").replace("nodes: 3", "nodes: 3\n  lease_duration: 30s"), "utf-8"
-        )
+    """Run a command in this process."""
     words = shlex.split(line)
     if words[0] in ("run", "compare", "explain", "fuzz", "check") and "--dry-run" not in words:
         words += ["--jobs", "1"]

@@ -168,6 +168,8 @@ def test_an_internal_error_outside_a_run_exits_with_70(
         ("run toy --seed 1 --seeds 0..3", "--seed and --seeds exclude each other"),
         ("run", "Missing argument"),
         ("run toy --trace loud", "'loud' is not one of"),
+        ("run toy --dry-run -o out", "cannot be combined with --out"),
+        ("run toy --dry-run --trace off", "cannot be combined with --trace"),
         ("rnu toy", "there is no command 'rnu'"),
     ],
 )
@@ -236,6 +238,8 @@ def test_two_scenarios_of_one_name_do_not_share_a_directory(
 @pytest.mark.parametrize(
     ("arguments", "told"),
     [
+        ("run toy --dry-run -o out", "cannot be combined with --out"),
+        ("run toy --dry-run --trace off", "cannot be combined with --trace"),
         ("rnu toy", "did you mean 'run'?"),
         ("leader-crash", "leadersim run leader-crash"),
         ("run toy --seeds x", "a number of runs such as 100"),

@@ -1,4 +1,4 @@
-"""Every finding of a configuration under `run` appears under compare, a baseline and pytest."""
+"""Every finding of a configuration under `run` appears under compare and pytest."""
 
 from __future__ import annotations
 
@@ -47,11 +47,9 @@ def test_no_command_drops_a_finding(protocol: str, tmp_path: Path) -> None:
         return json.loads(leadersim(*arguments, "--jobs=1", "--json", folder=tmp_path).stdout)
 
     under_run = printed("run", "it.yaml", "--seeds=2")["findings"]
-    printed("run", "it.yaml", "--seeds=2", "--save-baseline=b.json")
     others = [
         printed("compare", "it.yaml", "--seeds=2", f"--protocol=raft,{protocol}"),
         printed("compare", "it.yaml", "--seeds=2", "--vary=client_timeout=1s,2s"),
-        *printed("run", "--baseline=b.json"),
     ]
     pytest_in(tmp_path, "--seeds=0..0", "--junitxml=out.xml", "-o", "junit_family=xunit1")
     properties = {

@@ -102,7 +102,6 @@ def test_a_run_shows_its_answer_although_the_disk_is_full(
     [
         "explain toy.yaml --set expect.leader_changes=9 -o toy.yaml/small.yaml",
         "explain toy.yaml --set expect.leader_changes=9 -o small.txt",
-        "run toy.yaml --save-baseline toy.yaml/baseline.json",
         "run toy.yaml --seeds 2 -o toy.yaml/report.html",
     ],
 )

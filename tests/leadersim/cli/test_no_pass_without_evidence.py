@@ -136,14 +136,12 @@ def test_a_scenario_that_a_protocol_cannot_run_is_inconclusive(options: str) -> 
     assert exit_code(f"run b.yaml --protocol raft {options}") == 2
 
 
-def test_a_skipped_scenario_is_in_the_report_and_prevents_a_baseline() -> None:
+def test_a_skipped_scenario_is_in_the_report() -> None:
     lease = RAFT | {"protocol": "kubernetes", "faults": [{"at": "1s", "crash": "s1"}]}
     write({"a.yaml": json.dumps(RAFT), "b.yaml": json.dumps(lease)})
 
     assert exit_code("run . --protocol raft -o report.md") == 3
     assert "**INCONCLUSIVE** b.yaml" in Path("report.md").read_text()
-    assert exit_code("run . --protocol raft --save-baseline b.json") == 2
-    assert not Path("b.json").exists()
 
 
 def test_a_failing_scenario_cannot_be_hidden_in_its_folder() -> None:
@@ -174,16 +172,6 @@ def test_the_name_of_a_file_is_no_option_or_module(name: str) -> None:
     assert "is the name of a file" in done.stderr
 
 
-def test_a_baseline_misses_a_scenario_that_has_left_its_folder() -> None:
-    write({f"all/{name}.yaml": json.dumps(RAFT) for name in "ab"})
-    assert (
-        exit_code("run all --seeds 2 --save-baseline b.json") == exit_code("run all --baseline b.json") == 0
-    )
-
-    Path("all/b.yaml").unlink()
-    assert exit_code("run all --baseline b.json") == 2
-
-
 @pytest.mark.slow
 def test_pytest_collects_listed_scenarios_in_any_subfolder() -> None:
     failing = json.dumps(RAFT | {"expect": {"leader_changes": 9}})
@@ -212,23 +200,6 @@ def test_a_random_fault_must_strike_in_some_run_of_a_sweep() -> None:
     sweeps = [leadersim.sweep(RAFT | {"faults": [fault]}, seeds=2, jobs=1) for fault in faults]
 
     assert [sweep.summary.status for sweep in sweeps] == ["inconclusive", "pass"]
-
-
-@pytest.mark.slow
-def test_a_baseline_repeats_every_run_that_may_have_changed_or_had_failed() -> None:
-    scenario = RAFT | {"duration": "1s", "disk": {"fsync": {"empirical": "a.csv"}}}
-    write({"a.yaml": json.dumps(scenario), "a.csv": "fsync_ms\n1\n2\n"})
-    assert exit_code("run a.yaml --seeds 60 --save-baseline b.json") == 0
-
-    def checked(*options: str) -> tuple[int, int]:
-        done = command("run", "--baseline", "b.json", "--json", "--jobs", "1", *options, folder=Path.cwd())
-        return done.returncode, json.loads(done.stdout)[0]["runs"]
-
-    assert checked() == (0, 50)
-    write({"a.csv": "fsync_ms\n1\n2\n# the same values\n"})
-    assert checked() == (0, 60)
-    write({"b.json": Path("b.json").read_text().replace('"status": "pass"', '"status": "fail"')})
-    assert checked("--seeds", "50") == (3, 50)
 
 
 # fuzz ---------------------------------------------------------------------------------------------

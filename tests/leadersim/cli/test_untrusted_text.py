@@ -178,30 +178,3 @@ def test_records_that_contradict_each_other_are_damage(
 
     assert status(["report", str(tmp_path / "trace.jsonl"), "-o", str(tmp_path / "x.png")]) == 2
     assert ": its records contradict each other (IndexError: " in capsys.readouterr().err
-
-
-@pytest.mark.parametrize(
-    ("was", "now", "told"),
-    [
-        (
-            '"digests": {',
-            '"digests": [], "x": {',
-            "damaged: configurations.0.digests: Input should be an object",
-        ),
-        ('"downtime"', '"100%"', "there is no metric '100%'"),
-        ('"seeds": 1', '"seeds": "1"', "damaged: configurations.0.seeds: Input should be a valid integer"),
-        ('"configurations": [', '"configurations": [[], ', "damaged: configurations.0: "),
-    ],
-)
-def test_damaged_baselines_are_told_in_a_line(
-    was: str, now: str, told: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
-    """A damaged baseline gets a message of one line, and no traceback."""
-    scenario, baseline = tmp_path / "x.yaml", tmp_path / "b.json"
-    scenario.write_text(json.dumps(TOY), encoding="utf-8")
-    assert status(["run", str(scenario), "--save-baseline", str(baseline), "--seeds", "1", "-q"]) == 0
-    baseline.write_text(baseline.read_text("utf-8").replace(was, now, 1), encoding="utf-8")
-    capsys.readouterr()
-
-    assert status(["run", "--baseline", str(baseline)]) == 2
-    assert capsys.readouterr().err.startswith(f"leadersim: {baseline}: {told}")

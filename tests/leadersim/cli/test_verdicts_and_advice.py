@@ -112,22 +112,6 @@ def test_the_finding_that_fails_a_sweep_is_not_crowded_out() -> None:
 
 
 @pytest.mark.slow
-def test_a_baseline_checks_a_new_expectation_in_all_its_seeds(tmp_path: Path) -> None:
-    """The limit is the longest downtime of the first 50 seeds, which a later seed exceeds."""
-    path, baseline = written(tmp_path, "raft", RAFT), str(tmp_path / "baseline.json")
-    downtime = leadersim.sweep(path, seeds=100, jobs=1).runs["downtime"]
-    limit_us = round(downtime[:50].max() * 1e6) + 1
-    assert downtime.max() * 1e6 > limit_us
-    assert (
-        status(["run", path, "--save-baseline", baseline, "--seeds", "100", "--jobs", "1", "-q"]) == Exit.PASS
-    )
-
-    written(tmp_path, "raft", RAFT | {"expect": {"downtime": f"< {limit_us}us"}})
-
-    assert status(["run", path, "--baseline", baseline, "--jobs", "1", "-q"]) == Exit.FAIL
-
-
-@pytest.mark.slow
 @pytest.mark.usefixtures("hasty")
 def test_markdown_is_written_by_explain(tmp_path: Path) -> None:
     path = written(tmp_path, "raft", RAFT)

@@ -9,7 +9,6 @@ import pytest
 
 import leadersim
 from leadersim._cli import status
-from leadersim._sweep import baseline
 from leadersim.errors import ScenarioError
 from sim.scenario.loading import library
 from sim.untrusted.file_kinds import FileKind, kind_of
@@ -22,7 +21,6 @@ RIGHT = {
     "out": "leadersim report out",
     "out/trace.jsonl": "leadersim report out/trace.jsonl",
     "out/result.json": "leadersim report out",
-    "baseline.json": "leadersim run --baseline baseline.json",
     "mine.py": "--protocol mine:SPEC",
     "page.html": "open it in a browser",
 }
@@ -37,7 +35,6 @@ ACCEPTED = {
     "play {} --no-browser": SCENARIO,
     "check {}": ("deploy.yaml", "zoo.cfg"),
     "report {}": (*SCENARIO, "out", "out/trace.jsonl"),
-    "run --baseline {}": ("baseline.json",),
 }
 
 
@@ -49,7 +46,6 @@ def files(tmp_path_factory: pytest.TempPathFactory) -> Path:
     shutil.copy(DATA / "configs" / "k8s-operator-bundle.yaml", folder / "deploy.yaml")
     shutil.copy(DATA / "configs" / "zoo.cfg", folder)
     leadersim.examples.split_brain().write(folder / "out")
-    baseline.write(folder / "baseline.json", [])
     (folder / "mine.py").write_text("import leadersim\n")
     (folder / "page.html").write_text("<!DOCTYPE html>\n<title>A report</title>\n")
     return folder

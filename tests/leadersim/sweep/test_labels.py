@@ -141,24 +141,6 @@ def test_a_single_run_takes_a_protocol_with_settings(folder: Path) -> None:
     assert "400ms..500ms" in command("run", "toy.yaml", "--protocol", SLOW, folder=folder).stdout
 
 
-def test_a_baseline_keeps_the_labels_and_the_settings(folder: Path) -> None:
-    command(
-        "run",
-        "toy.yaml",
-        "--protocol",
-        f"Fast=raft,{SLOW}",
-        "--seeds=1",
-        "--save-baseline=b.json",
-        folder=folder,
-    )
-    done = command("run", "--baseline=b.json", "--json", folder=folder)
-
-    assert [(each["protocol"], each["identical"]) for each in json.loads(done.stdout)] == [
-        ("Fast", True),
-        ("Slow", True),
-    ]
-
-
 @pytest.mark.parametrize("argument", ["raft,", "A=", "A={name: raft", "A=raft,A=bully", "A={ttl: 3s}"])
 def test_a_wrong_protocol_option_is_refused(argument: str, folder: Path) -> None:
     done = command("run", "toy.yaml", "--protocol", argument, folder=folder)

@@ -85,17 +85,6 @@ def test_what_the_command_line_names_is_trusted(folder: Path, capsys: pytest.Cap
     assert "--trust" not in told
 
 
-def test_a_baseline_cannot_bring_code(folder: Path) -> None:
-    """The protocols and settings of a baseline come from a file, so they need trust too."""
-    file = written(RAFT)
-    assert status(["run", file, "--save-baseline", "b.json", "--seeds", "2", "-q"]) == 0
-    saved = Path("b.json").read_text("utf-8")
-    Path("b.json").write_text(saved.replace('"raft"', '"trap:SPEC"'), encoding="utf-8")
-
-    assert status(["run", "--baseline", "b.json"]) == 2
-    assert not (folder / "executed").exists()
-
-
 def test_python_callers_are_trusted_unless_they_say_no(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """`trusted=False` is for mappings of a browser as well; a list says what is allowed all the same."""
     file = written(NAMES_CODE["protocol"])
