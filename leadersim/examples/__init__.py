@@ -6,9 +6,8 @@ The modules `raft`, `lease` and `zookeeper` each show one way to elect a leader,
 The functions return results for trying out tables and plots without running a simulation.
 
 Example:
-    >>> import leadersim
     >>> from leadersim.examples import three_elections
-    >>> len(leadersim.leader_changes(three_elections()))
+    >>> len(three_elections().leader_changes)
     2
 """
 

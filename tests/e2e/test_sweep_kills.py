@@ -61,7 +61,9 @@ def _kill(process: int) -> None:
 
 
 def _rows(folder: Path) -> list[pd.DataFrame]:
-    return [leadersim.runs(folder), leadersim.leader_changes(folder), leadersim.outages(folder)]
+    sweep = leadersim.read(folder)
+    assert isinstance(sweep, leadersim.Sweep)
+    return [sweep.runs, sweep.leader_changes, sweep.outages]
 
 
 @pytest.mark.soak

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 import leadersim
+from analysis import tables
 from analysis.formatting import format_duration
 from leadersim._cli import status
 from protocols.api import SECOND
@@ -23,7 +24,7 @@ def test_all_outputs_agree_on_the_same_runs(tmp_path: Path, capsys: pytest.Captu
     terminal = capsys.readouterr().out
     assert status([*RUN, "--jobs", "1", "--json"]) == 0
     (configuration,) = json.loads(capsys.readouterr().out)["configurations"]
-    notebook = leadersim.distributions(runs).dropna(subset="fault")
+    notebook = tables.distributions(runs).dropna(subset="fault")
     page = leadersim.report(runs)
 
     assert sorted(zip(notebook["fault"], notebook["metric"], strict=True)) == [
@@ -37,5 +38,5 @@ def test_all_outputs_agree_on_the_same_runs(tmp_path: Path, capsys: pytest.Captu
             (line,) = [each for each in terminal.splitlines() if each.startswith(f"    {row['cause']}")]
             assert [text in line for text in texts] == [True, True]
             assert "".join(f'<td class="number">{text}</td>' for text in texts) in page
-    downtime_s = leadersim.availability(runs)["downtime_s"].item()
+    downtime_s = tables.runs(runs)["downtime"].mean()
     assert configuration["means"]["downtime"]["value"] == pytest.approx(downtime_s)

@@ -38,8 +38,8 @@ assert status(["show", "metrics"]) == 0
 assert status(["run", "own.yaml", "--verbose"]) == 0
 assert status(["run", "own.yaml", "--set", "expect.detail.run_duration=< 2s"]) == 1
 assert status(["run", "own.yaml", "--seeds", "2", "--jobs", "1", "--out", "sweep"]) == 0
-assert leadersim.runs("sweep", details=True)["detail.run_duration"].tolist() == [2.0, 2.0]
-assert leadersim.runs(leadersim.run("own.yaml"), details=True)["detail.run_duration"].tolist() == [2.0]
+assert leadersim.read("sweep").table("runs")["detail.run_duration"].tolist() == [2.0, 2.0]
+assert leadersim.run("own.yaml").metrics["detail.run_duration"] == 2.0
 '''
 
 

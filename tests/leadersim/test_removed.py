@@ -16,6 +16,8 @@ COMMANDS = {
 NAMES = {
     "year": "sweep",
     "tune": "compare",
+    "outages": "result.outages",
+    "availability": "sweep.configurations",
 }
 
 

@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 import leadersim
+from analysis import tables
 from leadersim import plots
 from leadersim._cli import status
 from leadersim.errors import UserError
@@ -81,7 +82,7 @@ def test_results_with_other_settings_are_not_pooled() -> None:
     """The results have the same name and protocol, and differ in more than the seed."""
     results = [leadersim.run(SCENARIO, seed=n, overrides={"protocol.nodes": n}) for n in (3, 5)]
 
-    assert leadersim.distributions(results)["runs"].max() == 1
+    assert tables.distributions(results)["runs"].max() == 1
 
 
 @pytest.mark.slow

@@ -10,6 +10,7 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 
 from analysis import tables
+from analysis.tables import per_run
 from leadersim._sweep import plan
 from leadersim._sweep.store import schema
 
@@ -25,11 +26,10 @@ SIZES = {
 
 def analyse(folder: Path) -> None:
     """Read the tables of the sweep, and compute everything that the analysis offers for one."""
-    frames = {name: getattr(tables, name)(folder) for name in SIZES}
+    frames = {name: per_run.table(folder, name) for name in SIZES}
     assert sum(map(len, frames.values())) == sum(SIZES.values())
     tables.durations(frames["leader_changes"])
     tables.phases(tables.failover_phases(frames["leader_changes"]))
-    tables.availability(frames["runs"])
 
 
 def read(folder: Path) -> None:

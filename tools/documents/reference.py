@@ -196,7 +196,7 @@ def describe_metrics() -> Iterator[str]:
         yield f"\n## {heading}\n"
         if detailed:
             yield "These are unstable: their names and definitions may change in any version. DataFrames have"
-            yield "them only on request, as in `leadersim.runs(sweep, details=True)`.\n"
+            yield 'them only on request, as in `sweep.table("runs")`.\n'
         yield start_table("metric", "unit", "meaning")
         for each in TOPICS["metrics"].items():
             if each["name"].startswith("detail.") == detailed:

@@ -16,7 +16,7 @@ from matplotlib.figure import Figure
 from matplotlib.text import Text
 
 import leadersim
-from analysis import plots, tables
+from analysis import plots
 from analysis.examples import nothing_happened, split_brain, three_elections
 from analysis.formatting import (
     setting_name,
@@ -82,11 +82,10 @@ INCIDENT: dict[str, Any] = {
 }
 
 
-@pytest.mark.parametrize("name", ["lanes", "availability_over_time", "split_brain"])
-def test_plots_over_time_have_ticks_at_round_times_of_day(name: str) -> None:
+def test_lanes_have_ticks_at_round_times_of_day() -> None:
     """The first whole second is half a second into the run, and the clock passes midnight."""
     for source in (leadersim.run(INCIDENT), leadersim.sweep(INCIDENT, seeds=1, jobs=1)):
-        ax = getattr(plots, name)(source)
+        ax = plots.lanes(source)
         ticks = {label.get_position()[0]: label.get_text() for label in ax.get_xticklabels()}
 
         assert (ticks[0.5], ticks[2.5]) == ("23:59:58", "00:00:00")
@@ -142,24 +141,6 @@ def reseeded(run: Any) -> Any:
     return run
 
 
-def test_availability_of_several_runs_is_a_fraction() -> None:
-    """One of two runs never has a leader. The other has one from 0.18 s, except in its two outages."""
-    x, y = line(plots.availability_over_time([three_elections(), reseeded(nothing_happened())]))
-
-    assert x == pytest.approx([0, 0.18, 10, 10.28, 25, 30])
-    assert y == [0, 0.5, 0, 0.5, 0, 0]
-
-
-@pytest.mark.slow
-def test_split_brain_of_several_runs_is_a_fraction() -> None:
-    """One of two runs has two leaders from 5.25 s to 8.01 s. Stale writes need a store to be measured."""
-    x, y = line(plots.split_brain([split_brain(), reseeded(nothing_happened())]))
-
-    assert x == pytest.approx([0, 5.25, 8.01, 10])
-    assert y == [0, 0.5, 0, 0]
-    assert "stale writes not measured" in texts(plots.split_brain(three_elections()))[-1]
-
-
 def test_message_cost_is_divided_by_type_only_with_a_full_trace() -> None:
     """The bars are divided by the type of message only if the trace is full."""
     full = split_brain()
@@ -188,7 +169,9 @@ def test_heat_map_does_not_average_around_a_censored_run() -> None:
 
 
 @pytest.mark.parametrize("kind", plots.KINDS)
-@pytest.mark.parametrize("source", [tables.leaderships, lambda run: run.summary, lambda run: {"a": run}])
+@pytest.mark.parametrize(
+    "source", [lambda run: run.leaderships, lambda run: run.summary, lambda run: {"a": run}]
+)
 def test_a_wrong_source_raises_our_error(kind: str, source: Callable[[Any], Any]) -> None:
     """No plot accepts the table of leaderships, a summary or a mapping."""
     with pytest.raises(UserError):
@@ -209,8 +192,6 @@ def test_faults_without_an_end_last_to_the_end() -> None:
 EMPTY: dict[str, tuple[Callable[[], Any], str]] = {
     "cdf": (lambda: [], "no failover time was measured"),
     "phases": (lambda: nothing_happened(), "no leader changes"),
-    "availability": (lambda: [], "no runs"),
-    "split-brain": (lambda: [], "no runs"),
     "messages": (lambda: [], "no runs"),
     "heatmap": (lambda: [], "no runs"),
     "comparison": (lambda: [], "no runs"),
@@ -298,10 +279,6 @@ def test_plots_of_availability_show_the_split_brain_that_raises_it() -> None:
         leadersim.loads(SLOW_HOLDER), seeds=2, vary={"faults.0.clock.rate": ["0%", "-50%"]}
     )
 
-    healthy, slow = (text for text in texts(plots.availability_over_time(sweep)) if "downtime" in text)
-    assert "no split brain" in healthy
-    assert "split brain in 2" in slow
-    assert ("UNSAFE" in healthy, "UNSAFE" in slow) == (False, True)
     cells = texts(plots.heat_map(sweep, "availability"))
     assert sum("UNSAFE\nsplit brain" in text for text in cells) == 1
     assert "-50%" in cells

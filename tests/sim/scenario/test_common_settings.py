@@ -123,7 +123,7 @@ def test_equal_timeouts_tolerate_equal_pauses(protocol: str, pause: str, leaders
         "faults": [{"at": "16s..20s", "pause": "leader", "for": pause}],
     }
     for seed in range(4):
-        assert leadersim.leaderships(leadersim.run(scenario, seed=seed))["node"].nunique() == leaders
+        assert leadersim.run(scenario, seed=seed).leaderships["node"].nunique() == leaders
 
 
 @pytest.mark.parametrize("protocol", registry.BUILT_IN)
