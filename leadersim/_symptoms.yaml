@@ -160,7 +160,7 @@ etcd:
     remedy: &etcd-stall >-
       A stall of the leader for longer than the election timeout (1 s by default) can cause an election. Give etcd a fast disk of its
       own. A longer --election-timeout hides short stalls, but slows down every failover.
-    check: &check-disk etcd.yaml --require 'survives.disk_stall >= 2s'
+    check: &check-disk etcd.conf.yml --require 'survives.disk_stall >= 2s'
 
   etcd-slow-fsync:
     summary: this member's disk stalled

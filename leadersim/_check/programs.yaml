@@ -3,7 +3,7 @@
 #
 #   image              a pattern for the last parts of the path of its image or executable
 #   command            a pattern for its subcommand, if the image has several programs
-#   block              a pattern for what identifies its configuration: a kind, or a ConfigMap
+#   block              a pattern for the API version and the kind of its configuration file
 #   preset             the preset of the protocol with its timeout of requests (default: controller-runtime)
 #   switch             the flags and variables that turn its election on or off
 #   elects_by_default  whether it elects without them (default: true)
@@ -11,7 +11,7 @@
 #   unit               `s`, if those take bare seconds
 #   scales_with        its only timer, to which the others are proportional
 #   has_config_file    whether a configuration file can set its timers
-#   versions           the oldest and the newest release that were read; for others, the timers are guesses.
+#   versions           the oldest and the newest release that were read; for others, no default is used.
 #                      A library's versions are not those of the images, so they are only in `source`.
 #   source             the repository and the files
 
@@ -204,28 +204,6 @@ programs:
       retry_period: [--leader-elect-retry-period]
     versions: ["1.12", "1.18"]
     source: karmada-io/karmada, cmd/scheduler/app/options/options.go, cmd/scheduler/app/scheduler.go
-
-  - name: Knative
-    block: config-leader-election knative
-    preset: client-go
-    switch: [--disable-ha]
-    lease_duration: 60s
-    renew_deadline: 40s
-    retry_period: 10s
-    release_on_cancel: true
-    source: knative/pkg of 2024-04 and 2026-11, leaderelection/config.go, leaderelection/context.go,
-      injection/sharedmain/main.go
-
-  - name: Tekton Pipelines
-    block: config-leader-election-controller tekton
-    preset: client-go
-    switch: [--disable-ha]
-    lease_duration: 60s
-    renew_deadline: 40s
-    retry_period: 10s
-    release_on_cancel: true
-    versions: ["0.66", "1.19"]
-    source: tektoncd/pipeline, cmd/controller/main.go, config/config-leader-election-controller.yaml
 
   - name: Crossplane
     image: crossplane
@@ -694,7 +672,7 @@ programs:
     versions: ["5.15", "5.24"]
     source: grafana/grafana-operator, main.go
 
-  # The guess for any other program.
+  # The defaults of `check kubernetes`. The timers are never used for a program in a manifest.
   - lease_duration: 15s
     renew_deadline: 10s
     retry_period: 2s

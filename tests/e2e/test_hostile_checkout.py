@@ -199,8 +199,8 @@ PATRONI = "duration: 12s\nprotocol: {name: patroni, config: p.yml}\n"
 DATA = SCENARIO + "disk: {fsync: {empirical: data.csv}}\n"
 CASES: dict[str, tuple[int, Mapping[str, str | Path | None]]] = {
     # Commands that do their work among the traps. Each has its exit code, and further files.
-    "check deploy/etcd.yml -o page.html --jobs 2": (0, {}),
-    "check s.conf --findings-only": (3, {"s.conf": f"sentinel monitor m a 1 2\ninclude {TOKEN}"}),
+    "check deploy/etcd.yml --members 3 -o page.html --jobs 2": (0, {}),
+    "check s.conf --findings-only": (2, {"s.conf": f"sentinel monitor m a 1 2\ninclude {TOKEN}"}),
     "run s.yaml -o page.html --verbose": (0, {}),
     "run s.yaml --seeds 3 --jobs 2 -o out": (0, {}),
     "run p.yaml": (0, {"p.yaml": PATRONI, "p.yml": "scope: a\netcd3: {host: a}\n"}),
@@ -217,7 +217,7 @@ CASES: dict[str, tuple[int, Mapping[str, str | Path | None]]] = {
     "check a.yml b.yml": (2, {"a.yml": TOKEN, "b.yml": Path(".git/config")}),
     "check a.sh": (2, {"a.sh": f". {TOKEN}\netcd --election-timeout $(cat {TOKEN})"}),
     "check link": (2, {"link": OUTSIDE}),
-    "check link/etcd.yml --before pipe": (2, {"link": OUTSIDE, "pipe": None}),
+    "check link/etcd.yml pipe": (2, {"link": OUTSIDE, "pipe": None}),
     "run link": (2, {"link": OUTSIDE}),
     "run all": (2, {"all/a.yaml": ".." / TOKEN, "all/b": ".." / OUTSIDE, "all/c.yaml": None}),
     "run key.yaml": (2, {"key.yaml": f"{SCENARIO}{json.dumps(FORGERY)}: 1\n"}),
@@ -237,7 +237,7 @@ CASES: dict[str, tuple[int, Mapping[str, str | Path | None]]] = {
     "run s.yaml --seeds 2 -o sweep --resume": (2, {"sweep/outages": ".." / OUTSIDE}),
     "run s.yaml --seeds 2 -o new": (2, {"new/.lock": None}),
     "fuzz bully --cases 4 --corpus link": (2, {"link": OUTSIDE}),
-    "check deploy/etcd.yml -o link": (2, {"link": OUTSIDE}),
+    "check deploy/etcd.yml --members 3 -o link": (2, {"link": OUTSIDE}),
 }  # fmt: skip
 
 

@@ -91,7 +91,8 @@ def test_explain_proposes_the_fix_and_nothing_that_breaks_a_rule(product: str) -
 @pytest.mark.parametrize("product", PRODUCTS)
 def test_run_accepts_what_check_may_recommend(product: str, tmp_path: Path) -> None:
     (tmp_path / "file").write_text(PRODUCTS[product][1])
-    (deployment,) = deployments_of(read([str(tmp_path / "file")], Options(("members=3",), rtt=300 * MS)))
+    sizes = ("members=3", "servers=3") if product == "patroni" else ("members=3",)
+    (deployment,) = deployments_of(read([str(tmp_path / "file")], Options(sizes, rtt=300 * MS)))
     assert deployment is not None
     candidates = next(deployment.system.candidates(0))
 

@@ -55,7 +55,7 @@ def test_advice_names_arguments(tmp_path: Path) -> None:
     file.write_text("election-timeout: 1000", "utf-8")
     shown = str(leadersim.check(file, require="failover_time.p99 < 5s", detail="findings"))
 
-    assert "settings={'members': '3'}" in shown
+    assert "settings={'members': 'N'}" in shown
     assert "--" not in shown
 
 

@@ -316,7 +316,7 @@ def check(rounds: int) -> Iterator[Measurement]:
     files = {
         "etcd.conf.yml": "heartbeat-interval: 100\nelection-timeout: 1000",
         "kubernetes.yaml": "kind: ControllerManagerConfig\n"
-        "leaderElection: {leaderElect: true, leaseDuration: 15s, renewDeadline: 10s}",
+        "leaderElection: {leaderElect: true, leaseDuration: 15s, renewDeadline: 10s, retryPeriod: 2s}",
         "zoo.cfg": "tickTime=2000\ninitLimit=10\nsyncLimit=5",
         "consul.hcl": "server = true",
     }

@@ -1,112 +1,76 @@
-"""Finds what may elect a leader although no reader has read it, so that no check passes without it."""
+"""Finds the servers in Kubernetes manifests. They are not read, so no check may pass beside them.
+
+An image, an operator or an init container makes the configuration of a server only when it starts.
+"""
 
 from __future__ import annotations
 
-import os
 import re
-from collections.abc import Iterator
-from pathlib import Path
+from collections.abc import Collection, Iterator
 
-from leadersim._check.readers.documents import RELEASES, ConfigDocument, printable
-from leadersim._check.readers.draft import Draft
-from leadersim._check.readers.processes import ConfiguredProcess, basename
-from sim.untrusted.files import entries
+from leadersim._check.readers.documents import ConfigNode, Unreadable, printable, suggest_system
+from leadersim._check.readers.manifests import Manifests, Resource, mentions
 
-_IMAGES = {
-    "etcd": "etcd",
-    "zookeeper": "zookeeper",
-    "consul": "consul",
-    "nomad": "nomad",
-    "vault": "vault|openbao",
-    "patroni": "patroni|spilo.*",
-    "sentinel": "sentinel",
+
+def _compile_signs(image: str, setting: str) -> re.Pattern[str]:
+    return re.compile(
+        rf"^image: (\S*[-_/])?({image})([-_](server|cluster|node|enterprise|amd64|arm64))?($|[:@])|{setting}"
+    )
+
+
+_SIGNS = {
+    "etcd": _compile_signs("etcd", "initial-cluster|ETCD_INITIAL_CLUSTER|listen-peer-urls|election-timeout"),
+    "zookeeper": _compile_signs("zookeeper", "tickTime|ZOO_SERVERS"),
+    "nomad": _compile_signs("nomad", r"nomad agent|^nomad\.hcl"),
+    "consul": _compile_signs("consul", "bootstrap[-_]expect|raft_multiplier"),
+    "vault": _compile_signs("vault|openbao", r'storage"?[\s:{]+"(raft|consul)"'),
+    "patroni": _compile_signs(r"patroni|spilo[\w-]{0,20}", "PATRONI_(SCOPE|CONFIG)|loop_wait|restapi:"),
+    "sentinel": _compile_signs(
+        "sentinel", r"sentinel monitor|--sentinel($|\s)|^(command|args): \S*(redis|valkey)-sentinel($|\s)"
+    ),
 }
-_IMAGE = "(.*[-_])?({})([-_](server|cluster|node))?"
+"""The images of each system, and words that only the configuration of its servers has."""
+
+_CHARTS = ("HelmRelease", "HelmChart", "HelmChartConfig", "Application", "ApplicationSet")
 _CLUSTERS = (
-    "ZookeeperCluster", "Zookeeper", "ZooKeeper", "EtcdCluster", "Etcd", "RedisSentinel", "SGCluster",
-    "VaultService",
+    "ClusterConfiguration", "Etcd", "EtcdCluster", "PerconaPGCluster", "PostgresCluster", "postgresql",
+    "RedisFailover", "RedisSentinel", "SGCluster", "Vault", "VaultService", "ZooKeeper", "Zookeeper",
+    "ZookeeperCluster",
 )  # fmt: skip
-"""The custom resources from which operators create clusters, and whose defaults are not known."""
+"""The resources from which an operator or an installer creates a cluster."""
 
 
-def find_servers(processes: list[ConfiguredProcess], drafts: list[Draft]) -> Iterator[Draft]:
-    """Yield a draft for the first container of each product in each file that runs no election of it."""
-    seen = {(process.location.file, draft.system) for draft in drafts for process in draft.processes}
-    seen |= {(draft.location.file, draft.system) for draft in drafts}
-    for process in processes:
-        if process.workload and process.workload.is_job:
+def explain_installer(resource: Resource) -> str:
+    """Return why an object is not read if another program installs what it describes, or else ""."""
+    kind, node = resource.kind, resource.node
+    if kind in _CHARTS:
+        return f"this {kind} was not checked; pass what it installs, as `helm template` prints it"
+    is_postgres = (node["apiVersion"].text, kind) == ("postgresql.cnpg.io/v1", "Cluster")
+    has_sentinels = kind.startswith(("Redis", "Valkey")) and node["spec"]["sentinel"]
+    if kind in _CLUSTERS or is_postgres or has_sentinels:
+        return (
+            f"this {printable(kind)} was not checked; leave it out, and pass the files that are made from it"
+        )
+    return ""
+
+
+def find_unread(manifests: Manifests, controllers: Collection[ConfigNode]) -> Iterator[Unreadable]:
+    """Yield each installer, and the first sign of each system outside the containers of `controllers`."""
+    unseen = dict(_SIGNS)
+    for resource in manifests.resources:
+        if reason := explain_installer(resource):
+            yield Unreadable(resource.location, reason)
             continue
-        image = re.split("[:@]", basename(process.image))[0]
-        for system, name in _IMAGES.items():
-            if (process.location.file, system) not in seen and re.fullmatch(_IMAGE.format(name), image):
-                seen.add((process.location.file, system))
-                draft = Draft.of("", process, process.name.strip("./") or process.document.path)
-                draft.count(process.replicas, "workload")
-                yield draft.refuse("skipped", f"it runs an image of {system}; pass its configuration too")
-
-
-def find_resources(documents: list[ConfigDocument], drafts: list[Draft]) -> Iterator[Draft]:
-    """Yield a draft for each release of a chart and each cluster of an operator that no reader has read."""
-    read = {draft.name for draft in drafts if not draft.is_latent}
-    for document in documents:
-        for node in (document.root, *document.root["items"].items):
-            kind, name = node["kind"].text, document.label((("", node),))
-            draft = Draft.of("", document, name, node.location)
-            is_postgres = (node["apiVersion"].text, kind) == ("postgresql.cnpg.io/v1", "Cluster")
-            has_sentinels = kind.startswith(("Redis", "Valkey")) and node["spec"]["sentinel"]
-            if kind in RELEASES:
-                yield draft.refuse("skipped", f"render what this {kind} installs, as with `helm template`")
-            elif name not in read and (kind in _CLUSTERS or is_postgres or has_sentinels):
-                yield draft.refuse(
-                    "skipped", f"what an operator makes of this {printable(kind)} is not known"
+        parts = [container.node for container in resource.read_containers() if not resource.is_job]
+        if resource.kind == "ConfigMap":
+            parts = [resource.node]
+        for part in parts:
+            system = next((name for name, signs in unseen.items() if mentions(part, signs)), None)
+            if system and part not in controllers:
+                del unseen[system]
+                yield Unreadable(
+                    part.location,
+                    f"this looks like {system}, which was not checked: a manifest is read only for "
+                    "controllers. "
+                    f"Leave it out, and {suggest_system(system)}",
                 )
-
-
-def doubt_unread_files(
-    documents: list[ConfigDocument], processes: list[ConfiguredProcess], drafts: list[Draft]
-) -> None:
-    """Make the settings guesses if their server is started with a file that was not named."""
-    for process in processes:
-        paths = [word.rpartition("=")[2] for word in process.arguments]
-        files = [path for path in paths if path.endswith((".conf", ".cfg", ".yml", ".yaml", ".hcl", ".json"))]
-        is_redis = process.executable.endswith("-server") and not process.flag("sentinel")  # see its reader
-        if not process.system or is_redis or all(process.has_file(documents, path) for path in files):
-            continue
-        candidates = [draft for draft in drafts if draft.system == process.system]
-        own = [draft for draft in candidates if process.hosts(draft.source)]
-        for draft in own or [draft for draft in candidates if not draft.process]:
-            draft.doubt(f"the command at {process.location} names a file that was not read; pass that too")
-
-
-def doubt_unread_folders(
-    documents: list[ConfigDocument], processes: list[ConfiguredProcess], drafts: list[Draft]
-) -> None:
-    """Make the settings guesses if a program merges the files of a folder, and only some were named."""
-    named = {document.folder / document.name: document for document in documents if document.is_file}
-    folders = {
-        process.sources.get(Path(flag.node.text).name, Path(flag.node.text).name)
-        for process in processes
-        for flag in process.flags
-        if flag.name.lstrip("-") in ("config", "config-dir")
-    }
-    folders |= {process.sources.get("config", "") for process in processes}
-    for draft in drafts:
-        if draft.system in ("consul", "nomad", "vault"):
-            _account_for_folders(draft, named, folders - {""})
-        elif (
-            draft.process and draft.process.installer == "k3s" and os.path.lexists(f"{draft.location.file}.d")
-        ):
-            draft.doubt("k3s merges this file with those of a folder; pass one file with all settings")
-
-
-def _account_for_folders(draft: Draft, named: dict[Path, ConfigDocument], merged: set[str]) -> None:
-    """Count the named files beside those of an agent as its own, and ask for the rest of a merged folder."""
-    for folder in sorted({part.folder for part in draft.parts if not part.outer}):
-        is_merged = folder.suffix == ".d" or folder.name in merged
-        paths = entries(folder) if is_merged else [path for path in named if path.parent == folder]
-        for path in (path for path in paths if path.suffix in (".hcl", ".json")):
-            if path in named:
-                named[path].used = True
-            else:
-                shown = printable(Path(os.path.relpath(path)).as_posix())
-                draft.doubt(f"the program also reads {shown}; pass that too")

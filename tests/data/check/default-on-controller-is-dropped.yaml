@@ -1,5 +1,4 @@
-# scaler shows no election, but its Role grants it a Lease. It is listed as skipped, so a requirement is
-# inconclusive.
+# scaler shows no election, but its Role grants it a Lease. Its timers are asked for.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata: {name: scaler}

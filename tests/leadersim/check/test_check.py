@@ -1,4 +1,4 @@
-"""`leadersim check`: its screen, requirements, comparisons, files and exit codes."""
+"""`leadersim check`: its screen, requirements, files and exit codes."""
 
 from __future__ import annotations
 
@@ -78,7 +78,7 @@ def test_the_screen_begins_with_the_answers_and_uses_the_files_names(run: Run) -
     assert (code, errors) == (0, "")
     assert lines[3].startswith("When the leader dies, failover takes")
     assert "4.9 s of API server latency" in " ".join(lines)  # one step below half of the deadline
-    assert "more than 2.9 s, assuming ReleaseOnCancel: false (a guess)" in " ".join(lines)
+    assert "more than 2.9 s, assuming ReleaseOnCancel: false" in " ".join(lines)
     assert "--leader-elect-lease-duration=15s (line 4)" in text
     assert "always lost" not in text
     assert "lease_duration" not in text
@@ -123,13 +123,8 @@ def test_the_recommended_values_meet_the_requirements(run: Run) -> None:
         "--leader-elect-renew-deadline=15s",
     ]
     Path("b.yaml").write_text(deployment("shop", "20s", "15s"))
-    code, _, _ = run("b.yaml", *wanted, "--before", "a.yaml", "--out", "a.md")
-    text = Path("a.md").read_text()
-    assert code == 0
-    assert "| survives.coordinator_latency | 4.9 s | 7.4 s | better |" in text
-    assert any(
-        line.startswith("| failover_time.max") and line.endswith("worse |") for line in text.splitlines()
-    )
+    assert run("b.yaml", *wanted, "--out", "a.md")[0] == 0
+    assert "| 7.4 s | met |" in Path("a.md").read_text()
 
 
 @pytest.mark.slow
@@ -167,7 +162,7 @@ def test_timers_are_found_where_they_exist(
 
 def test_the_real_timers_of_a_known_program_decide(run: Run) -> None:
     """The program's lease is 60 s. With the usual 15 s, the requirement would be met."""
-    path = CASES / "guessed-timers-pass.yaml"
+    path = CASES / "crossplane.yaml"
     result = leadersim.check(path, require="failover_time.max < 58s", detail="findings")
 
     assert (result.status, result.findings[-1].code) == ("fail", "requirement-unmet")
@@ -184,15 +179,6 @@ def test_safety_is_judged_by_the_guarantee(simulated: list[str]) -> None:
     )
     assert (result.status, result.findings[0].code, simulated) == ("fail", "requirement-not-guaranteed", [])
     assert leadersim.check("a.yaml", require=safe[1], settings=releases, detail="findings").status == "fail"
-
-
-def test_a_figure_that_rests_on_a_guess_says_so_or_is_unknown(run: Run) -> None:
-    result = leadersim.check(CASES / "guessed-timers-lease.yaml", members=1)
-    text = " ".join(str(result).split())
-
-    assert re.search(r"it leads again after [^,]*, assuming RetryPeriod: 2s \(a guess\)\.", text)
-    assert "What the leader survives is unknown" in text
-    assert not result.figures.figure.str.startswith("survives").any()
 
 
 def test_an_unresolved_election_hides_no_other_and_equal_ones_are_simulated_once(
@@ -242,19 +228,8 @@ def test_a_failover_gate_warns_of_a_single_replica(run: Run) -> None:
     assert [each.code for each in result.findings] == ["no-standby"]
 
 
-@pytest.mark.parametrize(
-    ("earlier", "code"),
-    [("", "no-earlier-figures"), (deployment("shop") + deployment("two"), "election-removed")],
-    ids=["added", "removed"],
-)
-def test_a_comparison_names_elections_that_come_and_go(run: Run, earlier: str, code: str) -> None:
-    Path("old.yaml").write_text(earlier)
-
-    assert [each.code for each in leadersim.check("a.yaml", before="old.yaml").findings] == [code]
-
-
 def test_rendering_simulates_nothing(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
-    result = leadersim.check("a.yaml", before="a.yaml")
+    result = leadersim.check("a.yaml")
     monkeypatch.delattr(runner.ExperimentRunner, "run")
 
     assert all((str(result), result.as_markdown(), result.as_dict(), result.save("out")))
@@ -308,6 +283,9 @@ def test_a_network_that_is_slower_than_the_timeout_has_no_stable_leader(run: Run
         (["a.yaml", "--require", "survives.disk_stall >= 1s"], "no election here has"),
         (["a.yaml", "--require", "failover_time.p99 < 20"], "20"),
         (["a.yaml", "--session-timeout", "10s"], "only to ZooKeeper"),
+        (["a.yaml", "--require", "machine_failures.at_once >= 1"], "`power_off`"),
+        (["a.yaml", "--before", "a.yaml"], "each version"),
+        (["k8s"], "the systems are kubernetes"),
         (["a.yaml", "--rtt", "1h"], "rtt: found"),
     ],
 )
@@ -378,11 +356,10 @@ def test_a_recommendation_for_ingress_nginx_holds_when_its_only_flag_is_set(run:
     assert run(*arguments)[0] == 0
 
 
-@pytest.mark.slow
-def test_guessed_timers_get_a_recommendation_that_sets_all_of_them(run: Run) -> None:
-    path, requirement = CASES / "stock-operator.yaml", "survives.coordinator_hang >= 25s"
-    result = leadersim.check(path, require=requirement)
-    values = [setting.split()[-1] for setting in result.as_dict()["elections"][0]["recommended"]]
-    settings = dict(zip(("lease_duration", "renew_deadline", "retry_period"), values, strict=True))
-    assert result.status == "inconclusive"
-    assert leadersim.check(path, require=requirement, settings=settings).status == "pass"
+def test_a_setup_of_vault_that_outlasts_its_timeout_adds_to_the_failover(run: Run) -> None:
+    """The followers wait for one to three timeouts of 1 s, and up to two more after a split vote."""
+    settings = {"performance_multiplier": 1, "setup_time": "20s"}
+    result = leadersim.check("vault", members=3, settings=settings, require="failover_time.p50 < 25s")
+
+    assert result.status == "pass"
+    assert result.figures.value[0] > 21

@@ -13,6 +13,7 @@ import leadersim
 from analysis.measures.distribution import Observed
 from leadersim._check import battery
 from leadersim._check.deployment import deployment_of
+from leadersim._check.election import Options
 from leadersim._check.readers import read
 from leadersim._check.systems.base import FigureName
 from leadersim._check.systems.database import LAGGING
@@ -22,6 +23,7 @@ from leadersim._hosted import patroni
 from tests.leadersim.check.test_check import CASES, CONFIGS, Run
 from tests.leadersim.check.test_check import run as run
 
+SIZES = ("--members=3", "--set=servers=3")
 SENTINEL = """\
 requirepass hunter2
 sentinel monitor shop 10.0.0.1 6379 2
@@ -135,7 +137,7 @@ def test_a_quorum_that_cannot_be_reached_has_no_failover(sentinel: Run) -> None:
 
 def test_without_patroni_one_line_says_how_to_install_it(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(patroni, "is_installed", lambda: False)
-    code, text, errors = run(str(CONFIGS / "patroni.yml"), "--require", "failover_time.max < 1min")
+    code, text, errors = run(str(CONFIGS / "patroni.yml"), *SIZES, "--require", "failover_time.max < 1min")
 
     assert (code, errors, "[not-simulated]" in text, "[patroni]" in text) == (3, "", True, True)
 
@@ -153,7 +155,8 @@ def test_a_dcs_that_is_not_simulated_is_named() -> None:
 @pytest.mark.skipif(not patroni.is_installed(), reason="the extra `patroni` is not installed")
 def test_with_a_short_cycle_the_standbys_stream_before_the_fault() -> None:
     """A lag of one second loses ten writes. A standby that had not begun to stream would lose them all."""
-    system = deployment_of(read([CASES / "patroni-archive.yml"]).elections[0], ()).system
+    files = read([CASES / "patroni-archive.yml"], Options(("members=3", "servers=3")))
+    system = deployment_of(files.elections[0], ()).system
     (outcome,) = battery.Trials(system, LAGGING, range(1)).run()
 
     assert outcome.lost_writes.value == pytest.approx(10, abs=2)
@@ -185,7 +188,8 @@ def test_a_requirement_that_depends_on_a_dcs_that_is_not_simulated_is_inconclusi
     monkeypatch.setattr(battery.Trials, "run", made_up)
     monkeypatch.setenv("LEADERSIM_CACHE_DIR", "made-up")
     Path("patroni.yml").write_text(PATRONI.replace("etcd3", store))
-    arguments = ["patroni.yml", "--members=3", *(f"--require={each}" for each in required)]
+    servers = [] if store == "kubernetes" else ["--set=servers=3"]
+    arguments = ["patroni.yml", "--members=3", *servers, *(f"--require={each}" for each in required)]
     (election,) = json.loads(run(*arguments, "--json")[1])["elections"]
     found, text, _ = run(*arguments)
 
@@ -198,7 +202,7 @@ def test_a_requirement_that_depends_on_a_dcs_that_is_not_simulated_is_inconclusi
 def test_the_check_of_patroni_agrees_with_the_real_one(run: Run) -> None:
     """The expected values are those of validation/calibration/patroni.csv."""
     Path("patroni.yml").write_text(PATRONI)
-    code, text, errors = run("patroni.yml", "--full", "--json", "--out", "out")
+    code, text, errors = run("patroni.yml", *SIZES, "--full", "--json", "--out", "out")
     (election,) = json.loads(text)["elections"]
     demoted = [row["demoted"] for row in election["faults"] if row["fault"] == "coordinator_outage"]
 
@@ -213,18 +217,6 @@ def test_the_check_of_patroni_agrees_with_the_real_one(run: Run) -> None:
     assert "hunter2" not in "".join([text, errors, *(path.read_text() for path in Path("out").iterdir())])
     for name in ("partition-60s", "watchdog-patroni-paused-60s"):
         assert_replays(Path(f"out/{name}.yaml"))
-
-
-@pytest.mark.slow
-def test_earlier_files_are_compared_under_the_same_faults(sentinel: Run) -> None:
-    Path("redis.conf").write_text("min-replicas-to-write 1")
-    wanted = ("--require", "outage.replicas_down < 1h")
-    code, _, _ = sentinel(*wanted, "--before", "sentinel.conf", "--out", "a.md")
-    text = Path("a.md").read_text()
-    verdicts = {line.split()[1]: line.split()[-2] for line in text.splitlines() if line.startswith("| ")}
-
-    assert code == 0
-    assert (verdicts["lost_writes.partition"], verdicts["outage.replicas_down"]) == ("better", "worse")
 
 
 @pytest.mark.slow

@@ -18,7 +18,7 @@ ETCD = "election-timeout: 1000\nheartbeat-interval: 100"
 ZOOKEEPER = "tickTime=2000\ninitLimit=10\nsyncLimit=5"
 SENTINEL = "sentinel monitor shop 10.0.0.1 6379 {}"
 PATRONI = "ttl: {}\nloop_wait: 10\nretry_timeout: 10\nmaximum_lag_on_failover: {}"
-GUESSED = ["guessed-timers", "requirement-rests-on-guess"]
+MISSING = "value-unresolved"
 
 
 def controller(image: str, *flags: str, replicas: int = 2) -> str:
@@ -28,9 +28,9 @@ def controller(image: str, *flags: str, replicas: int = 2) -> str:
 
 
 def outcome(run: Run, line: str) -> tuple[int, list[str]]:
-    """Return the exit code and the codes of the findings. Most of these inputs give no size."""
+    """Return the exit code and the codes of the findings."""
     code, text, _ = run(*shlex.split(line), "--findings-only", "--json")
-    return code, [each["code"] for each in json.loads(text)["findings"] if each["code"] != "guessed-size"]
+    return code, [each["code"] for each in json.loads(text)["findings"]]
 
 
 @pytest.mark.parametrize(
@@ -59,43 +59,47 @@ def outcome(run: Run, line: str) -> tuple[int, list[str]]:
             ["stale-leader-after-partition", "release-of-successor"],
         ),
         (controller("reg.kyverno.io/kyverno/kyverno:v1.15.0"), "", 0, ["unsafe-timers-in-code"]),
-        (controller("x", "--leader-elect"), "", 0, ["guessed-timers"]),
-        (controller("x", "--leader-elect"), GATE, 3, GUESSED),
-        (controller("x", "--leader-elect-renew-deadline=14s"), "", 0, ["guessed-timers"]),
+        (controller("x", "--leader-elect"), "", 2, [MISSING]),
+        (controller("x", "--leader-elect"), GATE, 2, [MISSING]),
+        (controller("x", "--leader-elect-renew-deadline=14s"), "", 2, [MISSING]),
         (controller("x", "--leader-elect=false"), "", 1, ["election-off"]),
-        (controller("x", "--leader-elect=false", replicas=1), "", 0, ["no-election"]),
+        (controller("x", "--leader-elect=false", replicas=1), "", 3, ["no-election"]),
         (
             controller("x", "--leader-elect=false", replicas=1),
             GATE,
             3,
             ["no-election", "requirement-not-checked"],
         ),
-        (ETCD, "", 0, []),
-        (ETCD, GATE, 3, ["requirement-rests-on-guess"]),
+        (ETCD, "", 2, [MISSING]),
         (ETCD, "--members 1", 0, []),
         (ETCD, f"--members 1 {GATE}", 1, ["requirement-needs-failover"]),
         (ETCD, "--members 2", 1, ["two-voters"]),
         (ETCD, "--members 4", 0, ["even-voters"]),
         (ETCD, "--members 5 --rtt 100ms --fsync 800ms", 0, []),
-        (ETCD, "--rtt 101ms", 0, ["timeout-below-ten-round-trips"]),
-        (ETCD, "--rtt 201ms", 0, ["timeout-below-ten-round-trips", "heartbeat-below-half-round-trip"]),
+        (ETCD, "--rtt 101ms", 2, [MISSING, "timeout-below-ten-round-trips"]),
+        (
+            ETCD,
+            "--members 3 --rtt 201ms",
+            0,
+            ["timeout-below-ten-round-trips", "heartbeat-below-half-round-trip"],
+        ),
         (deployment("a", "15s", "5s"), "--rtt 2s", 0, []),  # ten round trips are a rule of Raft only
-        (ETCD, "--fsync 1s", 0, ["slow-fsyncs"]),
+        (ETCD, "--members 3 --fsync 1s", 0, ["slow-fsyncs"]),
         ("server = true\nbootstrap = true\nbootstrap_expect = 3", "", 1, ["would-not-start"]),
-        ("cluster-init: true", "", 0, ["stale-leader-with-standby", "release-of-successor"]),
         ("server = true\nbootstrap_expect = 2", "", 1, ["two-voters"]),
         (ZOOKEEPER, "--members 2 --session-timeout 30s", 1, ["two-voters"]),
         (ZOOKEEPER, "--members 3 --session-timeout 25s", 0, ["session-too-short"]),
         (ZOOKEEPER, f"--members 3 {GATE}", 0, []),  # about the servers, so no session is guessed
         (ZOOKEEPER, "--members 3 --session-timeout 26s", 0, []),
         (deployment("a", "15s", "12900ms"), "--rtt 200ms", 0, ["no-safety-margin"]),
-        (SENTINEL.format(2), "--members 2", 1, ["two-voters"]),
-        (SENTINEL.format(3), "--members 3", 1, ["quorum-of-all"]),
-        (SENTINEL.format(4), "--members 3", 1, ["quorum-unreachable"]),
-        (SENTINEL.format(4), "", 3, ["quorum-not-checked"]),
-        (PATRONI.format(30, 1 << 20), "--members 2", 0, []),
-        (PATRONI.format(25, 1 << 20), "", 0, ["timers-adjusted"]),
-        (PATRONI.format(30, 1024), "", 0, ["lag-limit-too-small"]),
+        (ZOOKEEPER, "--members 3 --session-timeout 60s", 0, ["setting-without-effect"]),  # over 20 ticks
+        (SENTINEL.format(2), "--members 2", 2, [MISSING, "two-voters"]),
+        (SENTINEL.format(3), "", 2, [MISSING]),  # which is right for five
+        (SENTINEL.format(3), "--members 3 --replicas 2", 1, ["quorum-of-all"]),
+        (SENTINEL.format(4), "--members 3 --replicas 2", 1, ["quorum-unreachable"]),
+        (PATRONI.format(30, 1 << 20), "--members 2 --set servers=3", 0, []),
+        (PATRONI.format(25, 1 << 20), "", 2, [MISSING, "timers-adjusted"]),
+        (PATRONI.format(30, 1024), "--members 2 --set servers=3", 0, ["lag-limit-too-small"]),
     ],
     ids=lambda value: "+".join(value) if isinstance(value, list) else "",
 )
@@ -108,20 +112,16 @@ def test_each_rule(run: Run, text: str, options: str, code: int, findings: list[
 @pytest.mark.parametrize(
     ("line", "code", "findings"),
     [
-        (
-            f"default-on-controller-is-dropped.yaml {GATE}",
-            3,
-            ["workload-skipped", "requirement-not-checked", *GUESSED],
-        ),
-        (f"election-off-with-replicas.yaml {GATE}", 1, ["election-off", *GUESSED]),
+        ("default-on-controller-is-dropped.yaml", 2, [MISSING, MISSING]),
+        ("election-off-with-replicas.yaml", 2, ["election-off", MISSING]),
+        ("stock-operator.yaml", 2, [MISSING]),
         ("etcd-wan.conf.yml --rtt 160ms", 0, ["timeout-below-ten-round-trips"]),
-        ("patroni-archive.yml", 0, ["wal-archiving", "timers-adjusted"]),
-        ("commented-flag.sh --members 3", 1, ["would-not-start"]),
+        ("patroni-archive.yml", 2, [MISSING, "wal-archiving", "timers-adjusted"]),
         ("json-taken-for-steps.json", 1, ["election-off"]),
-        ("members-rewritten-at-start.yaml", 3, ["value-uncertain"]),
-        ("sentinel-chart-phantom.yaml", 3, ["value-uncertain", "quorum-not-checked"]),
+        ("members-rewritten-at-start.yaml", 2, ["unreadable-file"]),
+        ("sentinel-chart-phantom.yaml", 2, ["unreadable-file"]),
         ("sentinel-dead-peers.conf", 0, ["even-voters"]),
-        ("vault-two-replicas.yaml", 1, ["two-voters"]),
+        ("vault-two-replicas.yaml", 2, ["unreadable-file"]),
     ],
 )
 def test_each_case(
@@ -143,7 +143,7 @@ def test_the_screen_says_how_many_sentinels_a_failover_needs(run: Run) -> None:
 def test_a_log_is_answered_with_its_known_messages(run: Run, log: Path) -> None:
     code, text, _ = run(str(log))
 
-    assert (code, "leadersim show " in text) == ((3, False) if log.stem == "unrelated" else (2, True))
+    assert (code, "leadersim show " in text) == (2, log.stem != "unrelated")
 
 
 def test_a_guard_that_blocks_the_new_master(run: Run) -> None:
@@ -175,7 +175,7 @@ def test_slow_fsyncs_are_counted_in_the_metrics(run: Run, fast: int, expected: l
     lines = (f'etcd_disk_wal_fsync_duration_seconds_bucket{{le="{le}"}} {n}\n' for le, n in buckets.items())
     Path("metrics.txt").write_text("".join(lines))
     Path("etcd.yml").write_text(ETCD)
-    findings = leadersim.check(["etcd.yml", "metrics.txt"], detail="findings").findings
+    findings = leadersim.check(["etcd.yml", "metrics.txt"], members=3, detail="findings").findings
 
     assert [each.fields["one_in"] for each in findings if each.is_serious] == expected
 
@@ -188,11 +188,38 @@ def test_the_fix_of_unsafe_timers_removes_the_finding(run: Run) -> None:
     assert outcome(run, "a.yaml") == (0, [])
 
 
-def test_pasting_what_is_printed_decides_the_requirement(run: Run) -> None:
-    line = f"{CASES / 'default-on-controller-is-dropped.yaml'} {GATE}"
-    text = run(*shlex.split(line))[1]
-    options = text[text.index("--set scaler") : text.index("INCONCLUSIVE")].replace("\\\n", "")
-    assert outcome(run, f"{line} {options}") == (0, [])
+@pytest.mark.parametrize(
+    ("text", "sizes", "requirement", "option"),
+    [
+        (deployment("a"), [], "no_split_brain.pause >= 1s", "'release_on_cancel=false|true'"),
+        (
+            SENTINEL.format(2),
+            ["members=3", "replicas=2"],
+            "outage.replicas_down < 1s",
+            "min_replicas_to_write=N",
+        ),
+        (
+            PATRONI.format(30, 1 << 20),
+            ["members=3", "servers=3"],
+            "outage.patroni_paused < 1h",
+            "'watchdog=off|automatic|required'",
+        ),
+    ],
+)
+def test_no_requirement_is_decided_by_an_assumed_setting(
+    run: Run, text: str, sizes: list[str], requirement: str, option: str
+) -> None:
+    Path("file").write_text(text)
+    result = leadersim.check("file", settings=sizes, require=requirement)
+
+    assert (result.status, result.as_dict()["set"]) == ("inconclusive", [f"--set {option}"])
+
+
+def test_a_pass_without_figures_names_what_was_checked_and_assumed(run: Run) -> None:
+    text = run("a.yaml", "--findings-only")[1]
+
+    for part in ("shop/manager", "replicas: 2 (line 4)", "false (assumed)", "a round trip of 1 ms"):
+        assert part in text
 
 
 @pytest.mark.parametrize("path", ["a/own.yaml", "./a/own.yaml", "{}/a/own.yaml"])

@@ -1,4 +1,4 @@
-"""A timer that a file sets, or may set, is read, refused or marked as a guess, but never a default."""
+"""A timer that a manifest sets, or may set, is read or asked for. A default never replaces it."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from leadersim._check.readers.programs import identify_program
 from tests.leadersim.check.test_readers import pod, summary, told, written
 
 
@@ -14,87 +15,142 @@ def operator(args: str = "", rest: str = "", **variables: str) -> str:
     return pod(f"name: b, image: a, env: [{env}], args: [--leader-elect, {args}], {rest}")
 
 
-REFUSED, GUESSED = "kubernetes 1 unresolved", "kubernetes 1 15000? 10000? 2000?"
+ASKED, STOCK = "kubernetes (1) ? ? ?", "kubernetes (1) (15000) (10000) (2000)"
+LEASE = "--leader-elect-lease-duration"
 BLOCK = "kind: Config\nleaderElection:\n leaderElect: true\n "
-KNATIVE = "kind: ConfigMap\nmetadata: {name: config-leader-election, namespace: knative-serving}\ndata: "
 SCHEDULER = "kind: KubeSchedulerConfiguration\nleaderElection: "
-MOUNT = "volumeMounts: [{name: v}]}], volumes: [{name: v, configMap: {name: c}"
+FROM_MAP = "envFrom: [{configMapRef: {name: c}}]"
+MAP = "\n---\nkind: ConfigMap\nmetadata: {name: c}\ndata: "
+ROLE = """
+---
+kind: Role
+metadata: {name: r}
+rules: [{resources: [leases], verbs: [update]}]
+---
+kind: RoleBinding
+roleRef: {kind: Role, name: r}
+subjects: [{name: default}]
+"""
 CASES = {
-    "milliseconds": (
-        operator(A_LEADER_ELECTION_LEASE_DURATION_MS="60000", A_LEADER_ELECTION_RENEW_DEADLINE_MS="40000"),
-        "kubernetes 1 60000 40000 2000?",
-        "name='RetryPeriod'",
-    ),
+    "only the switch": (operator(), ASKED),
+    "milliseconds": (operator(A_LEADER_ELECTION_LEASE_DURATION_MS="60000"), "kubernetes (1) 60000 ? ?"),
     "any prefix": (
         operator(OP_LEASE_DURATION="60s", OP_RENEW_DEADLINE_SECS="40"),
-        "kubernetes 1 60000 40000 2000?",
-        "",
+        "kubernetes (1) 60000 40000 ?",
     ),
-    "a prefix alone": (
-        operator(OP_LEASE_DURATION="60s"),
-        GUESSED,
-        "OP_LEASE_DURATION (line 3) is not read",
+    "a prefix alone": (operator(OP_LEASE_DURATION="60s"), ASKED),
+    "two prefixes": (operator(A_RENEW_DEADLINE="5s", B_RENEW_DEADLINE="6s"), ASKED),
+    "unknown unit": (operator(f"{LEASE}-minutes=1"), ASKED),
+    "no unit": (operator(f"{LEASE}=60"), ASKED),
+    "no unit for a known program": (pod(f"image: kube-scheduler, args: [{LEASE}=30]"), "kubernetes invalid"),
+    "another lease": (pod("image: kube-scheduler, args: [--node-lease-duration=9s]"), STOCK),
+    "not the program's": (pod("image: kube-scheduler, env: [{name: LEASE_DURATION, value: 60s}]"), STOCK),
+    "variable as replicas": (operator().replace("spec: {", "spec: {replicas: $N, "), "kubernetes ? ? ? ?"),
+    "on each node": (pod("image: a/cloud-provider-x:v1", "DaemonSet"), "kubernetes ? (15000) (10000) (2000)"),
+    "no election": (pod("name: b, image: c"), "error"),
+    # Known programs
+    "flux": (
+        pod("image: ghcr.io/fluxcd/helm-controller:v1, args: [--enable-leader-election]"),
+        "kubernetes (1) (35000) (30000) (5000)",
     ),
-    "two prefixes": (operator(A_RENEW_DEADLINE="5s", B_RENEW_DEADLINE="6s"), GUESSED, "is not read"),
-    "unknown unit": (operator("--leader-elect-lease-duration-minutes=1"), GUESSED, "is not read"),
-    "no unit": (
-        operator("--leader-elect-lease-duration=60"),
-        "kubernetes 1 60000 10000? 2000?",
-        "as seconds",
+    "a known release": (
+        pod("image: a/cert-manager-controller:v1.17.0"),
+        "kubernetes (1) (60000) (40000) (15000)",
     ),
-    "no unit, and large": (operator("--leader-elect-lease-duration=15000"), REFUSED, "may be milliseconds"),
-    "hidden variables": (operator(rest="envFrom: [{configMapRef: {name: c}}]"), GUESSED, "ConfigMap c"),
-    "hidden file": (operator("--config=/c.yaml"), GUESSED, "/c.yaml; pass that file too"),
-    "file without timers": (
-        operator("--config=/c.yaml", MOUNT)
-        + "\n---\nkind: ConfigMap\nmetadata: {name: c}\ndata: {c.yaml: a}",
-        GUESSED,
-        "notes=[]",
+    "an unknown release": (pod("image: a/cert-manager-controller:v9.0.0"), ASKED),
+    "a release that may elect by default": (pod("image: a/keda:1.0.0"), ASKED),
+    "an old release": (
+        pod("image: ingress-nginx/controller:v1.4.0"),
+        "kubernetes (1) (30000) (15000) (7500)",
     ),
-    "not the program's": (
-        pod("image: kube-scheduler, env: [{name: LEASE_DURATION, value: 60s}]"),
-        "kubernetes 1 (15000) (10000) (2000)",
-        ":3: LEASE_DURATION has no effect",
+    "a digest": (pod("image: kube-scheduler@sha256:abc"), ASKED),
+    "proportional timers": (
+        pod("image: a/kyverno, args: [--leaderElectionRetryPeriod=3s]"),
+        "kubernetes (1) (18000) (15000) 3000",
     ),
-    "mapping as a value": (BLOCK + "leaseDuration: {valueFrom: x}", "kubernetes - unresolved", "plain value"),
-    "unknown key": (BLOCK + "expiry: 60s", "kubernetes - 15000? 10000? 2000?", "expiry (line 4) is not read"),
-    "nested key": (BLOCK + "lease: {duration: 60s}", "kubernetes - 60000 10000? 2000?", ""),
-    "nested variable": (BLOCK + "lease: {ttl: $A}", "kubernetes - 15000? 10000? 2000?", "is not read"),
-    "another lease": (
-        "kube-scheduler --node-lease-duration=9s",
-        "kubernetes - (15000) (10000) (2000)",
-        "is not read",
+    "a subcommand": (pod("image: a/crossplane, args: [rbac, start, --leader-election]"), STOCK),
+    "a subcommand without an election": (pod("image: a/external-secrets, args: [webhook]"), "error"),
+    # What may give the program other values
+    "a variable after the flags": (operator(f"{LEASE}=60s, $(MORE)"), ASKED),
+    "a variable as another value": (pod("image: kube-scheduler, args: [--v, $(V)]"), STOCK),
+    "a variable as the switch": (pod("image: kube-scheduler, args: [--leader-elect=$(ON)]"), ASKED),
+    "a shell": (pod("image: a, command: [sh, -c, 'b --leader-elect']"), ASKED),
+    "a script": (pod(f"image: kube-scheduler, command: [/start.sh, {LEASE}=60s]"), ASKED),
+    "the end of the flags": (operator(f"--, {LEASE}=60s"), ASKED),
+    "a file": (pod("image: kube-scheduler, args: [--config=/c.yaml]"), ASKED),
+    "variables that it reads": (pod(f"image: keda, args: [--leader-elect], {FROM_MAP}"), ASKED),
+    "variables that it ignores": (pod(f"image: kube-scheduler, {FROM_MAP}"), STOCK),
+    # Signs of an election
+    "a role": (pod("image: a") + ROLE, ASKED),
+    "a role that only reads": (pod("image: a") + ROLE.replace("update", "get"), "error"),
+    "its ConfigMap": (pod(f"image: a, {FROM_MAP}") + MAP + "{LEADER_ELECT: 'true'}", ASKED),
+    "a ConfigMap alone": (MAP + "{lease-duration: 90s}", "kubernetes ? ? ? ?"),
+    # The file of a component
+    "a block": (SCHEDULER + "{leaseDuration: 24500ms}", "kubernetes ? 24500>24000 (10000) (2000)"),
+    "no block": ("kind: KubeSchedulerConfiguration", "kubernetes ? (15000) (10000) (2000)"),
+    "a variable as the block": (SCHEDULER + "${A}", "kubernetes ? ? ? ?"),
+    "a nested block": (
+        "kind: KubeControllerManagerConfiguration\ngeneric: {leaderElection: {leaseDuration: 60s}}",
+        "kubernetes ? ? ? ?",
     ),
-    "beside the switch": (
-        "kind: Config\nleaderElect: true\nleaseDuration: 60s",
-        "kubernetes - 60000 10000? 2000?",
-        "",
-    ),
-    "unknown merge": (BLOCK + "<<: *timers", "error", "not in the file"),
-    "variable as a block": (SCHEDULER + "${A}", "kubernetes - unresolved", ":2: leaderElection"),
-    "block without timers": (SCHEDULER + "{resourceLock: leases}", "kubernetes - (15000) (10000) (2000)", ""),
-    "variable as arguments": (
-        "kind: ClusterConfiguration\netcd: {external: a}\n"
-        "scheduler: {extraArgs: $A}\ncontrollerManager:\n extraArgs: ${B}",
-        "kubernetes - unresolved",
-        "may be set by",
-    ),
-    "variable as replicas": (
-        operator().replace("spec: {", "spec: {replicas: $N, "),
-        "kubernetes - 15000? 10000? 2000?",
-        "",
-    ),
-    "flow style": ("{name: a, heartbeat-interval: 200, election-timeout: 2000}", "etcd - 200 2000 1?", ""),
-    "karmada": (pod("image: a/karmada-scheduler:v1"), "kubernetes 1 (15000) (10000) (2000)", ""),
-    "knative": (KNATIVE + "{_example: 'lease-duration: 9s'}", "kubernetes - (60000) (40000) (10000)", ""),
-    "knative, set": (KNATIVE + "{lease-duration: 90s}", "kubernetes - 90000 (40000) (10000)", ""),
-    "no election": (pod("name: b, image: c"), "error", "containers a/b; if one elects"),
+    "an unknown component": (BLOCK + "leaseDuration: 60s", "kubernetes ? 60000 ? ?"),
+    "mapping as a value": (BLOCK + "leaseDuration: {valueFrom: x}", "kubernetes ? ? ? ?"),
+    "unknown merge": (BLOCK + "<<: *timers", "error"),
 }
 
 
 @pytest.mark.parametrize("case", CASES)
-def test_a_timer_is_read_or_refused(case: str, tmp_path: Path) -> None:
-    text, expected, said = CASES[case]
-    found = written(tmp_path, text)
-    assert set(summary(found)) == {expected}
-    assert said in told(found) + repr(found)
+def test_a_timer_is_read_or_asked_for(case: str, tmp_path: Path) -> None:
+    text, expected = CASES[case]
+    assert summary(written(tmp_path, text)) == [expected]
+
+
+@pytest.mark.parametrize(
+    ("case", "said"), [("another lease", "is not read"), ("not the program's", "has no effect")]
+)
+def test_a_timer_that_is_not_used_is_named(case: str, said: str, tmp_path: Path) -> None:
+    assert said in told(written(tmp_path, CASES[case][0]))
+
+
+@pytest.mark.parametrize(
+    "other",
+    [
+        pod("image: 'consul:1.15', args: [agent, -server]", "StatefulSet"),
+        pod("image: registry.k8s.io/etcd@sha256:abc", "Pod"),
+        pod("image: own, env: [{name: PATRONI_SCOPE, value: a}]", "StatefulSet"),
+        pod("image: redis, args: [/a.conf, --sentinel]", "StatefulSet"),
+        MAP + "{zoo.cfg: tickTime=2000}",
+        "kind: HelmRelease\nspec: {values: {leaderElect: true}}",
+        "kind: EtcdCluster\nspec: {size: 3}",
+        "apiVersion: postgresql.cnpg.io/v1\nkind: Cluster",
+        'kind: "Redis\\e[2J"\nspec: {sentinel: {size: 3}}',
+    ],
+)
+def test_a_server_beside_a_controller_is_reported_and_does_not_hide_it(other: str, tmp_path: Path) -> None:
+    found = written(tmp_path, f"{pod('image: kube-scheduler')}\n---\n{other}")
+    assert summary(found) == [STOCK, "error"]
+    assert found.findings[0].fields["reason"].isprintable()
+
+
+@pytest.mark.parametrize(
+    "other",
+    [
+        pod(
+            "image: web, args: [--etcd-servers=a], env: [{name: REDIS, value: redis-sentinel}]", "StatefulSet"
+        ),
+        "kind: Job\nspec: {restartPolicy: Never, containers: [{image: etcd}, {image: kyverno}]}",
+        "kind: PrometheusRule\nspec: {expr: leader_election_master_status == 0}",
+        "kind: Lease\nspec: {leaseDurationSeconds: 15}",
+        "kind: Pod\nmetadata: {ownerReferences: [{kind: Deployment, name: a}]}\n"
+        "spec: {containers: [{image: kube-scheduler}]}",
+    ],
+)
+def test_what_is_no_further_election_is_left_alone(other: str, tmp_path: Path) -> None:
+    assert summary(written(tmp_path, pod("image: kube-scheduler"), other)) == [STOCK]
+
+
+def test_a_prefix_makes_another_program_unless_it_is_that_of_a_mirror() -> None:
+    for image in ("a/nfs-subdir-external-provisioner", "vm-snapshot-controller", "a/provider-keda"):
+        assert not identify_program(image).name
+    for image in ("rancher/mirrored-sig-storage-csi-attacher", "a/kubernetes-csi_external-resizer"):
+        assert identify_program(image).name == "CSI sidecar"

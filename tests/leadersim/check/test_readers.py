@@ -23,25 +23,21 @@ SECRET = "hunter2"
 
 
 def brief(election: ConfiguredElection) -> str:
-    """Return the system, members (`2+`: at least), status and values.
+    """Return the system with its members and values, or else with a status that no option can change.
 
-    A default is in parentheses, a guess ends in `?`, and `>` precedes an adjusted value. Durations are ms.
+    A default is in parentheses, an assumption in brackets, and a missing value is `?`. A `>` precedes an
+    adjusted value. Durations are milliseconds.
     """
 
-    def shown(setting: FileSetting) -> str:
+    def show(setting: FileSetting) -> str:
         scale = 1 if setting.unit in ("count", "flag") else MS
         text = f"{setting.value // scale}" + (f">{setting.adjusted // scale}" if setting.adjusted else "")
-        return {"written": text, "stated": text, "default": f"({text})", "guessed": f"{text}?"}[
-            setting.origin
-        ]
+        return {"default": f"({text})", "assumed": f"[{text}]", "missing": "?"}.get(setting.origin, text)
 
-    least = max((each.number for each in election.counts if each.is_guess), default=0)
-    members = election.members or (f"{least}+" if least else "-")
-    values = [shown(setting) for key, setting in election.settings.items() if key != "release_on_cancel"]
-    status = [election.status] * (election.status != "ok")
-    return " ".join(
-        [election.system, str(members), *status, *values * (election.status in ("ok", "invalid"))]
-    )
+    if election.status != "ok" and not election.findings[0].missing:
+        return f"{election.system} {election.status}"
+    values = [show(setting) for key, setting in election.settings.items() if key != "release_on_cancel"]
+    return " ".join([election.system, show(election.sizes["members"]), *values])
 
 
 def summary(found: ParsedFiles) -> list[str]:
@@ -74,50 +70,39 @@ def pod(container: str, kind: str = "Deployment") -> str:
     return f"kind: {kind}\nmetadata: {{name: a}}\nspec: {{containers: [{{{container}}}]}}"
 
 
+NOT_READ = (
+    "ansible-vars.yml", "broken-secret.yml", "etcd-compose.yml", "etcd-static-pod.yaml", "etcd.env",
+    "etcd.service", "helm-template.yaml", "helm-values.yaml", "k3s-config.yaml", "kubeadm-v1beta4.yaml",
+    "zoo.cfg.dynamic.200000004",
+)  # fmt: skip
 EXPECTED = {
-    "ansible-vars.yml": ["error"],
-    "broken-secret.yml": ["error"],
+    **{name: ["error"] for name in NOT_READ},
     "consul.hcl": ["consul 5 2"],
-    "etcd-compose.yml": ["etcd 3 120 1200 (1)"],
-    "etcd-elsewhere.service": ["etcd - unresolved"],
     "etcd-metrics.txt": [],
-    "etcd-static-pod.yaml": ["etcd 2+ (100) (1000) (0)"],
     "etcd.conf.yml": ["etcd 3 150 1600>1500 0"],
-    "etcd.env": ["etcd 3 invalid 500 (1000) 1?"],
-    "etcd.service": ["etcd 5 200 2400 1?"],
-    "helm-template.yaml": ["error"],
-    "helm-values.yaml": ["error"],
-    "k3s-config.yaml": [
-        "kubernetes - (15000) (10000) (2000)", "etcd - (500) 8000 1?", "kubernetes - 45000 30000 (2000)",
-    ],
     "k8s-csi-sidecars.yaml": [
-        "kubernetes 1 80000 50000 12500", "kubernetes 1 (15000) (10000) (5000)",
-        "kubernetes 1 disabled", "kubernetes 1 unresolved",
+        "kubernetes (1) ? 50000 12500",
+        "kubernetes (1) (15000) (10000) (5000)",
+        "kubernetes disabled",
+        "kubernetes (1) ? (10000) (5000)",
     ],
-    "k8s-manager-config.yaml": ["kubernetes - invalid 8000 6000 5000"],
-    "k8s-operator-bundle.yaml": ["kubernetes 2 90000 45000 2000?"],
-    "k8s-scheduler-configmap.yaml": ["kubernetes 3 24500>24000 16000 (2000)"],
-    "k8s-static-pod-shell.yaml": ["kubernetes - 50000 35000 7000"],
-    "kubeadm-v1beta3.yaml": [
-        "etcd - 300 2500>2400 1?", "kubernetes - 40000 25000 (2000)", "kubernetes - disabled",
-    ],
-    "kubeadm-v1beta4.yaml": ["kubernetes - invalid (15000) 30000 (2000)", "kubernetes - 120000 70000 11000"],
-    "kubectl-list.json": ["kubernetes 3 9000 6000 (1000)", "kubernetes - 45000 10000? 2000?"],
-    "patroni-operators.yaml": [
-        "patroni 3 45000 (10000) 14000 (300000) (33554432) (0) 1 1",
-        "patroni 3 (30000) 4000 7000 (300000) (1048576) (0) (0) (0)",
-    ],
-    "patroni.yml": ["patroni - 15000>20000 5000>4000 8000 45000 (1048576) (0) 1 (0) 0"],
-    "patronictl-show-config.txt": ["patroni - 40000 6000>1000 25000>19000 0 4194304 1 2 (0) 1?"],
-    "redis.conf": ["sentinel - unresolved"],
+    "k8s-manager-config.yaml": ["kubernetes invalid"],
+    "k8s-operator-bundle.yaml": ["kubernetes 2 90000 45000 ?"],
+    "k8s-scheduler-configmap.yaml": ["kubernetes 3 ? ? ?"],
+    "k8s-static-pod-shell.yaml": ["kubernetes ? ? ? ?"],
+    "kubectl-list.json": ["kubernetes 3 9000 6000 (1000)"],
+    "patroni-operators.yaml": ["error", "error"],
+    "patroni.yml": ["patroni ? 15000>20000 5000>4000 8000 45000 (1048576) (0) 1 (0) 0"],
+    "patronictl-show-config.txt": ["patroni ? 40000 6000>1000 25000>19000 0 4194304 1 2 (0) [1]"],
+    "redis.conf": ["sentinel unresolved"],
     "sentinel.conf": [
-        "sentinel 5 2 4000 25000 (1) 0? 10000? 0?", "sentinel - 1 (30000) (180000) (1) 0? 10000? 0?",
+        "sentinel 5 2 4000 25000 (1) [0] [10000] [0]",
+        "sentinel ? 1 (30000) (180000) (1) [0] [10000] [0]",
     ],
-    "vault-consul.json": ["vault - 25000 20000"],
-    "vault-raft.hcl": ["vault 3+ (5)"],
+    "vault-consul.json": ["vault ? 25000 20000 ?"],
+    "vault-raft.hcl": ["vault ? (5)"],
     "zoo.cfg": ["zookeeper 3 1500 12 4 (3000) 45000"],
-    "zoo.cfg.dynamic.200000004": ["zookeeper 4 unresolved"],
-}  # fmt: skip
+}
 
 
 @pytest.mark.parametrize("name", sorted(path.name for path in SAMPLES.iterdir()))
@@ -129,11 +114,7 @@ def test_samples_give_their_values(name: str) -> None:
     ("name", "said"),
     [
         ("broken-secret.yml", "broken-secret.yml:7: This is not valid YAML"),
-        ("etcd-compose.yml", ":21: This member has --election-timeout=3600"),
-        ("etcd-elsewhere.service", "/etc/sysconfig/kvstore; pass that file too"),
-        ("etcd.env", "raise ETCD_ELECTION_TIMEOUT or lower ETCD_HEARTBEAT_INTERVAL"),
         ("helm-template.yaml", "`helm template`"),
-        ("k8s-csi-sidecars.yaml", "comes from the ConfigMap quarry-timing"),
         ("k8s-manager-config.yaml", "renewDeadline (6 s) must be greater than retryPeriod x 1.2"),
         ("vault-raft.hcl", ":1: performance_multiplier has no effect"),
         ("zoo.cfg", "observers do not vote"),
@@ -161,10 +142,8 @@ def test_a_written_setting_is_on_its_line(name: str) -> None:
 @pytest.mark.parametrize(
     ("name", "key", "spelled"),
     [
-        ("etcd.env", "election_timeout", "ETCD_ELECTION_TIMEOUT=4000"),
         ("etcd.conf.yml", "election_timeout", "election-timeout: 4000"),
         ("k8s-operator-bundle.yaml", "retry_period", "RetryPeriod: 4s"),
-        ("kubeadm-v1beta4.yaml", "retry_period", '{name: leader-elect-retry-period, value: "4s"}'),
         ("kubectl-list.json", "retry_period", '{name: vip_retryperiod, value: "4"}'),
         ("zoo.cfg", "min_session_timeout", "minSessionTimeout=4000"),
     ],
@@ -175,7 +154,6 @@ def test_another_value_is_spelled_as_the_file_would(name: str, key: str, spelled
 
 def test_metrics() -> None:
     (metrics,) = sample("etcd-metrics.txt").metrics
-    assert metrics.members == 3
     assert metrics.fsync
     counts = dict(zip(metrics.fsync.edges[:-1], metrics.fsync.counts, strict=False))
     assert metrics.fsync.counts[-1] == 2_000_000
@@ -186,112 +164,39 @@ def test_metrics() -> None:
 
 
 FSYNC = "etcd_disk_wal_fsync_duration_seconds_bucket"
-ETCD_IMAGE = "image: quay.io/coreos/etcd:v3.5.9"
+ZOO = "tickTime=500\ninitLimit=5\nsyncLimit=2\n"
 FORMS = {
-    "flux": (
-        pod("image: ghcr.io/fluxcd/helm-controller:v1, args: [--enable-leader-election]"),
-        "kubernetes 1 (35000) (30000) (5000)",
+    "flow style": ("{name: a, heartbeat-interval: 200, election-timeout: 2000}", "etcd ? 200 2000 (1)"),
+    "an octal number": ("election-timeout: 05000", "etcd ? (100) ? (1)"),
+    "etcd's peers in a variable": ("initial-cluster: ${PEERS}", "etcd ? (100) (1000) (1)"),
+    "a member that joined": (
+        "initial-cluster: a=x,b=y\ninitial-cluster-state: existing",
+        "etcd ? (100) (1000) (1)",
     ),
-    "cert-manager": (
-        pod("image: quay.io/jetstack/cert-manager-controller:v1"),
-        "kubernetes 1 (60000) (40000) (15000)",
-    ),
-    "ingress-nginx": (
-        pod("image: k8s.io/ingress-nginx/controller:v1, args: [--election-ttl=40s]"),
-        "kubernetes 1 40000 (20000) (10000)",
-    ),
-    "cloud provider": (
-        pod("image: a/cloud-provider-x:v1", "DaemonSet"),
-        "kubernetes - (15000) (10000) (2000)",
-    ),
-    "timer in a variable": (
-        pod("image: a, env: [{name: X_LEADER_ELECTION_LEASE_DURATION, value: '30'}]"),
-        "kubernetes 1 30000 10000? 2000?",
-    ),
-    "another lease": (
-        pod("image: a, args: [--leader-elect, --cluster-lease-duration=40s]"),
-        "kubernetes 1 15000? 10000? 2000?",
-    ),
-    "unknown timer": (pod("image: a, args: [--leader-election-ttl=40s]"), "kubernetes 1 15000? 10000? 2000?"),
-    "a guess that does not fit": (
-        pod("image: a, args: [--leader-elect-lease-duration=8s]"),
-        "kubernetes 1 unresolved",
-    ),
-    "no unit": (
-        "kube-scheduler --leader-elect-lease-duration=30",
-        "kubernetes - invalid 15000? (10000) (2000)",
-    ),
-    "missing config": ("kube-scheduler --config /etc/a.yaml", "kubernetes - unresolved"),
-    "options file": (
-        'KUBE_SCHEDULER_OPTS="--v=2 \\\n --leader-elect-retry-period=3s"',
-        "kubernetes - (15000) (10000) 3000",
-    ),
-    "flags alone": (
-        "--leader-elect-lease-duration=60s\n--leader-elect-renew-deadline=40s",
-        "kubernetes - 60000 40000 2000?",
-    ),
-    "docker run": (
-        "sudo docker run -d --name a -e ETCD_ELECTION_TIMEOUT=3000 a/etcd:v3.4.1 etcd",
-        "etcd 1 (100) 3000 (0)",
-    ),
-    "own etcd image": (
-        "services: {a: {image: a, environment: {ETCD_INITIAL_CLUSTER: 'a=x,b=y'}}}",
-        "etcd 2 (100) (1000) 1?",
-    ),
-    "compose variable": (
-        f"services:\n a:\n  {ETCD_IMAGE}\n  command: etcd --election-timeout ${{T:-900}}",
-        "etcd 1 unresolved",
-    ),
-    "hidden variables": (pod(f"{ETCD_IMAGE}, envFrom: [{{configMapRef: {{name: b}}}}]"), "etcd 1 unresolved"),
-    "flag and variable": (
-        pod(f"{ETCD_IMAGE}, args: [--pre-vote], env: [{{name: ETCD_PRE_VOTE, value: 'true'}}]"),
-        "etcd 1 invalid (100) (1000) 1",
-    ),
-    "etcdctl": (pod(f"{ETCD_IMAGE}, command: [sh, -c, 'etcdctl defrag --cluster']"), " 1 skipped"),
-    "client variables": ("ETCDCTL_API=3\nETCD_NAME=a\nETCD_ENDPOINTS=a", "error"),
     "empty metrics": (f'{FSYNC}{{le="0.1"}} 0\n{FSYNC}{{le="+Inf"}} 0', "error"),
     "cut metrics": (f'{FSYNC}{{le="0.1"}} 7', "error"),
-    "no limits": (
-        "tickTime=2000\nserver.1=a:1:2\nserver.2=b:1:2",
-        "zookeeper 2 invalid 2000 10? 5? (4000) (40000)",
-    ),
-    "no tick": ("initLimit=5\nsyncLimit=2\nminSessionTimeout=-1", "zookeeper 1 (3000) 5 2 (6000) (60000)"),
-    "comment after a value": ("tickTime=2000 # ms", "zookeeper 1 invalid 3000? 10? 5? (6000) (60000)"),
-    "groups": ("tickTime=2000\ngroup.1=1:2:3", "zookeeper 1 unsupported"),
-    "official image": (
-        "services: {a: {image: 'zookeeper:3.9', "
-        "environment: ['ZOO_SERVERS=server.1=a:1:2;9 server.2=b:1:2;9']}}",
-        "zookeeper 2 (2000) (5) (2) (4000) (40000)",
-    ),
+    "no limits": ("tickTime=2000\nserver.1=a:1:2\nserver.2=b:1:2", "zookeeper invalid"),
+    "no tick": ("initLimit=5\nsyncLimit=2\nminSessionTimeout=-1", "zookeeper ? (3000) 5 2 (6000) (60000)"),
+    "comment after a value": ("tickTime=2000 # ms", "zookeeper invalid"),
+    "groups": ("tickTime=2000\ngroup.1=1:2:3", "zookeeper unsupported"),
+    "servers in a variable": (ZOO + "server.${n}=a:1:2", "zookeeper ? 500 5 2 (1000) (10000)"),
+    "lines in a variable": (ZOO + "${more}", "error"),
+    "a here-document": (f"cat >> zoo.cfg <<EOF\n{ZOO}EOF", "error"),
+    "a script": (f"#!/bin/sh\n{ZOO}", "error"),
+    "a command line": ("kube-scheduler --leader-elect-lease-duration=30s", "error"),
     "nomad": ("server {\n enabled = true, bootstrap_expect = 3\n}", "nomad 3 (1)"),
-    "multiplier too large": (
-        '{"server": true, "performance": {"raft_multiplier": 11}}',
-        "consul - invalid 11",
-    ),
-    "consul client": ("server = false", "consul - disabled"),
-    "consul's files": (
-        "services: {a: {image: consul, command: agent -bootstrap-expect=3, volumes: ['./a.json:/b/a.json']}}",
-        "consul 3 unresolved",
-    ),
-    "consul inline": (
-        "services:\n a:\n  image: consul\n  command: agent -server\n"
-        '  environment:\n  - \'CONSUL_LOCAL_CONFIG={"performance": {"raft_multiplier": 2}}\'',
-        "consul - 2",
-    ),
-    "vault operator": (
-        "kind: Vault\nspec: {config: {storage: {raft: {performance_multiplier: 20}}}}",
-        "vault - 20",
-    ),
+    "multiplier too large": ('{"server": true, "performance": {"raft_multiplier": 11}}', "consul invalid"),
+    "consul client": ("server = false", "consul disabled"),
+    "consul in variables": ("server = true\nbootstrap_expect = ${n}\nperformance = ${p}", "consul ? ?"),
+    "no least quorum": ("server = true\nautopilot { min_quorum = 0 }", "consul ? (5) 0"),
     "vault with its lock in consul": (
         'storage "s3" {}\nha_storage "consul" {\n session_ttl = "1m"\n}',
-        "vault - 60000 (15000)",
+        "vault ? 60000 (15000) ?",
     ),
-    "vault with a short session": ('storage "consul" { session_ttl = "5s" }', "vault - invalid 5000 (15000)"),
-    "vault with a bare session_ttl": (
-        'storage "consul" { session_ttl = "20" }',
-        "vault - invalid 15000? (15000)",
-    ),
-    "vault on files": ('storage "file" {}', "vault - disabled"),
+    "vault with a bare session_ttl": ('storage "consul" { session_ttl = "20" }', "vault invalid"),
+    "vault with a short session": ('storage "consul" { session_ttl = "5s" }', "vault invalid"),
+    "a forced new cluster": ("initial-cluster: a=x,b=y,c=z\nforce-new-cluster: true", "etcd unsupported"),
+    "vault on files": ('storage "file" {}', "vault disabled"),
 }
 
 
@@ -302,13 +207,6 @@ def test_forms(form: str, tmp_path: Path) -> None:
 
 
 def test_files_complete_each_other(tmp_path: Path) -> None:
-    unit = (SAMPLES / "etcd-elsewhere.service").read_text("utf-8")
-    assert summary(written(tmp_path, unit, kvstore="ETCD_ELECTION_TIMEOUT=2000")) == ["etcd - (100) 2000 1?"]
-    found = written(
-        tmp_path, "etcd --config-file=/b/a.yml --election-timeout=700", a_yml="election-timeout: 900"
-    )
-    assert summary(found) == ["etcd - (100) 900 1?"]
-    assert "file0:1: --election-timeout has no effect" in told(found)
     found = written(tmp_path, "server = true\nbootstrap_expect = 3", "performance { raft_multiplier = 1 }")
     assert summary(found) == ["consul 3 1"]
     servers = (SAMPLES / "zoo.cfg.dynamic.200000004").read_text("utf-8")
@@ -316,19 +214,9 @@ def test_files_complete_each_other(tmp_path: Path) -> None:
     assert summary(found) == ["zookeeper 4 (3000) 5 2 (6000) (60000)"]
 
 
-def test_only_named_files_and_defined_variables_are_read(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    (tmp_path / "beside").write_text("T=2000", "utf-8")
-    monkeypatch.setenv("T", "2000")
-    unit = f"[Service]\nEnvironmentFile={tmp_path}/beside\n"
-    unit += "ExecStart=etcd --heartbeat-interval=9 --election-timeout=$T"
-    assert summary(written(tmp_path, unit)) == ["etcd - unresolved"]
-
-
 def test_a_broken_document_does_not_hide_the_others(tmp_path: Path) -> None:
     text = f"a: b: {SECRET}\n---\nelection-timeout: 2000"
-    assert summary(written(tmp_path, text)) == ["etcd - (100) 2000 1?", "error"]
+    assert summary(written(tmp_path, text)) == ["etcd ? (100) 2000 (1)", "error"]
 
 
 def test_standard_input(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -343,14 +231,12 @@ def _doubling(line: str) -> str:
 HOSTILE: dict[str, tuple[Callable[[], str], str]] = {
     "binary": (lambda: "\0\1", "binary"),
     "huge": (lambda: "a" * (17 << 20), "too large"),
-    "empty": (lambda: "", "No election was found"),
+    "empty": (lambda: "", "No election can be read"),
     "deep YAML": (lambda: "a: " + "[" * 500 + "]" * 500, "nested too deeply"),
     "deeper YAML": (lambda: "a: " + "[" * 100_000, "nested too deeply|not valid YAML"),
     "deep HCL": (lambda: "performance {" * 10_000, "not valid HCL"),
     "aliases": (lambda: "a0: &a0 [x]\n" + _doubling("a{new}: &a{new} [*a{old}, *a{old}]"), "too large"),
-    "variables": (lambda: "A0=x\n" + _doubling("A{new}=$A{old}$A{old}"), "too large"),
-    "commands": (lambda: "docker run a " * 2000, "too (large|deeply)"),
-    "code": (lambda: "a: !!python/object/apply:sys.exit [1]", "No election was found"),
+    "code": (lambda: "a: !!python/object/apply:sys.exit [1]", "No election can be read"),
     "secret in HCL": (lambda: f'server = true\nencrypt = "{SECRET}', ":2: This is not valid HCL"),
     "template": (lambda: "args:\n- --leader-elect\n{{- toYaml .Values.args }}", "helm template"),
 }
@@ -394,7 +280,7 @@ def test_a_secret_in_place_of_a_value_is_not_shown(name: str, tmp_path: Path) ->
 
 def test_consul_passes_on_the_settings_that_affect_its_voters(tmp_path: Path) -> None:
     """They may be in other files of the folder."""
-    server = "server = true\nleave_on_terminate = true"
+    server = "server = true\nbootstrap_expect = 3\nleave_on_terminate = true"
     files = {
         "a_hcl": server,
         "b_hcl": "raft_prevote_disabled = true",
@@ -412,13 +298,20 @@ def test_consul_passes_on_the_settings_that_affect_its_voters(tmp_path: Path) ->
 
 
 def test_nomad_reports_that_leave_on_terminate_is_not_simulated(tmp_path: Path) -> None:
-    (election,) = written(tmp_path, a_hcl="server { enabled = true }\nleave_on_terminate = true").elections
+    (election,) = written(
+        tmp_path, a_hcl="server { enabled = true, bootstrap_expect = 3 }\nleave_on_terminate = true"
+    ).elections
 
     assert [(each.code, each.location.line) for each in election.findings] == [("leaves-on-terminate", 2)]
 
 
-def test_etcd_3_10_is_newer_than_3_6(tmp_path: Path) -> None:
-    file = tmp_path / "compose.yml"
-    file.write_text("services: {a: {image: 'quay.io/coreos/etcd:v3.10.0', command: etcd}}")
-
-    assert [each.variant for each in read([str(file)]).elections] == ["etcd-3.6"]
+@pytest.mark.parametrize(
+    ("text", "name"),
+    [
+        ("initial-cluster: a=b\nelection_timeout: 5000", "election-timeout"),
+        ("ticktime=2000\ninitLimit=10", "tickTime"),
+        ("kind: KubeSchedulerConfiguration\nleaderElection: {leaseduration: 1s}", "leaseDuration"),
+    ],
+)
+def test_a_misspelled_setting_is_reported(text: str, name: str, tmp_path: Path) -> None:
+    assert f"spelled {name}" in told(written(tmp_path, text))

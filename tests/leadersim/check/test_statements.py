@@ -1,4 +1,4 @@
-"""`--set`, the options that answer refusals, and the known programs."""
+"""`--set`, the options that give missing values, systems without a file, and the known programs."""
 
 from __future__ import annotations
 
@@ -14,13 +14,12 @@ from leadersim._check.readers import read
 from leadersim._check.readers.programs import programs
 from protocols.lease.kubernetes import PRESETS, KubernetesParameters, check
 from sim.errors import UserError
-from tests.leadersim.check import test_database_readers, test_kubernetes_reader, test_uncertain_values
+from tests.leadersim.check import test_database_readers, test_kubernetes_reader
 from tests.leadersim.check.test_readers import TEXTS, pod, summary
 from tests.support.paths import ROOT
 
 CASES = ROOT / "tests" / "data" / "check"
 TIMERS = ("lease_duration=60s", "renew_deadline=40s", "retry_period=5s")
-GUESSES = "15000? 10000? 2000?"
 
 
 @pytest.fixture(autouse=True)
@@ -55,7 +54,6 @@ ALL_TEXTS = [
     *(path.read_text("utf-8") for path in sorted(CASES.iterdir())),
     *(case[0] for case in test_database_readers.FORMS.values()),
     *(case[0] for case in test_kubernetes_reader.CASES.values()),
-    *(case[0] for case in test_uncertain_values.CASES.values()),
 ]
 
 
@@ -64,28 +62,13 @@ def test_the_suggested_options_answer_every_finding_that_asks_for_them() -> None
     for text in ALL_TEXTS:
         if read_text(text).metrics:
             continue
-        settings: list[str] = []
-        for _ in ("refusals", "guesses", "nothing"):
-            result = leadersim.check("a.yaml", settings=settings, detail="findings")
-            settings += [shlex.split(option)[1] for option in result.as_dict()["set"]]
+        options = leadersim.check("a.yaml", detail="findings").as_dict()["set"]
+        forms = dict(shlex.split(option)[1].split("=") for option in options)
+        examples = {"N": "3", "TIME": "20s"}
+        settings = [f"{key}={examples.get(form, form.split('|')[0])}" for key, form in forms.items()]
+        result = leadersim.check("a.yaml", settings=settings, detail="findings")
         assert result.as_dict()["set"] == [], text
         assert "option-overridden" not in [finding.code for finding in result.findings], text
-
-
-@pytest.mark.parametrize(
-    ("names", "expected", "found_codes"),
-    [
-        ("default-on-controller-is-dropped", "kubernetes 2 skipped", ["workload-skipped"]),
-        ("election-off-with-replicas", "kubernetes 3 disabled", ["election-off"]),
-        ("guessed-timers-pass", "kubernetes 2 (60000) (50000) (2000)", []),
-        ("refusal-cannot-be-answered", f"kubernetes 2 {GUESSES}", []),
-        ("sentinel-chart-phantom", "sentinel - 2? 5000? 180000? 1? 0? 10000? 0?", ["value-uncertain"]),
-        ("vault-two-replicas", "vault 2 (5)", []),
-    ],
-)
-def test_cases(names: str, expected: str, found_codes: list[str]) -> None:
-    found = read(CASES / f"{name}.yaml" for name in names.split())
-    assert (summary(found)[0], codes(found)) == (expected, found_codes)
 
 
 ARCHIVE = (CASES / "patroni-archive.yml").read_text("utf-8")
@@ -93,21 +76,24 @@ OFF = deployment("--leader-elect=false", 1)
 SCALER = "---\nkind: HorizontalPodAutoscaler\n"
 SCALER += "spec: {maxReplicas: 3, scaleTargetRef: {kind: Deployment, name: shop}}"
 FINDINGS = {
-    "archiving": (ARCHIVE, ["wal-archiving"]),
-    "archiving with room": (ARCHIVE.replace("1048576", "33554432"), []),
+    "archiving": (ARCHIVE, ["value-unresolved", "wal-archiving"]),
+    "archiving with room": (ARCHIVE.replace("1048576", "33554432"), ["value-unresolved"]),
     "paused": ("loop_wait: 10\npause: true", ["cluster-paused"]),
-    "tag": (test_database_readers.MEMBER + "tags: {nofailover: true}", ["member-tagged"]),
-    "unit": (test_database_readers.MONITOR + "sentinel down-after-milliseconds m 5s", ["unit-ignored"]),
+    "tag": (
+        test_database_readers.MEMBER + "tags: {nofailover: true}\nbootstrap: {}",
+        ["value-unresolved", "member-tagged"],
+    ),
+    "unit": (
+        test_database_readers.MONITOR + "sentinel down-after-milliseconds m 5s",
+        ["value-unresolved", "unit-ignored"],
+    ),
+    "no replicas": (deployment(replicas=0), ["no-election"]),
     "off with one replica": (OFF, ["no-election"]),
     "off with an autoscaler": (OFF + SCALER, ["election-off"]),
     "sidecar on each node": (pod("image: csi-provisioner", "DaemonSet"), ["no-election"]),
     "scheduler on each node": (
         pod("image: kube-scheduler, args: [--leader-elect=0]", "DaemonSet"),
-        ["election-off"],
-    ),
-    "invalid whatever the guess is": (
-        deployment("--leader-elect-lease-duration=9s, --leader-elect-renew-deadline=9s"),
-        ["would-not-start"],
+        ["value-unresolved"],
     ),
 }
 
@@ -124,16 +110,7 @@ def test_a_statement_that_a_file_contradicts_is_not_used_and_does_not_pass() -> 
     found = read_text(deployment("--leader-elect-lease-duration=90s"), *TIMERS, "members=5")
     assert summary(found) == ["kubernetes 2 90000 40000 5000"]
     assert codes(found) == ["option-overridden", "option-overridden"]
-    assert (
-        leadersim.check("a.yaml", settings={"lease_duration": "60s"}, detail="findings").status
-        == "inconclusive"
-    )
-
-
-def test_only_an_exact_name_makes_a_container_an_election() -> None:
-    found = read_text(deployment(""), *(f"shop/manager.{timer}" for timer in TIMERS))
-    assert summary(found) == ["kubernetes 2 60000 40000 5000"]
-    assert not read_text(deployment(""), *TIMERS).elections
+    assert leadersim.check("a.yaml", settings=TIMERS, detail="findings").status == "inconclusive"
 
 
 def test_a_statement_without_a_name_is_for_the_elections_that_lack_the_value() -> None:
@@ -154,30 +131,13 @@ def test_a_statement_without_a_name_is_for_the_elections_that_lack_the_value() -
         ("lease_duration", "KEY=VALUE"),
         ("tick_time=2s", "no election here has this key"),
         ("shop/manger.members=2", "did you mean 'shop/manager'"),
+        ("shared_machines=3", "`machines:`"),
         ("rtt=5ms", "`rtt`"),
     ],
 )
 def test_a_wrong_statement_is_refused(setting: str, said: str) -> None:
     with pytest.raises(UserError, match=said):
         read_text(deployment(), setting)
-
-
-@pytest.mark.parametrize(
-    ("container", "expected"),
-    [
-        ("image: a/cert-manager-controller:v1.17.0", "kubernetes 1 (60000) (40000) (15000)"),
-        ("image: a/cert-manager-controller:v9.0.0", "kubernetes 1 60000? 40000? 15000?"),
-        ("image: a/kyverno, args: [--leaderElectionRetryPeriod=3s]", "kubernetes 1 (18000) (15000) 3000"),
-        (
-            "image: a/crossplane, args: [rbac, start, --leader-election]",
-            "kubernetes 1 (15000) (10000) (2000)",
-        ),
-        ("image: a/external-secrets, args: [webhook]", "error"),
-        ("image: a/keda:1.0.0", "error"),  # whether that release elects by default is not known
-    ],
-)
-def test_a_program_is_known_by_image_subcommand_and_version(container: str, expected: str) -> None:
-    assert summary(read_text(pod(container))) == [expected]
 
 
 def test_each_known_program_is_complete_and_documented() -> None:
@@ -189,3 +149,48 @@ def test_each_known_program_is_complete_and_documented() -> None:
         assert program.source
         assert program.elects_by_default or program.switch
         assert program.name in page
+
+
+@pytest.mark.parametrize(("storage", "key"), [("raft", "setup_time"), ("consul", "grace_period")])
+@pytest.mark.parametrize("prefix", ["", "protocol."])
+def test_vault_takes_the_times_that_its_file_lacks(
+    tmp_path: Path, storage: str, key: str, prefix: str
+) -> None:
+    (path := tmp_path / "vault.hcl").write_text(f'storage "{storage}" {{\n  path = "vault"\n}}\n')
+
+    (unstated,) = read([path], Options()).elections
+    (stated,) = read([path], Options(settings=(f"{prefix}{key}=3s",))).elections
+
+    assert key not in unstated.settings
+    assert stated.settings[key].value == 3_000_000_000
+
+
+@pytest.mark.parametrize(
+    ("system", "settings", "expected"),
+    [
+        ("kubernetes", "lease_duration=15s", "(2) 15000 (10000) (2000)"),
+        ("etcd", "election_timeout=2s", "? (100) 2000 (1)"),
+        ("zookeeper", "members=3", "3 (3000) ? ? (6000) (60000)"),
+        ("consul", "", "? (5)"),
+        ("nomad", "", "? (1)"),
+        ("vault", "", "? (5)"),
+        ("patroni", "ttl=40s", "? 40000 (10000) (10000) (300000) (1048576) (0) (0) (0) (1)"),
+        ("sentinel", "", "? ? (30000) (180000) (1) (0) (10000) (0)"),
+    ],
+)
+def test_a_system_without_a_file_has_its_documented_defaults(
+    system: str, settings: str, expected: str
+) -> None:
+    assert summary(read([system], Options(tuple(settings.split())))) == [f"{system} {expected}"]
+
+
+def test_a_path_with_the_name_of_a_system_does_not_pass_on_the_defaults() -> None:
+    write({"etcd": "ETCD_ELECTION_TIMEOUT=1", "kubernetes/a.yaml": ""})
+    assert summary(read(["etcd"], Options(("members=3",)))) == ["error"]
+    assert summary(read(["kubernetes"])) == ["error"]
+    assert summary(read(["kubernetes"], Options(TIMERS))) == ["kubernetes (2) 60000 40000 5000"]
+
+
+def test_a_system_beside_a_file_is_refused() -> None:
+    with pytest.raises(UserError, match="one or the other"):
+        read(["kubernetes", CASES / "stock-operator.yaml"])

@@ -233,8 +233,8 @@ def test_a_search_needs_a_hundred_cases_and_all_the_files_that_it_was_given(
 
 @pytest.mark.parametrize("require", [(), REQUIREMENT])
 def test_a_check_without_an_election_is_inconclusive(require: str | tuple[()]) -> None:
-    write({"a.yml": "a: b"})
-    assert leadersim.check("a.yml", require=require).status == "inconclusive"
+    write({"client.hcl": "server = false"})
+    assert leadersim.check("client.hcl", require=require).status == "inconclusive"
 
 
 # The end of the process ---------------------------------------------------------------------------

@@ -12,6 +12,7 @@ from leadersim._cli import status
 from leadersim.errors import ScenarioError
 from sim.scenario.loading import library
 from sim.untrusted.file_kinds import FileKind, kind_of
+from tests.leadersim.check.test_readers import NOT_READ
 
 DATA = Path(__file__).parents[2] / "data"
 RIGHT = {
@@ -91,7 +92,8 @@ def test_all_scenarios_and_configurations_are_recognised() -> None:
     configurations = (FileKind.MANIFEST, FileKind.CONFIGURATION)
 
     assert [path.name for path in library() if kind_of(path) is not FileKind.SCENARIO] == []
-    assert [path.name for path in (DATA / "configs").iterdir() if kind_of(path) not in configurations] == []
+    readable = [path for path in (DATA / "configs").iterdir() if path.name not in NOT_READ]
+    assert [path.name for path in readable if kind_of(path) not in configurations] == []
 
 
 @pytest.mark.parametrize(

@@ -1,5 +1,5 @@
 # No timer is in the file, and Crossplane sets 60 s and 50 s in its code. A failover takes over a minute, so
-# 'failover.p99 < 30s' must not pass. With an image that is not known, it is inconclusive.
+# 'failover.p99 < 30s' must not pass.
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: crossplane}
