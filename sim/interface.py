@@ -33,7 +33,6 @@ class Argument(Enum):
     OVERRIDES = auto()
     PROTOCOL = auto()
     PROTOCOLS = auto()
-    REPLICAS = auto()
     RESUME = auto()
     RTT = auto()
     SCHEDULER = auto()

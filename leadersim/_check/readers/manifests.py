@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field
+from functools import cached_property
 
 from analysis.grouping import group_by
 from leadersim._check.election import Location
@@ -18,10 +19,10 @@ VARIABLE = '{{name: {name}, value: "{value}"}}'
 """The syntax of an environment variable in a manifest."""
 
 _SWITCH = re.compile(r"-+((enable|disable)-.*|.*(elect|election)|debug)")
-_SCRIPT = re.compile(r"(.*/)?((ba|a|da|z|.*\.)?sh|env)")
+_SCRIPT = re.compile(r"(^|/)((ba|a|da|z)?sh|env)$|\.sh$")
 _LEASE_SETTING = re.compile(
     r"(?i)leader.?elect(ion)?(config)?[\"']?[:=]|--[a-z-]{0,20}leader.?elect"
-    r"|\blease.?duration|renew.?deadline|(?-i:LEADER_ELECT)"
+    r"|\blease.?duration|renew.?deadline|(?-i:LEADER_ELECT)|kube-(scheduler|controller-manager) --"
 )
 _WITHOUT_SETTINGS = ("metadata", "status", "rules", "roleRef", "subjects")
 
@@ -55,10 +56,10 @@ class Container:
 
     @property
     def version(self) -> tuple[int, int] | None:
-        """The major and minor version in the tag. A digest may be of any age, so it counts as 0.0."""
+        """The major and minor version in the tag. A digest or a variable may be of any age, and is 0.0."""
         if tag := re.search(r":v?(\d{1,4})\.(\d{1,4})", self.image.rpartition("/")[2]):
             return int(tag[1]), int(tag[2])
-        return (0, 0) if "@" in self.image else None
+        return (0, 0) if re.search("[@$]", self.image.rpartition("/")[2]) else None
 
 
 @dataclass(eq=False)
@@ -73,7 +74,7 @@ class Resource:
         """Its kind, such as Deployment."""
         return self.node["kind"].text
 
-    @property
+    @cached_property
     def name(self) -> str:
         """Its name, as other objects refer to it."""
         return self.node["metadata"]["name"].text
@@ -93,6 +94,16 @@ class Resource:
     def is_job(self) -> bool:
         """Whether its pods run only for a while."""
         return self.pod["restartPolicy"].text in ("Never", "OnFailure")
+
+    @cached_property
+    def grants_leases(self) -> bool:
+        """Whether it is a role that may change Leases, or change anything for the sake of an election."""
+        for rule in self.node["rules"].items:
+            is_about_leases = any(resource.text == "leases" for resource in rule["resources"].items)
+            may_write = any(verb.text in ("update", "patch", "*") for verb in rule["verbs"].items)
+            if may_write and (is_about_leases or "leader" in self.name):
+                return True
+        return False
 
     def label(self, container: str = "") -> str:
         """Return the name of its election. The pods of one ReplicaSet get the same."""
@@ -119,16 +130,21 @@ class Resource:
 
 
 def _read_command(container: Container) -> None:
+    """Split the command line, and find out whether it is literal.
+
+    `[/manager, --port=$(PORT)]` is literal, because the variable can change only one value.
+    `[/manager, $(MORE)]`, `[/start.sh, --a]`, `[sh, -c, "manager --a"]` and `[manager, --, --a]` are not.
+    """
     words = container.node["command"].as_list + container.node["args"].as_list
     # Without a `command`, the first argument may name the program.
     if words and (container.node["command"] or re.match(r"/|\./|kube-|(ba)?sh$", words[0].text)):
-        container.is_literal = not _SCRIPT.fullmatch(words[0].text)
+        container.is_literal = not _SCRIPT.search(words[0].text)
         container.executable = words.pop(0).text.rpartition("/")[2]
     is_value = False
     for word, following in zip(words, [*words[1:], ConfigNode()], strict=False):
         name, equals, value = word.text.partition("=")
-        hides_flags = name == "--" or re.search(r"\s--", word.text) or _SCRIPT.fullmatch(name)
-        if hides_flags or ("$" in name and not is_value):
+        hides_flags = name == "--" or re.search(r"\s--", word.text) or _SCRIPT.search(name)
+        if hides_flags or "$" in name:
             container.is_literal = False
         elif name.startswith("-"):
             written = word.with_text(value if equals else following.text)
@@ -152,6 +168,7 @@ class Manifests:
 
     def find(self, kind: str, user: Resource, name: str | None = None) -> list[Resource]:
         """Return the objects of a kind in the namespace of `user`, or only those with a name."""
+        user.document.budget.spend(len(self._by_kind.get(kind, [])) // 10)
         return [
             resource
             for resource in self._by_kind.get(kind, [])
@@ -174,27 +191,13 @@ class Manifests:
                 return autoscaler.node["spec"]
         return ConfigNode()
 
-    def find_config_maps(self, workload: Resource) -> Iterator[Resource]:
-        """Yield the ConfigMaps from which a workload has files or variables."""
-        for key, node in workload.pod.walk():
-            if key in ("configMap", "configMapRef", "configMapKeyRef"):
-                yield from self.find("ConfigMap", workload, node["name"].text)
-
-    def may_write_leases(self, workload: Resource) -> bool:
-        """Return whether a role of a workload allows it to change Leases, or is named after an election."""
-        for role in self._find_roles(workload):
-            for rule in role.node["rules"].items:
-                is_about_leases = any(resource.text == "leases" for resource in rule["resources"].items)
-                may_write = any(verb.text in ("update", "patch", "*") for verb in rule["verbs"].items)
-                if may_write and (is_about_leases or "leader" in role.name):
-                    return True
-        return False
-
-    def _find_roles(self, workload: Resource) -> Iterator[Resource]:
+    def find_roles(self, workload: Resource) -> Iterator[Resource]:
+        """Yield the roles of the service account of a workload."""
         account = (workload.pod["serviceAccountName"] or workload.pod["serviceAccount"]).text or "default"
         for kind in ("Role", "ClusterRole"):
             yield from self.find(kind, workload, account)  # its binding may be in another file
             for binding in self._by_kind.get(f"{kind}Binding", []):
+                workload.document.budget.spend(1 + len(binding.node["subjects"].items) // 2)
                 role = binding.node["roleRef"]
                 for subject in binding.node["subjects"].items:
                     if subject["name"].text == account and workload.may_be_in(subject["namespace"]):
@@ -204,4 +207,4 @@ class Manifests:
 def mentions(node: ConfigNode, pattern: re.Pattern[str] = _LEASE_SETTING) -> bool:
     """Return whether an object or a container has a pattern, by default that of a setting for a Lease."""
     content = ConfigNode(keys={key: part for key, part in node.keys.items() if key not in _WITHOUT_SETTINGS})
-    return any(pattern.search(f"{key}: {part.text}") for key, part in content.walk())
+    return any(pattern.search(f"{key[-100:]}: {part.text}") for key, part in content.walk())

@@ -9,7 +9,7 @@ import re
 from collections.abc import Collection, Iterator
 
 from leadersim._check.readers.documents import ConfigNode, Unreadable, printable, suggest_system
-from leadersim._check.readers.manifests import Manifests, Resource, mentions
+from leadersim._check.readers.manifests import Container, Manifests, Resource, mentions
 
 
 def _compile_signs(image: str, setting: str) -> re.Pattern[str]:
@@ -61,7 +61,11 @@ def find_unread(manifests: Manifests, controllers: Collection[ConfigNode]) -> It
         if reason := explain_installer(resource):
             yield Unreadable(resource.location, reason)
             continue
-        parts = [container.node for container in resource.read_containers() if not resource.is_job]
+        parts = [
+            container.node
+            for container in resource.read_containers()
+            if not resource.is_job and not _is_vault_agent(container)
+        ]
         if resource.kind == "ConfigMap":
             parts = [resource.node]
         for part in parts:
@@ -74,3 +78,8 @@ def find_unread(manifests: Manifests, controllers: Collection[ConfigNode]) -> It
                     "controllers. "
                     f"Leave it out, and {suggest_system(system)}",
                 )
+
+
+def _is_vault_agent(container: Container) -> bool:
+    """Return whether a container is the client of Vault, a common sidecar with the image of the server."""
+    return "vault" in container.image and container.subcommand == "agent"

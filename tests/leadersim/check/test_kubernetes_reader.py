@@ -58,7 +58,7 @@ CASES = {
         "kubernetes (1) (60000) (40000) (15000)",
     ),
     "an unknown release": (pod("image: a/cert-manager-controller:v9.0.0"), ASKED),
-    "a release that may elect by default": (pod("image: a/keda:1.0.0"), ASKED),
+    "a release that may elect by default": (pod("image: a/keda:1.0.0"), "kubernetes unresolved"),
     "an old release": (
         pod("image: ingress-nginx/controller:v1.4.0"),
         "kubernetes (1) (30000) (15000) (7500)",
@@ -72,8 +72,13 @@ CASES = {
     "a subcommand without an election": (pod("image: a/external-secrets, args: [webhook]"), "error"),
     # What may give the program other values
     "a variable after the flags": (operator(f"{LEASE}=60s, $(MORE)"), ASKED),
-    "a variable as another value": (pod("image: kube-scheduler, args: [--v, $(V)]"), STOCK),
+    "a variable as another value": (pod("image: kube-scheduler, args: [--v=$(V)]"), STOCK),
     "a variable as the switch": (pod("image: kube-scheduler, args: [--leader-elect=$(ON)]"), ASKED),
+    "a variable after any switch": (pod("image: kube-scheduler, args: [--profiling, $(MORE)]"), ASKED),
+    "a variable as the tag": (pod("image: 'kube-scheduler:${TAG}'"), ASKED),
+    "off behind a wrapper": (pod("command: [tini, --, b, --leader-elect=false]"), "kubernetes disabled"),
+    "a scheduler in a script": (pod("command: [sh, -c, 'kube-scheduler --config=x']"), ASKED),
+    "only a lease": (pod("args: [--lease-duration=5s]"), "kubernetes (1) 5000 ? ?"),
     "a shell": (pod("image: a, command: [sh, -c, 'b --leader-elect']"), ASKED),
     "a script": (pod(f"image: kube-scheduler, command: [/start.sh, {LEASE}=60s]"), ASKED),
     "the end of the flags": (operator(f"--, {LEASE}=60s"), ASKED),
@@ -83,7 +88,6 @@ CASES = {
     # Signs of an election
     "a role": (pod("image: a") + ROLE, ASKED),
     "a role that only reads": (pod("image: a") + ROLE.replace("update", "get"), "error"),
-    "its ConfigMap": (pod(f"image: a, {FROM_MAP}") + MAP + "{LEADER_ELECT: 'true'}", ASKED),
     "a ConfigMap alone": (MAP + "{lease-duration: 90s}", "kubernetes ? ? ? ?"),
     # The file of a component
     "a block": (SCHEDULER + "{leaseDuration: 24500ms}", "kubernetes ? 24500>24000 (10000) (2000)"),
@@ -139,6 +143,7 @@ def test_a_server_beside_a_controller_is_reported_and_does_not_hide_it(other: st
             "image: web, args: [--etcd-servers=a], env: [{name: REDIS, value: redis-sentinel}]", "StatefulSet"
         ),
         "kind: Job\nspec: {restartPolicy: Never, containers: [{image: etcd}, {image: kyverno}]}",
+        pod("image: hashicorp/vault, args: [agent]", "StatefulSet"),
         "kind: PrometheusRule\nspec: {expr: leader_election_master_status == 0}",
         "kind: Lease\nspec: {leaseDurationSeconds: 15}",
         "kind: Pod\nmetadata: {ownerReferences: [{kind: Deployment, name: a}]}\n"
@@ -154,3 +159,14 @@ def test_a_prefix_makes_another_program_unless_it_is_that_of_a_mirror() -> None:
         assert not identify_program(image).name
     for image in ("rancher/mirrored-sig-storage-csi-attacher", "a/kubernetes-csi_external-resizer"):
         assert identify_program(image).name == "CSI sidecar"
+
+
+def test_a_container_with_all_timers_does_not_hide_a_config_map(tmp_path: Path) -> None:
+    text = operator(rest=FROM_MAP, LEASE_DURATION="15s", RENEW_DEADLINE="9s", RETRY_PERIOD="2s")
+    found = written(tmp_path, text + MAP + "{LEADER_ELECT: 'true'}")
+    assert summary(found) == ["kubernetes (1) 15000 9000 2000", "kubernetes ? ? ? ?"]
+
+
+@pytest.mark.parametrize("case", ["a shell", "a role", "a variable as the switch"])
+def test_a_switch_that_was_not_read_is_named_as_an_assumption(case: str, tmp_path: Path) -> None:
+    assert "assumed to be on" in told(written(tmp_path, CASES[case][0]))

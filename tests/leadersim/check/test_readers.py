@@ -88,7 +88,7 @@ EXPECTED = {
     ],
     "k8s-manager-config.yaml": ["kubernetes invalid"],
     "k8s-operator-bundle.yaml": ["kubernetes 2 90000 45000 ?"],
-    "k8s-scheduler-configmap.yaml": ["kubernetes 3 ? ? ?"],
+    "k8s-scheduler-configmap.yaml": ["kubernetes ? ? ? ?", "kubernetes 3 ? ? ?"],
     "k8s-static-pod-shell.yaml": ["kubernetes ? ? ? ?"],
     "kubectl-list.json": ["kubernetes 3 9000 6000 (1000)"],
     "patroni-operators.yaml": ["error", "error"],

@@ -173,3 +173,7 @@ def test_a_folder_is_the_same_by_its_absolute_path(tmp_path: Path) -> None:
 def test_a_creator_with_the_defaults_of_patroni_is_compared_too() -> None:
     files = {"a.yml": PATRONI + BOOTSTRAP, "b.yml": PATRONI + "bootstrap: {dcs: {}}"}
     assert "members-differ" in list_codes(check(files))
+
+
+def test_a_variable_in_another_file_of_consul_is_not_replaced_with_the_default() -> None:
+    assert read_one({"a.hcl": CONSUL, "b.hcl": 'performance = "${P}"'}).missing == ["raft_multiplier"]

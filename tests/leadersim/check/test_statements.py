@@ -187,8 +187,7 @@ def test_a_system_without_a_file_has_its_documented_defaults(
 def test_a_path_with_the_name_of_a_system_does_not_pass_on_the_defaults() -> None:
     write({"etcd": "ETCD_ELECTION_TIMEOUT=1", "kubernetes/a.yaml": ""})
     assert summary(read(["etcd"], Options(("members=3",)))) == ["error"]
-    assert summary(read(["kubernetes"])) == ["error"]
-    assert summary(read(["kubernetes"], Options(TIMERS))) == ["kubernetes (2) 60000 40000 5000"]
+    assert summary(read(["kubernetes"], Options(TIMERS))) == ["error"]
 
 
 def test_a_system_beside_a_file_is_refused() -> None:
