@@ -41,7 +41,7 @@ PRODUCTS = {
     ),
     "zookeeper": (
         "session-too-short",
-        "tickTime=2000\ninitLimit=10\nsyncLimit=5",
+        "tickTime=2000\ninitLimit=10\nsyncLimit=5\nserver.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2",
         {"name": "zookeeper", "session_timeout": "10s"},
     ),
     "patroni": (

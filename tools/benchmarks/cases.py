@@ -317,7 +317,7 @@ def check(rounds: int) -> Iterator[Measurement]:
         "etcd.conf.yml": "heartbeat-interval: 100\nelection-timeout: 1000",
         "kubernetes.yaml": "kind: ControllerManagerConfig\n"
         "leaderElection: {leaderElect: true, leaseDuration: 15s, renewDeadline: 10s, retryPeriod: 2s}",
-        "zoo.cfg": "tickTime=2000\ninitLimit=10\nsyncLimit=5",
+        "zoo.cfg": "tickTime=2000\ninitLimit=10\nsyncLimit=5\nserver.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2",
         "consul.hcl": "server = true",
     }
     with tempfile.TemporaryDirectory() as folder, patch.dict(os.environ, LEADERSIM_CACHE_DIR=folder):

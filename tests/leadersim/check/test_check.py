@@ -212,7 +212,9 @@ def test_a_gate_measures_only_its_figure(run: Run, simulated: list[str]) -> None
 
 def test_a_recommendation_keeps_the_guarantee(run: Run) -> None:
     """The guarantee needs a session of 13 ticks, which is 26 s unless the tick is shortened."""
-    Path("zoo.cfg").write_text("tickTime=2000\ninitLimit=10\nsyncLimit=5")
+    Path("zoo.cfg").write_text(
+        "tickTime=2000\ninitLimit=10\nsyncLimit=5\nserver.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2"
+    )
     result = leadersim.check(
         "zoo.cfg", require="failover_time.max < 20s", members=3, session_timeout="30s", detail="findings"
     )
@@ -303,7 +305,7 @@ def test_options_and_metrics_reach_the_simulation(tmp_path: Path) -> None:
         return leadersim.from_dict(system.scenario(FaultCase("pause", SECOND), 0))
 
     options = Options(("members=5",), rtt=100 * MS, fsync=40 * MS, session_timeout=12 * SECOND)
-    (tmp_path / "zoo.cfg").write_text("tickTime=2000\ninitLimit=10\nsyncLimit=5")
+    (tmp_path / "zoo.cfg").write_text("tickTime=2000\ninitLimit=10\nsyncLimit=5\ndynamicConfigFile=d")
     given = scenario(options, tmp_path / "zoo.cfg")
     assert (given.protocol.parameters.servers, given.protocol.parameters.session_timeout) == (5, 12_000 * MS)
     assert given.written["network"]["latency"]["uniform"] == ("45ms", "55ms")

@@ -15,7 +15,7 @@ from tests.support.paths import ROOT
 
 GATE = "--require 'failover_time.p50 < 30s'"
 ETCD = "election-timeout: 1000\nheartbeat-interval: 100"
-ZOOKEEPER = "tickTime=2000\ninitLimit=10\nsyncLimit=5"
+ZOOKEEPER = "tickTime=2000\ninitLimit=10\nsyncLimit=5\nserver.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2"
 SENTINEL = "sentinel monitor shop 10.0.0.1 6379 {}"
 PATRONI = "ttl: {}\nloop_wait: 10\nretry_timeout: 10\nmaximum_lag_on_failover: {}"
 MISSING = "value-unresolved"
@@ -45,6 +45,7 @@ def outcome(run: Run, line: str) -> tuple[int, list[str]]:
         (deployment("a", "15s", "13s"), "", 0, ["no-safety-margin"]),
         (deployment("a", "15s", "14s"), "", 1, ["unsafe-timers"]),
         (deployment("a", "15s", "14s", replicas=1), "", 0, ["stale-leader-with-standby"]),
+        (deployment("a", "3000s"), "", 3, ["not-simulated"]),
         (deployment("a", "3000s"), GATE, 3, ["not-simulated", "requirement-not-checked"]),
         (
             controller("quay.io/jetstack/cert-manager-controller:v1.17.0", replicas=1),
@@ -87,7 +88,7 @@ def outcome(run: Run, line: str) -> tuple[int, list[str]]:
         (ETCD, "--members 3 --fsync 1s", 0, ["slow-fsyncs"]),
         ("server = true\nbootstrap = true\nbootstrap_expect = 3", "", 1, ["would-not-start"]),
         ("server = true\nbootstrap_expect = 2", "", 1, ["two-voters"]),
-        (ZOOKEEPER, "--members 2 --session-timeout 30s", 1, ["two-voters"]),
+        (ZOOKEEPER + ":observer", "--session-timeout 30s", 1, ["two-voters"]),
         (ZOOKEEPER, "--members 3 --session-timeout 25s", 0, ["session-too-short"]),
         (ZOOKEEPER, f"--members 3 {GATE}", 0, []),  # about the servers, so no session is guessed
         (ZOOKEEPER, "--members 3 --session-timeout 26s", 0, []),
@@ -150,7 +151,10 @@ def test_a_guard_that_blocks_the_new_master(run: Run) -> None:
     Path("sentinel.conf").write_text(SENTINEL.format(2))
     Path("redis.conf").write_text("min-replicas-to-write 1")
 
-    assert outcome(run, "sentinel.conf redis.conf --members 3 --replicas 1") == (0, ["min-replicas-too-high"])
+    assert outcome(run, "sentinel.conf redis.conf --members 3 --replicas 1") == (
+        3,
+        ["not-simulated", "min-replicas-too-high"],
+    )
     assert outcome(run, "sentinel.conf redis.conf --members 3 --replicas 2") == (0, [])
     assert outcome(run, f"sentinel.conf redis.conf --members 3 --replicas 1 {GATE}")[0] == 1
 

@@ -79,6 +79,7 @@ MEMBERS: dict[str, tuple[Files, str, int, list[str]]] = {
         3,
         ["leaves-below-min-quorum"],
     ),
+    "a standalone ZooKeeper": ({"zoo.cfg": ZOO}, "members=3", 1, ["option-overridden"]),
     "localhost": (etcd("localhost", "localhost", "localhost"), "", 3, []),
     "two servers": ({"a.yml": PATRONI}, "members=2 servers=2", 2, ["two-voters"]),
     "one server": ({"a.yml": PATRONI}, "members=2 servers=1", 2, ["single-server"]),
@@ -168,8 +169,7 @@ def test_one_of_two_replicas_must_be_known_to_have_a_priority(priorities: list[i
     assert check(files | {"s.conf": "sentinel monitor m a 1 2"}, "members=3", "replicas=2").status == status
 
 
-@pytest.mark.parametrize("text", [ZOO, "election-timeout: 1000"])
-def test_a_file_without_peers_is_said_to_run_alone(text: str) -> None:
-    (election,) = check({"a": text}, "members=3").as_dict()["elections"]
+def test_a_new_member_of_etcd_without_peers_is_said_to_run_alone() -> None:
+    (election,) = check({"a": "election-timeout: 1000"}, "members=3").as_dict()["elections"]
 
     assert "runs alone" in election["text"]["notes"][0]

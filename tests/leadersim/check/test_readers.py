@@ -176,7 +176,7 @@ FORMS = {
     "empty metrics": (f'{FSYNC}{{le="0.1"}} 0\n{FSYNC}{{le="+Inf"}} 0', "error"),
     "cut metrics": (f'{FSYNC}{{le="0.1"}} 7', "error"),
     "no limits": ("tickTime=2000\nserver.1=a:1:2\nserver.2=b:1:2", "zookeeper invalid"),
-    "no tick": ("initLimit=5\nsyncLimit=2\nminSessionTimeout=-1", "zookeeper ? (3000) 5 2 (6000) (60000)"),
+    "no tick": ("initLimit=5\nsyncLimit=2\nminSessionTimeout=-1", "zookeeper 1 (3000) 5 2 (6000) (60000)"),
     "comment after a value": ("tickTime=2000 # ms", "zookeeper invalid"),
     "groups": ("tickTime=2000\ngroup.1=1:2:3", "zookeeper unsupported"),
     "servers in a variable": (ZOO + "server.${n}=a:1:2", "zookeeper ? 500 5 2 (1000) (10000)"),
