@@ -1,1 +1,1 @@
-"""Several configurations side by side: how they differ, and how they rank."""
+"""Several configurations side by side, and how they differ."""

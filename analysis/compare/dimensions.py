@@ -89,20 +89,10 @@ def join_dimensions(parts: Sequence[tuple[Dimension, str]]) -> str:
 
 
 def describe_configurations(
-    some: Collection[Summary],
-    among: Sequence[Summary],
-    by: Sequence[Dimension],
-    with_preposition: bool = False,
+    some: Collection[Summary], among: Sequence[Summary], by: Sequence[Dimension]
 ) -> str:
-    """Return some configurations in few words, such as "raft with loss from 1% to 10%", or "" for all.
-
-    `with_preposition` lets each part begin with "in", for a scenario, or with "with", for a setting.
-    """
-    texts = []
-    for block in filter(None, _parts(set(some), among, by)):
-        preposition = "with " if block[0][0].is_setting else "in "
-        texts.append(preposition + join_dimensions(block) if with_preposition else join_dimensions(block))
-    return (", and " if with_preposition else "; ").join(texts)
+    """Return some configurations in few words, such as "raft with loss from 1% to 10%", or "" for all."""
+    return "; ".join(join_dimensions(block) for block in _parts(set(some), among, by) if block)
 
 
 def _parts(

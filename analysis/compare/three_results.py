@@ -43,7 +43,7 @@ def warnings_of(summary: Summary) -> dict[str, str]:
 
 
 def results_of(summary: Summary) -> Row:
-    """Return the columns of `RESULTS` that do not depend on other configurations. Unknown ones are absent."""
+    """Return the columns of `RESULTS` for a configuration. Unknown ones are absent."""
     row: Row = {
         "runs": summary.runs,
         "verdict": summary.status,

@@ -16,8 +16,8 @@ from analysis.compare.three_results import Spread, election_time, per_run
 from analysis.formatting import format_percent, format_share
 from analysis.measures.distribution import Observed, format_observed
 from analysis.plots.style import ANOMALY, FAINT, INK, SOFT, line_style, truncate
+from analysis.render import LABELS
 from analysis.summary.figures import availability_title, count_runs_with_rejections
-from analysis.summary.findings import is_lack_of_evidence
 from analysis.summary.summary import Summary
 from sim.escaping import escape
 
@@ -123,11 +123,9 @@ def draw_bars(figure: Figure, panels: Sequence[Panel], cases: Sequence[Case]) ->
 
 def _label_bar(protocol: str, summary: Summary | None) -> str:
     label = truncate(escape(protocol))
-    if summary is None or summary.disqualification is None:
+    if summary is None or summary.status == "pass":
         return label
-    if is_lack_of_evidence(summary.disqualification):
-        return f"{label} (not tested)"
-    return f"{label} (UNSAFE)" if summary.unsafe else f"{label} (ruled out)"
+    return f"{label} (UNSAFE)" if summary.unsafe else f"{label} ({LABELS[summary.status]})"
 
 
 def _draw_bar(ax: Axes, y: float, panel: Panel, summary: Summary | None, color: str) -> None:

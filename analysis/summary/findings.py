@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Container, Hashable, Iterable, Iterator, Sequence
+from collections.abc import Collection, Hashable, Iterator, Sequence
 from dataclasses import replace
 from operator import itemgetter
 from statistics import fmean
@@ -12,23 +12,11 @@ from analysis.findings import bound_fields
 from analysis.grouping import group_by
 from analysis.measures import linearizability
 from analysis.measures.columns import Row
-from analysis.render import Finding, Severity
+from analysis.render import Finding
 from analysis.summary.rows import findings_in
 from analysis.summary.runs import Runs
 from sim.trace.expectation import VIOLATION_PREFIX
 
-UNTESTED = (
-    "no-fault-struck",
-    "fault-without-effect",
-    "first-leader-late",
-    "ended-too-early",
-    "nothing-written",
-)
-"""The warnings that the runs may not have tested what they were meant to."""
-UNSAFE_SETTINGS = ("unsafe-settings", "stale-leader-after-partition", "no-safety-margin")
-"""The broken rules that keep a configuration out of every ranking, unless its store checks fencing tokens."""
-_UNDECIDED = (*UNTESTED, "stale-writes-pending")
-_RULING_OUT = (*_UNDECIDED, *UNSAFE_SETTINGS)
 SUBJECTS = ("name", "property", "fault", "notice", "bound", "pattern", "line")
 """The fields that tell apart findings which share a code, but are each about something else."""
 _SUMMED = {"fenced-split-brain": "rejected", "uncaught-exception": "count", "program-exited": "count"}
@@ -37,29 +25,6 @@ _RANKED_BY = {"job-overlap": "split_brain_time"}
 """The metric by which the worst run is chosen, for findings without a `duration` or a `count`."""
 _ONLY_AS_REASON = ("expectations-unknown", "liveness-not-checked")
 """The findings that are left out unless they decide the verdict of their run."""
-
-
-def is_lack_of_evidence(finding: Finding | None) -> bool:
-    """Return whether a finding says that the runs tested too little, and not that something is wrong."""
-    return finding is not None and (finding.code in _UNDECIDED or finding.verdict == "inconclusive")
-
-
-def disqualification(found: Iterable[Finding], tolerated: Container[str] = ()) -> Finding | None:
-    """Return why a configuration must not be recommended, or None if it may be.
-
-    This is the one rule for advice. A configuration is recommended only if nothing unsafe happened, its
-    settings are not known to be unsafe, it recovered and met its expectations, and the runs tested what they
-    were meant to. Unlike the verdict, this holds even for harm that the scenario expects.
-
-    Args:
-        found: The findings of the configuration's runs.
-        tolerated: The codes of findings that no setting could prevent.
-    """
-    for finding in found:
-        rules_out = finding.severity.rank < Severity.WARNING.rank or finding.code in _RULING_OUT
-        if rules_out and finding.code not in tolerated:
-            return finding
-    return None
 
 
 # The findings of single runs, counted -----------------------------------------------------------------

@@ -17,7 +17,7 @@ from itertools import chain, count, islice
 from math import comb, inf
 
 from analysis.confidence import is_rarer
-from analysis.summary.findings import disqualification
+from analysis.render import Finding
 from leadersim._cases.editing import Case, put
 from leadersim._explain.failure import FailureSignature
 from leadersim._explain.fault_classes import FAULT_CLASSES, FaultClass
@@ -28,7 +28,15 @@ from leadersim._explain.injected import (
     room_to_shift,
     without_injected,
 )
-from leadersim._explain.mitigations import FENCING, Mitigation, choose_stretch, mitigations, priced
+from leadersim._explain.mitigations import (
+    FENCING,
+    UNSAFE_SETTINGS,
+    WEAK_SCENARIO,
+    Mitigation,
+    choose_stretch,
+    mitigations,
+    priced,
+)
 from leadersim._explain.stretching import stretch_faults
 from leadersim._run.loading import from_dict
 from leadersim._run.single import run
@@ -340,7 +348,13 @@ def _is_advisable(signature: FailureSignature, tolerated: Collection[str], case:
     """Return whether a run has neither the failure nor anything else that speaks against its settings."""
     if not signature.is_absent(case):
         return False
-    return disqualification(run(case, seed=case["seed"]).summary.findings, tolerated) is None
+    findings = run(case, seed=case["seed"]).summary.findings
+    return not any(_speaks_against(finding) for finding in findings if finding.code not in tolerated)
+
+
+def _speaks_against(finding: Finding) -> bool:
+    """Return whether a finding keeps settings from being recommended, even if the scenario expects it."""
+    return finding.verdict != "pass" or finding.code in (*WEAK_SCENARIO, *UNSAFE_SETTINGS)
 
 
 def _depends_on_environment(reruns: _Reruns, case: Case, irrelevant: frozenset[int]) -> bool:

@@ -16,7 +16,6 @@ from analysis.measures.outage_reasons import OutageReason
 from analysis.render import Severity
 from analysis.render.downtime import NOTABLE
 from analysis.result import Result
-from analysis.summary.findings import UNSAFE_SETTINGS, UNTESTED
 from leadersim._explain.injected import injected_faults
 from leadersim._run.loading import find_impatient_clients, list_broken_rules, load
 from leadersim._run.rules import as_settings
@@ -88,6 +87,16 @@ _FAR_LONGER = (12, 16, 32, 64)
 """The further factors that are tried against a slow environment."""
 _TIMEOUTS_PER_RUN = 4
 """How often such a timeout must fit into the run. One that has no time to expire would pass untested."""
+WEAK_SCENARIO = (
+    "no-fault-struck",
+    "fault-without-effect",
+    "first-leader-late",
+    "ended-too-early",
+    "nothing-written",
+)
+"""The findings that a scenario tests too little. A setting that brings one about may only evade the test."""
+UNSAFE_SETTINGS = ("unsafe-settings", "stale-leader-after-partition", "no-safety-margin")
+"""The broken rules with which settings are not recommended, even if no run shows harm."""
 _SHORTER = (0.25, HALF, 0.7)
 _UNKNOWN = "not known"
 _GIVES_UP_SOONER = "a shorter loss of contact makes a healthy leader give up"
@@ -410,19 +419,19 @@ def _wider_margins(scenario: Scenario, drift_ppm: int) -> Iterator[Mitigation]:
 
 
 def tolerated_findings(incident: Result, explained: str) -> frozenset[str]:
-    """Return the codes of the findings that do not disqualify a mitigation, because it cannot prevent them.
+    """Return the codes of the findings that do not count against a mitigation, which cannot prevent them.
 
     `explained` is the metric of the finding that it has to prevent.
     """
     found = incident.summary.findings
     tolerated = {finding.code for finding in found if finding.severity is Severity.INCONCLUSIVE}
-    tolerated |= {finding.code for finding in found if finding.code in (*UNTESTED, *UNSAFE_SETTINGS)}
-    if incident.metrics["detail.at_end.pending_writes"] and explained == "longest_outage":
-        tolerated.add("stale-writes-pending")
+    tolerated |= {finding.code for finding in found if finding.code in (*WEAK_SCENARIO, *UNSAFE_SETTINGS)}
+    if explained != "longest_outage":  # a write that is still on its way may be the very harm
+        tolerated.discard("stale-writes-pending")
     if incident.metrics["not_recovered"]:  # the faults may have ended the cluster for good
         tolerated.add("not-recovered")
     if any(span.start.random for span in incident.metrics.facts.faults):  # some seeds are unlucky
-        tolerated.update(UNTESTED)
+        tolerated.update(WEAK_SCENARIO)
     if explained == "lost_writes" and incident.scenario and incident.scenario.protocol.spec.replication:
         # Synchronous replication saves the writes of a replaced primary, but that remains a primary.
         tolerated |= {finding.code for finding in found if finding.code == "split-brain"}

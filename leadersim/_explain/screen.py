@@ -24,11 +24,10 @@ from analysis.render import (
 )
 from analysis.report.incident import Analysis
 from analysis.result import Result
-from analysis.summary.findings import UNTESTED
 from leadersim._explain.ablation import Ablation, Diagnosis
 from leadersim._explain.blame import Blame
 from leadersim._explain.injected import InjectedFault
-from leadersim._explain.mitigations import FENCING, Mitigation
+from leadersim._explain.mitigations import FENCING, WEAK_SCENARIO, Mitigation
 from leadersim._explain.step import ChainStep
 from leadersim._explain.story import Story
 from leadersim._run.replay_command import flags, quoted
@@ -157,7 +156,7 @@ def answer(incident: Result, explained: Explained, verbose: bool = False) -> Ans
     own = incident.summary._answer()
     happened = Section("What happened", list(_what_happened(incident, explained, verbose)))
     blocks = [*_faults(explained), *_conditions(explained.diagnosis), *_prevention(incident, explained)]
-    others = [f for f in own.findings if f != explained.finding and f.code not in UNTESTED]
+    others = [f for f in own.findings if f != explained.finding and f.code not in WEAK_SCENARIO]
     conclusion = _conclusion(incident, explained).qualify(others)
     return Answer(own.title, own.subject, [happened], blocks, others, conclusion, list(_steps(explained)))
 

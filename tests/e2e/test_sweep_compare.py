@@ -24,18 +24,16 @@ def toy(tmp_path: Path) -> Path:
 
 @pytest.mark.slow
 def test_compare_pairs_the_runs_of_two_protocols(toy: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A protocol ties with itself under another name, because the same seeds give the same runs."""
+    """A protocol equals itself under another name, because the same seeds give the same runs."""
     monkeypatch.setitem(registry._registered, "other", replace(registry.get("raft"), name="other"))
     arguments = ("compare", toy, "--protocol", "raft,other", "--seeds", "5", "--jobs", "1")
-    done, shown = leadersim(*arguments, "--json"), leadersim(*arguments)
+    done = leadersim(*arguments, "--json")
     assert done.returncode == 0, done.stderr
     (found,) = json.loads(done.stdout)["differences"]
 
     assert found["protocol"] == "other"
     assert found["to"]["protocol"] == "raft"
     assert found["means"]["downtime"] == {"value": 0.0, "interval": [None, None]}
-    assert [each["protocol"] for each in json.loads(done.stdout)["best"]] == ["raft", "other"]
-    assert shown.stdout.count("  tie\n") == 2
 
 
 def test_compare_needs_two_protocols(toy: Path) -> None:
@@ -46,7 +44,7 @@ def test_compare_needs_two_protocols(toy: Path) -> None:
 
 
 def test_compare_names_the_settings_left_out(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """The ranking must not seem to compare the protocols with the same timeout."""
+    """The table must not seem to compare the protocols with the same timeout."""
     file = tmp_path / "raft.yaml"
     file.write_text("{duration: 4s, protocol: {name: raft, election_timeout: [400ms, 800ms]}}", "utf-8")
 

@@ -58,7 +58,7 @@ def edit(folder: Path, **values: Any) -> None:
 def test_a_directory_has_the_summary_that_was_printed(
     command: list[str], tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """The summary includes the expectation on a percentile, the ranking and its goal."""
+    """The summary includes the expectation on a percentile."""
     (tmp_path / "a.yaml").write_text(leadersim.load(SCENARIO).to_yaml())
     options = ["--seeds", "5", "--jobs", "1", "--json", "--out", str(tmp_path / "out")]
     status([*command, str(tmp_path / "a.yaml"), *options])
@@ -126,8 +126,8 @@ def test_a_run_that_comes_out_differently_is_not_shown(saved: Path) -> None:
         read(saved).result()
 
 
-def test_an_interrupted_comparison_is_not_ranked(tmp_path: Path) -> None:
-    """Raft has no runs left, so Bully would win by default."""
+def test_an_interrupted_comparison_does_not_pass(tmp_path: Path) -> None:
+    """Raft has no runs left, and those of Bully pass."""
     leadersim.compare(SCENARIO, ["bully", "raft"], seeds=2, out=tmp_path, jobs=1)
     for part in (tmp_path / "runs").glob("0001-*"):
         part.unlink()

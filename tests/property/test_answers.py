@@ -71,7 +71,7 @@ ANSWERING = [
     "compare pause.yaml --vary protocol.lease_duration=30s,15s --seeds 3",
     "explain pause.yaml",
 ]
-"""Commands that judge or rank. Together they have each kind of result and each exit code of a verdict."""
+"""Commands that judge. Together they have each kind of result and each exit code of a verdict."""
 OTHERS = [
     "run pause.yaml -v",
     "run pause.yaml --seeds 3 -v",
@@ -173,7 +173,7 @@ def differences(before: Screen, after: Screen, worded: Iterable[str]) -> list[An
 
 @pytest.mark.parametrize("line", ANSWERING)
 def test_the_catalogue_decides_nothing(line: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The exit code stays, and so does all JSON but its text. That includes the verdict and the ranking."""
+    """The exit code stays, and so does all JSON but its text. That includes the verdict."""
     before = executed(f"{line} --json")
     reword_the_catalogue(monkeypatch)
     after = executed(f"{line} --json")

@@ -16,7 +16,7 @@ import yaml
 
 import leadersim
 from analysis.measures.columns import Row
-from leadersim import Comparison, Scenario, Summary
+from leadersim import Scenario, Summary
 from leadersim._cli.output.console import Exit
 from leadersim._hosted import patroni
 from protocols.api import MS, SECOND
@@ -174,15 +174,14 @@ ISOLATED = {
 }
 
 
-def test_compare_ranks_an_isolated_holder_by_the_wait_for_its_successor() -> None:
+def test_compare_measures_an_isolated_holder_by_the_wait_for_its_successor() -> None:
     """A node that reaches nobody cannot serve, so a long lease is not an advantage."""
     protocols = ["kubernetes", "zookeeper", "lease", "lock-server"]
     sweep = leadersim.compare(scenario(ISOLATED), protocols, seeds=10, jobs=1)
     by_protocol = {summary.protocol: summary for summary in sweep.summaries}
 
-    assert isinstance(sweep.summary, Comparison)
     # ZooKeeper's session lasts 10 s, Kubernetes' lease 15 s, and the others 30 s.
-    assert [summary.protocol for summary in sweep.summary.best] == ["zookeeper"]
+    assert sweep.configurations.set_index("protocol")["downtime_s"].idxmin() == "zookeeper"
     assert round(fmean(by_protocol["lock-server"].values("downtime").values()), 1) == 26.2
     assert p50(swept(ISOLATED, 20).values("failover_time").values()) == 17.1
 
@@ -192,7 +191,6 @@ def test_compare_charges_a_long_lease_in_full() -> None:
     written = ISOLATED | {"protocol": "lock-server"}
     sweep = leadersim.compare(scenario(written), vary={"protocol.ttl": ["60s", "6s"]}, seeds=20, jobs=1)
 
-    assert isinstance(sweep.summary, Comparison)
     for summary, ttl_s in zip(sweep.summaries, (60, 6), strict=True):
         downtimes = summary.values("downtime").values()
         assert 2 / 3 * ttl_s - 0.1 < min(downtimes) <= max(downtimes) < ttl_s + 1.1
@@ -218,24 +216,19 @@ def runs_that_a_fault_missed(summary: Summary) -> set[int]:
 
 
 def test_random_fault_that_finds_no_leader_in_a_few_runs_is_a_valid_sample() -> None:
-    """Each configuration passes, and the one with the least downtime is among the best."""
     sweep = leadersim.compare(scenario(RANDOM), ["kubernetes", "lock-server"], seeds=30, jobs=1)
-    least = min(sweep.summaries, key=lambda summary: fmean(summary.values("downtime").values()))
 
     assert runs_that_a_fault_missed(sweep.summaries[0])
     assert [summary.status for summary in sweep.summaries] == ["pass", "pass"]
-    assert isinstance(sweep.summary, Comparison)
-    assert least in sweep.summary.best
     assert sweep.summary.status == "pass"
 
 
-def test_random_faults_rank_raft_above_a_lease() -> None:
+def test_random_faults_cost_raft_less_than_a_lease() -> None:
     """Raft elects within a second, and Kubernetes' lease lasts 15 s. Some runs end in an outage."""
     raft = {"name": "raft", "check_quorum": True, "leader_lease_timeout": "120ms"}  # against split brain
     sweep = leadersim.compare(scenario(RANDOM), {"kubernetes": "kubernetes", "raft": raft}, seeds=5, jobs=1)
 
-    assert isinstance(sweep.summary, Comparison)
-    assert [summary.protocol for summary in sweep.summary.best] == ["raft"]
+    assert sweep.configurations.set_index("protocol")["downtime_s"].idxmin() == "raft"
     assert sweep.summary.status == "pass"
 
 

@@ -1,4 +1,4 @@
-"""`leadersim compare`: run several protocols under the same faults and seeds, and rank them by downtime."""
+"""`leadersim compare`: run several protocols under the same faults and seeds."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from leadersim._cli.sweep_runner import measure
 @click.command()
 @request_options
 def compare(**flags: Any) -> Exit:
-    """Compare protocols under the same faults and seeds, and rank them by downtime.
+    """Compare protocols under the same faults and seeds.
 
     \b
     leadersim compare comparison --protocol raft,lease,zookeeper --seeds 10
@@ -27,12 +27,9 @@ def compare(**flags: Any) -> Exit:
 
     A name keeps those settings of the scenario that the protocol has, and a mapping replaces them all.
     Each protocol must meet `expect:` and `preconditions:`, except those of a shipped example.
-    Each scenario and varied value is ranked by itself, among the protocols that pass and recover in every
-    run and never have split brain. The command fails if there is none, or if a protocol violates one of its
-    own guarantees.
+    The verdict and the exit code are those of the worst row.
 
-    With --vary, one protocol is enough, and the default is the scenario's own. Nothing is ranked then, and
-    the exit code is that of the worst row.
+    With --vary, one protocol is enough, and the default is the scenario's own.
     """
     request = Request.of(**flags)
     need_paths(request)
@@ -40,4 +37,4 @@ def compare(**flags: Any) -> Exit:
         raise click.UsageError(
             "expected --protocol with two or more names, or --vary", click.get_current_context()
         )
-    return measure(request, "compare")
+    return measure(request, is_comparison=True)

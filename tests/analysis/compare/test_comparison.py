@@ -16,6 +16,7 @@ from analysis.compare.cases import NOT_RUN, Cases
 from analysis.compare.comparison import Comparison
 from analysis.compare.dimensions import describe_configurations, find_varied_dimensions
 from analysis.render import Answer, Column, Finding, Table, terminal
+from analysis.summary.figures import format_mean
 from analysis.summary.summary import Summary
 from analysis.summary.varied import Number
 from analysis.sweep import Sweep
@@ -27,7 +28,6 @@ from tests.support.handmade_runs import crash, elected, fault
 from tests.support.handmade_summaries import failover, summary_of
 
 LATENCY = "network.latency"
-RULE = {"name": "request_timeout", "timeout": 1, "rtt": 2, "remedy": "", "set": []}
 
 
 def at(label: str, latency_ms: int, *runs: Iterable[Record]) -> Summary:
@@ -48,7 +48,7 @@ def sweep() -> Sweep:
     """Return a lease that is faster at 10 ms and unsafe beyond, and a steady protocol. 40 ms is not last."""
     steady = [at("Steady", ms, failover(2 * S), failover(3 * S), failover(4 * S)) for ms in (10, 40, 20, 30)]
     unsafe = [at("Lease", ms, *[rival(10 - ms // 10)] * 3) for ms in (40, 20, 30)]
-    return Sweep([*steady, at("Lease", 10, *[failover(S)] * 3), *unsafe], "compare")
+    return Sweep([*steady, at("Lease", 10, *[failover(S)] * 3), *unsafe])
 
 
 def drawn(ax: Axes, label: str) -> list[Any]:
@@ -60,8 +60,8 @@ def test_the_frame_has_a_row_for_each_configuration(sweep: Sweep) -> None:
     steady, lease = table.loc[("Steady", 0.02)], table.loc[("Lease", 0.02)]
 
     assert steady[["election_min_s", "election_s", "election_max_s", "downtime_s"]].tolist() == [2, 3, 4, 3]
-    assert (steady["availability"], steady["best"], steady["unsafe"]) == (pytest.approx(6 / 9), True, False)
-    assert (lease["unsafe"], lease["best"], lease["split_brain_s.at_least"]) == (True, False, 2)
+    assert (steady["availability"], steady["unsafe"]) == (pytest.approx(6 / 9), False)
+    assert (lease["unsafe"], lease["split_brain_s.at_least"]) == (True, 2)
     assert np.isnan(lease["split_brain_s"])
 
 
@@ -93,7 +93,7 @@ def test_the_conclusion_names_ranges_and_findings_are_not_repeated(sweep: Sweep)
     assert conclusion is not None
     (finding,) = (finding for finding in sweep.summary.findings if finding.code == "split-brain")
 
-    assert conclusion.text.count("from 20ms to 40ms") == 2  # where one is unsafe, and the other the best
+    assert "Lease with latency from 20ms to 40ms" in conclusion.text
     assert "30ms" not in conclusion.text
     assert (finding.fields["duration"], finding.place.count("Lease")) == (4, 3)
     assert "also-found" not in codes(sweep.summary)
@@ -129,13 +129,11 @@ def test_the_plot_says_which_figure_a_limit_of_the_model_affects(others: list[Re
     assert any("etcd: Elections are too rare." in " ".join(text.get_text().split()) for text in figure.texts)
 
 
-def test_a_configuration_that_is_ruled_out_is_marked_in_every_panel() -> None:
+def test_a_configuration_that_did_not_pass_is_marked_in_every_panel() -> None:
     """A leader that is lost for good is not unsafe."""
-    figure = plots.comparison(
-        Sweep([at("A", 10, failover(S)), at("A", 20, failover(None))], "compare")
-    ).figure
+    figure = plots.comparison(Sweep([at("A", 10, failover(S)), at("A", 20, failover(None))])).figure
 
-    assert [len(drawn(ax, "ruled out")) for ax in figure.axes[1:]] == [1, 1]
+    assert [len(drawn(ax, "not passed")) for ax in figure.axes[1:]] == [1, 1]
 
 
 def test_a_comparison_names_the_timeout_of_clients_that_costs_downtime() -> None:
@@ -159,47 +157,19 @@ def test_a_rare_cause_does_not_decide_the_typical_election_time() -> None:
     )
 
 
-@pytest.mark.parametrize("latencies", [[10], [10, 20]])
-def test_the_conclusion_names_a_protocol_that_only_a_warning_keeps_out_of_a_tie(latencies: list[int]) -> None:
-    summaries = [at(label, ms, *[failover(S)] * 3) for label in ("A", "B", "Warned") for ms in latencies]
-    for summary in summaries[-len(latencies) :]:
-        summary._notices = (Finding("timeout-below-round-trip", RULE),)
-    conclusion = Sweep(summaries, "compare")._answer().conclusion
-
-    assert conclusion is not None
-    assert Finding("timeout-below-round-trip", RULE).title in conclusion.text
-    marks = Comparison(summaries, "compare")._marks()
-    assert [marks[summary] for summary in summaries[:: len(latencies)]] == ["tie", "tie", "warning"]
-
-
-@pytest.mark.parametrize(("runs", "slow_s", "best"), [(3, 2, ["A", "B"]), (3, 3, ["A"]), (5, 2, ["A"])])
-def test_under_five_runs_only_a_far_lower_figure_wins(runs: int, slow_s: int, best: list[str]) -> None:
-    """One of two equal protocols wins all of three runs in a quarter of the comparisons."""
-    summaries = [at("A", 10, *[failover(S)] * runs), at("B", 10, *[failover(slow_s * S)] * runs)]
-
-    assert [summary.protocol for summary in Comparison(summaries, "compare").best] == best
-
-
-def test_a_protocol_between_two_that_tie_has_not_lost() -> None:
-    """The means are 1 s, 1.5 s and 1.75 s. Only the last varies so much that it may equal the first."""
-    low, middle = (at(label, 10, *[failover(ns)] * 8) for label, ns in (("Low", S), ("Middle", 3 * S // 2)))
-    varying = at("Varying", 10, *[failover(S // 2)] * 6, *[failover(11 * S // 2)] * 2)
-
-    assert Comparison([low, middle], "compare").best == [low]
-    assert Comparison([low, middle, varying], "compare").best == [low, middle, varying]
-
-
-def test_fenced_split_brain_is_not_ranked_although_it_has_the_least_downtime() -> None:
+@pytest.mark.parametrize(("failover_ns", "status"), [(S, "pass"), (None, "inconclusive")])
+def test_the_conclusion_names_the_split_brain_of_a_row_that_passes(
+    failover_ns: int | None, status: str
+) -> None:
     store: dict[str, Any] = {"needs_quorum_to_serve": False, "resources": ("store",), "fenced": True}
-    split = summary_of(lambda _: [*rival(6), *crash(8 * S, "n1", 1)], 3, "split", **store)
-    slow = summary_of(lambda _: failover(S), 3, "slow", **store)
+    split = summary_of(lambda _: [*rival(6), *crash(8 * S, "n1", 1)], 3, "rivals", **store)
+    slow = summary_of(lambda _: failover(failover_ns), 3, "slow", **store)
     for run in (*split.rows("runs"), *slow.rows("runs")):
-        run["detail.writes.accepted"] = 1  # or both would be ruled out for having written nothing
-    table = Sweep([split, slow], "compare").configurations
+        run["detail.writes.accepted"] = 1  # or both would be inconclusive for having written nothing
+    comparison = Comparison([split, slow])
 
-    assert table["downtime_s"].tolist() == [0, 1]
-    assert table["ruled_out_by"].tolist() == ["fenced-split-brain", ""]
-    assert table["best"].tolist() == [False, True]
+    assert (split.status, comparison.status) == ("pass", status)
+    assert "split brain for rivals." in comparison._conclusion().text
 
 
 def test_the_availability_that_was_spent_in_split_brain_is_hatched() -> None:
@@ -213,7 +183,7 @@ def test_the_availability_that_was_spent_in_split_brain_is_hatched() -> None:
 def test_a_refused_combination_is_a_gap_in_the_table_and_in_the_plot() -> None:
     fields = {"protocol": "B", "vary": {LATENCY: "10ms"}, "reason": "too fast"}
     summaries = [at("B", 20, failover(S)), at("A", 10, failover(S)), at("A", 20, failover(S))]
-    sweep = Sweep(summaries, "compare", notices=[Finding("setting-refused", fields, place="B at 10ms")])
+    sweep = Sweep(summaries, notices=[Finding("setting-refused", fields, place="B at 10ms")])
     rows, ax = sweep._answer().as_dict()["text"]["figures"][0]["rows"], plots.comparison(sweep)
 
     assert [row[:2] for row in rows if row[-1] == NOT_RUN] == [["latency=10ms", "B"]]
@@ -253,12 +223,12 @@ def test_a_narrow_table_drops_the_columns_that_say_least(width: int, kept: list[
     )
 
 
-def test_a_fault_that_waits_for_the_first_election_does_not_rule_out_raft() -> None:
+def test_a_fault_that_waits_for_the_first_election_does_not_come_too_early() -> None:
     """Raft's leader becomes effective only a round trip after it was elected."""
     slow = {"when": {"event": "leader_elected"}, "times": 1, "clock": {"of": "leader", "rate": "-1%"}}
     scenario = {"duration": "2s", "protocol": "raft", "network": {"latency": "2ms"}, "faults": [slow]}
 
-    assert leadersim.run(scenario).summary.disqualification is None
+    assert "first-leader-late" not in codes(leadersim.run(scenario).summary)
 
 
 def words(comparison: Comparison) -> str:
@@ -267,29 +237,38 @@ def words(comparison: Comparison) -> str:
 
 @pytest.mark.parametrize("latencies", [[10], [10, 20]])
 @pytest.mark.parametrize("code", ["fault-without-effect", "fault-missed"])
-def test_nobody_wins_against_a_protocol_that_was_not_tested(code: str, latencies: list[int]) -> None:
+def test_a_protocol_that_was_not_tested_leaves_it_inconclusive(code: str, latencies: list[int]) -> None:
     summaries = [at(label, ms, failover(S)) for ms in latencies for label in "AB"]
     summaries[0]._notices = (Finding(code, {"fault": "a partition", "reason": ""}),)
-    comparison = Comparison(summaries, "compare")
+    comparison = Comparison(summaries)
 
-    assert (comparison.status, comparison.best) == ("inconclusive", summaries[2:])
-    assert "not tested" in words(comparison)
-    assert "rule out" not in words(comparison)
+    assert comparison.status == "inconclusive"
 
 
-@pytest.mark.parametrize(("bound_s", "winners"), [(1, []), (2, ["exact"]), (3, ["exact"])])
-def test_a_downtime_that_was_cut_short_can_only_lose(bound_s: int, winners: list[str]) -> None:
-    cut = summary_of(lambda _: failover(5 * S), 1, "cut", duration_ns=(4 + bound_s) * S)
-    comparison = Comparison([cut, summary_of(lambda _: failover(2 * S), 1, "exact")], "compare")
+def test_a_downtime_that_was_cut_short_is_a_lower_bound() -> None:
+    """The outage begins at 4 s, and the duration ends at 5 s."""
+    cut = summary_of(lambda _: failover(5 * S), 1, "cut", duration_ns=5 * S)
+    comparison = Comparison([cut, summary_of(lambda _: failover(2 * S), 1, "exact")])
 
-    assert [summary.protocol for summary in comparison.best] == winners
-    assert comparison.ok == bool(winners)
-    assert f"> {bound_s}.0 s" in words(comparison)
+    assert "> 1.0 s" in words(comparison)
+    assert "outage-outlasts-duration" in codes(comparison)
+
+
+def test_a_censored_mean_is_not_shown() -> None:
+    assert format_mean("failover_time", at("A", 10, failover(S), failover(3 * S))) == "2.0 s"
+    assert format_mean("failover_time", at("A", 10, failover(S), failover(None))) == "-"
+
+
+def test_the_rows_are_in_the_given_order(sweep: Sweep) -> None:
+    rows = sweep._answer().as_dict()["text"]["figures"][0]["rows"]
+    given = [[f"latency={ms}ms", label] for ms in (10, 40, 20, 30) for label in ("Steady", "Lease")]
+
+    assert [row[:2] for row in rows] == given
 
 
 def test_the_table_and_the_conclusion_say_that_a_leader_was_not_replaced() -> None:
     summaries = [at("A", 10, [fault(4 * S, 0, "partition", "n1")]), at("B", 10, failover(S))]
-    screen = words(Comparison(summaries, "compare"))
+    screen = words(Comparison(summaries))
 
     assert "A no failover" in screen
     assert "For A, the leader was not replaced" in screen
@@ -297,7 +276,7 @@ def test_the_table_and_the_conclusion_say_that_a_leader_was_not_replaced() -> No
 
 def test_the_conclusion_says_how_little_few_runs_exclude() -> None:
     """Six runs all miss what happens in 39 % of the runs with a probability of 0.61 ** 6, which is 5 %."""
-    assert "up to 39" in words(Comparison([at(label, 10, *[failover(S)] * 6) for label in "AB"], "compare"))
+    assert "up to 39" in words(Comparison([at(label, 10, *[failover(S)] * 6) for label in "AB"]))
 
 
 @pytest.mark.parametrize("fenced", [[False], [False, True]])

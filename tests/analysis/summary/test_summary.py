@@ -45,17 +45,14 @@ def conclusion(summary: Summary | Comparison) -> str:
     return found.sentences
 
 
-def test_a_violation_or_a_warning_changes_the_conclusion_of_a_quiet_run() -> None:
+def test_a_violation_or_a_lack_of_faults_changes_the_conclusion_of_a_quiet_run() -> None:
     """A violation takes it away, although the leader was never lost."""
     violation = Violated(8 * S, "log_matching", ("n1",), "entry 3 differs", "")
     untested = ten_seconds(faults=("crash of n2",), random_faults=(0,)).summary
 
     assert conclusion(ten_seconds().summary) == "Nothing unsafe happened."
     assert "Nothing unsafe happened." not in conclusion(ten_seconds(violation).summary)
-    assert (serious_codes(untested), conclusion(untested)) == (
-        ["no-fault-struck"],
-        f"Nothing unsafe happened, but there is a warning: {'no fault struck'}.",
-    )
+    assert (serious_codes(untested), untested.status) == (["no-fault-struck"], "inconclusive")
 
 
 def test_one_run_names_the_cause_the_duration_and_the_period() -> None:
@@ -109,7 +106,7 @@ def test_fenced_split_brain_is_reported_but_passes() -> None:
 
     assert fenced.deciding == finding_of(fenced, "fenced-split-brain")
     assert fenced.deciding.fields == {"duration": 2, "incidents": 1, "rejected": 1}
-    assert (fenced.status, fenced.disqualification) == ("pass", None)
+    assert fenced.status == "pass"
     assert ten_seconds(*SPLIT, needs_quorum_to_serve=False).summary.status == "fail"
 
 
@@ -337,37 +334,14 @@ def taking(name: str, base_ms: int, runs: int = 100, sign: int = 1) -> Summary:
     return summary_of(lambda seed: failover((base_ms + sign * 50 * (-1) ** seed) * MS), runs, name)
 
 
-def test_a_configuration_that_fails_once_is_shown_but_not_ranked() -> None:
+def test_a_configuration_that_fails_once_decides_the_comparison() -> None:
     """It has the least downtime."""
     risky = summary_of(lambda seed: failover(None, 9 * S) if seed == 3 else [], 10, "risky")
-    comparison = Comparison([risky, taking("slow", 3000, 10), taking("fast", 1000, 10)], "compare")
+    comparison = Comparison([risky, taking("slow", 3000, 10), taking("fast", 1000, 10)])
 
-    assert [summary.protocol for summary in comparison.best] == ["fast"]
+    assert comparison.status == "inconclusive"
     assert finding_of(comparison, "not-recovered").place == "risky"
-    assert [row[-1] for row in main_table(comparison).rows] == [
-        "INCONCLUSIVE",
-        "PASSED",
-        "best",
-    ]
-
-
-@pytest.mark.parametrize("runs", [10, 100])
-def test_a_tie_is_called_a_tie(runs: int) -> None:
-    """Each is faster in half of the runs."""
-    comparison = Comparison([taking("a", 1000, runs), taking("b", 1001, runs, -1)], "compare")
-
-    assert comparison.best == comparison.summaries
-    assert [row[-1] for row in main_table(comparison).rows] == ["tie"] * 2
-
-
-def test_a_tie_goes_to_the_configuration_without_anomalies() -> None:
-    """Missed jobs do not fail a run."""
-    missing = summary_of(lambda seed: [AnomalyTotal(10 * S, "jobs_missed", 1)], 5, "a")
-    complete = summary_of(lambda seed: [AnomalyTotal(10 * S, "jobs_missed", 0)], 5, "b")
-    comparison = Comparison([missing, complete], "compare")
-
-    assert comparison.best == [complete]
-    assert finding_of(missing, "missed-job").title in conclusion(comparison)
+    assert [row[-1] for row in main_table(comparison).rows] == ["INCONCLUSIVE", "PASSED", "PASSED"]
 
 
 def test_downtime_that_two_changes_share_is_told_once() -> None:

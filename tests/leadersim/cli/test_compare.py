@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from leadersim import compare
+from leadersim import compare, run, sweep
 from tests.support.program import leadersim
 
 TOY = "duration: 2s\nprotocol: raft\nfaults: [{at: 1s, crash: leader}]\n"
@@ -25,7 +25,7 @@ CRASH = {"faults": [{"at": "1s", "crash": "leader"}]}
 )
 def test_only_the_conditions_of_examples_are_left_out(conditions: str, status: str, tmp_path: Path) -> None:
     (tmp_path / "toy.yaml").write_text(TOY + conditions)
-    result = compare([tmp_path / "toy.yaml", "leader-crash"], ["raft", "bully"], seeds=1, jobs=1)
+    result = compare([tmp_path / "toy.yaml", "leader-crash-stop"], ["raft", "bully"], seeds=1, jobs=1)
 
     assert result.summary.status == status
     assert [bool(summary.rows("expectations")) for summary in result.summaries] == [True, True, False, False]
@@ -33,15 +33,15 @@ def test_only_the_conditions_of_examples_are_left_out(conditions: str, status: s
 
 
 @pytest.mark.parametrize(
-    ("pause", "fenced", "is_ranked"), [("12s", False, False), ("12s", True, True), ("1s", False, True)]
+    ("pause", "fenced", "passes"), [("12s", False, False), ("12s", True, True), ("1s", False, True)]
 )
-def test_a_lease_that_only_timing_spared_is_not_ranked(pause: str, fenced: bool, is_ranked: bool) -> None:
+def test_a_lease_that_only_timing_spared_is_inconclusive(pause: str, fenced: bool, passes: bool) -> None:
     faults = [{"at": "1s", "pause": "leader", "for": pause}]
     scenario = WARM | {"faults": faults, "workload": {"name": "job-scheduler", "fenced": fenced}}
     result = compare(scenario, ["lease", "raft"], seeds=1, jobs=1)
 
-    assert result.configurations["ruled_out_by"].iloc[0] == ("" if is_ranked else "spared-by-timing")
-    if not is_ranked:
+    assert result.summaries[0].status == ("pass" if passes else "inconclusive")
+    if not passes:
         assert "workload.work" in str(result)
         assert "late" not in str(result).partition("verdict")[0]  # a mere note must not displace a harm
 
@@ -54,21 +54,11 @@ def test_a_cut_off_holder_is_said_to_count_as_leading(changes: dict[str, object]
     assert ("favours" in str(compare(scenario, ["lease", "raft"], seeds=1, jobs=1))) == is_favoured
 
 
-@pytest.mark.parametrize(("raft_timeout", "best"), [("1s", []), ("8s", ["lease"])])
-def test_a_cut_off_holder_wins_only_if_it_is_also_replaced_sooner(raft_timeout: str, best: list[str]) -> None:
-    scenario = WARM | {"duration": "30s", "faults": [{"at": "1s", "partition": ["leader", "servers"]}]}
-    protocols = [{"name": "lease", "timeout": "4s"}, {"name": "raft", "timeout": raft_timeout}]
-    table = compare(scenario, protocols, seeds=2, jobs=1).configurations
-
-    assert table.loc[table["best"], "protocol"].tolist() == best
-
-
-def test_a_broken_rule_is_called_one_and_its_fix_suits_all_protocols() -> None:
+def test_the_fix_of_a_broken_rule_suits_all_protocols() -> None:
     screen = " ".join(str(compare(WARM | CRASH, ["lease", "kubernetes"], seeds=1, jobs=1)).split())
     fix = screen.partition(" Set ")[2].partition(". ")[0]
     mended = compare(WARM | CRASH, ["lease", "kubernetes"], overrides=[fix], seeds=1, jobs=1)
 
-    assert "kubernetes: settings that break the rule" in screen
     assert not any(finding.is_broken_rule for summary in mended.summaries for finding in summary.findings)
 
 
@@ -90,6 +80,35 @@ def test_a_lease_with_a_long_timeout_works_on_a_slow_network() -> None:
     compared = compare(scenario, ["lease", "lock-server"], seeds=1, jobs=1)
 
     assert [summary.status for summary in compared.summaries] == ["pass", "pass"]
+
+
+@pytest.mark.parametrize("command", ["run", "compare"])
+def test_one_row_that_fails_decides_the_exit_code(command: str, tmp_path: Path) -> None:
+    """Raft elects within a second or so, and the lease lasts 30 s."""
+    scenario = {"warm_up": "auto", "duration": "40s", "protocol": "raft", "expect": {"downtime": "< 5s"}}
+    (tmp_path / "toy.yaml").write_text(yaml.safe_dump(scenario | CRASH))
+    done = leadersim(command, "toy.yaml", "--protocol=lease,raft", "--seeds=2", "--jobs=1", folder=tmp_path)
+
+    assert done.returncode == 1
+    assert done.stdout.index("  FAILED\n") < done.stdout.index("  PASSED\n")
+
+
+@pytest.mark.parametrize(
+    ("fault", "code"),
+    [
+        ({"at": "1s", "partition": ["leader", "followers"]}, "fault-without-effect"),
+        ({"rate": "1/year", "crash": "leader", "restart_after": "1s"}, "no-fault-struck"),
+        ({"at": "1s", "pause": "leader", "for": "1h"}, "ended-too-early"),
+    ],
+)
+def test_what_was_not_tested_is_inconclusive_in_every_command(fault: dict[str, object], code: str) -> None:
+    scenario = WARM | {"protocol": {"name": "lease", "timeout": "4s"}, "faults": [fault]}
+    once = run(scenario)
+
+    assert (once.status, once.verdict.reasons) == ("inconclusive", (code,))
+    assert run(scenario | {"expect": "safety"}).status == "pass"
+    assert sweep(scenario, seeds=2, jobs=1).status == "inconclusive"
+    assert compare(scenario, ["raft", "lease"], seeds=1, jobs=1).status == "inconclusive"
 
 
 def test_unequal_numbers_of_nodes_are_named() -> None:

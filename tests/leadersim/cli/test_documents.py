@@ -13,7 +13,7 @@ COMMANDS = {
     "run toy.yaml": "PASSED",
     "run toy.yaml leader-crash-stop": "PASSED",
     "run toy.yaml --seeds 2": "PASSED",
-    "compare toy.yaml --protocol raft,bully --seeds 2": "RANKED",
+    "compare toy.yaml --protocol raft,bully --seeds 2": "PASSED",
     "compare toy.yaml --vary protocol.nodes=3,5 --seeds 2": "PASSED",
 }
 

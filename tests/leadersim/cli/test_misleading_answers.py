@@ -37,11 +37,6 @@ def values(metric: str, runs: list[leadersim.Result]) -> list[Any]:
     return [result.metrics[metric] for result in runs]
 
 
-def best(name: str, *arguments: object) -> list[Any]:
-    """Return the configurations that `compare` ranks first."""
-    return list(command(name, *arguments, "--json").json["best"])
-
-
 def explained_code(file: Path) -> str:
     """Return the code of the finding that `explain` explains."""
     return str(command("explain", file, "--json").json["finding"]["code"])
@@ -60,7 +55,7 @@ def test_an_openshift_leader_survives_one_minute_without_the_api_server_but_most
 
 
 @pytest.mark.usefixtures("hasty")
-def test_a_cluster_that_never_recovers_has_no_failover_time_and_no_best_protocol() -> None:
+def test_a_cluster_that_never_recovers_has_no_failover_time() -> None:
     """All contenders crash between 20 s and 25 s of 60 s. That allows no leader, so it is inconclusive."""
     file = case("a1-never-back")
     swept = command("run", file, "--seeds", 10)
@@ -72,7 +67,7 @@ def test_a_cluster_that_never_recovers_has_no_failover_time_and_no_best_protocol
     assert explained_code(file) == "not-recovered"
     assert swept.code is Exit.INCONCLUSIVE
     assert durations(swept.text, censored=True)
-    assert best("compare", file, "--protocol", ",".join(THREE), "--seeds", 2) == []
+    assert compared.code is Exit.INCONCLUSIVE
     for protocol in THREE:
         metrics = command("run", file, "--protocol", protocol, "--json").json["metrics"]
         assert metrics["failover_time"] is None
@@ -165,8 +160,7 @@ def test_split_brain_is_the_same_in_every_command() -> None:
         assert "split-brain" in screen.codes
         assert shows(screen.text, split_s)
     assert once.code is swept.code is Exit.FAIL
-    ranked = best("compare", file, "--protocol", ",".join(protocols), "--seeds", 5)
-    assert "kubernetes" not in [each["protocol"] for each in ranked]
+    assert compared.code is Exit.FAIL
 
 
 def test_bully_has_split_brain_in_a_partition() -> None:
@@ -281,11 +275,11 @@ def test_clients_that_are_not_served_decide_a_comparison(tmp_path: Path) -> None
 
     assert leadersim.run(file).metrics["downtime"] == 15
     assert "not-recovered" in command("run", file).codes
-    assert "\nNOT RANKED " in compared.out
+    assert compared.code is Exit.INCONCLUSIVE
 
 
 @pytest.mark.parametrize(
-    ("fault", "disqualification"),
+    ("fault", "reason"),
     [
         ("{at: 25s, crash: servers}", "not-recovered"),
         ("{at: 5s, pause: leader, for: 1min}", "ended-too-early"),
@@ -293,14 +287,15 @@ def test_clients_that_are_not_served_decide_a_comparison(tmp_path: Path) -> None
     ],
 )
 def test_a_scenario_that_ends_before_its_faults_have_played_out(
-    tmp_path: Path, fault: str, disqualification: str | None
+    tmp_path: Path, fault: str, reason: str | None
 ) -> None:
     """The lease outlasts the duration, or its old holder has yet to resume. A dead one is harmless."""
     summary = leadersim.run(
         scenario(tmp_path, f"duration: 30s\nprotocol: kubernetes\nfaults: [{fault}]")
     ).summary
 
-    assert (summary.disqualification and summary.disqualification.code) == disqualification
+    assert (summary.deciding and summary.deciding.code) == reason
+    assert summary.ok == (reason is None)
 
 
 def test_every_fault_that_may_have_prevented_the_recovery_is_named(tmp_path: Path) -> None:

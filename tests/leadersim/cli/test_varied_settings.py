@@ -50,13 +50,12 @@ def test_a_narrow_table_shows_the_lost_leaders(
     assert 1 < float(lost["40s"]) < 2
 
 
-def test_a_limit_on_lost_leaders_fails_the_short_timeout_and_nothing_is_ranked(path: str) -> None:
+def test_a_limit_on_lost_leaders_fails_the_short_timeout(path: str) -> None:
     limit = ["expect.leadership_lost=1"]
     sweep = leadersim.compare(path, vary={"timeout": ["15s", "60s"]}, overrides=limit, seeds=2, jobs=1)
 
     assert sweep.configurations["verdict"].tolist() == ["fail", "pass"]
     assert sweep.status == "fail"
-    assert not sweep.configurations["best"].any()
 
 
 def test_the_timeout_that_survives_the_hang_has_the_longer_failover(path: str) -> None:

@@ -36,20 +36,14 @@ def written(folder: Path, name: str, values: dict[str, Any]) -> str:
     return str(path)
 
 
-def test_timers_that_allow_split_brain_are_not_ranked_although_no_run_has_any() -> None:
+def test_timers_that_allow_split_brain_get_a_warning_although_no_run_has_any() -> None:
     """A leader acts for renew_deadline + retry_period = 6 s, and a lease of 5 s may be taken before that."""
     compared = leadersim.compare(CRASH, vary={"protocol.lease_duration": ["5s", "15s"]}, seeds=2, jobs=1)
 
     short, long = (summary.as_dict() for summary in compared.summaries)
     assert short["status"] == "pass"
-    assert short["disqualification"] == "stale-leader-after-partition"
-    assert long["disqualification"] is None
-
-
-def test_a_fenced_store_makes_those_timers_safe() -> None:
-    fenced = CRASH | {"workload": {"name": "external-store", "fenced": True, "rate": "1/s"}}
-
-    assert leadersim.run(fenced, overrides={"protocol.lease_duration": "5s"}).summary.disqualification is None
+    assert short["deciding"] == "stale-leader-after-partition"
+    assert long["deciding"] is None
 
 
 @pytest.mark.parametrize(

@@ -90,7 +90,7 @@ def test_os_exit_ends_only_that_program() -> None:
 
     assert of(Exited, result)[0].reason == "exited with status 0"
     assert of(ProcessRaised, result)[0].traceback.endswith("os._exit(0)\n")
-    assert result.verdict.status == "pass"
+    assert result.verdict.reasons == ("stale-writes-pending",)  # the exit itself is no failure
     assert result.metrics["leader_changes"] == 1
 
 

@@ -258,7 +258,7 @@ def test_a_trace_keeps_the_warning_without_its_scenario(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_an_accepted_limit_of_the_model_qualifies_a_tie_and_does_not_break_it() -> None:
+def test_an_accepted_limit_of_the_model_qualifies_a_comparison() -> None:
     """Neither protocol has any downtime, and only etcd's model has a limit here."""
     scenario = yaml.safe_load(
         f"{{duration: 5s, protocol: raft, {fault('disk: {of: all, fsync: 1ms}, for: 1s')}}}"
@@ -269,22 +269,10 @@ def test_an_accepted_limit_of_the_model_qualifies_a_tie_and_does_not_break_it() 
 
     assert isinstance(comparison, Comparison)
     assert [each.place for each in comparison.findings if each.code == "model-limit"] == [ETCD]
-    assert [summary.protocol for summary in comparison.best] == ["raft", ETCD]
+    assert comparison.status == "pass"
     documents = [comparison.as_dict(), *(summary.as_dict() for summary in comparison.summaries)]
     conclusions = [document["text"]["conclusion"]["text"] for document in documents]
     assert ["limit of the model" in text for text in conclusions] == [True, False, True]
-
-
-@pytest.mark.parametrize("rival", ["raft", "hashicorp-raft"])
-def test_a_downtime_that_the_model_could_flatter_leaves_a_tie_undecided(rival: str) -> None:
-    """No protocol has any downtime, but those of etcd and hashicorp/raft could have on a slow disk."""
-    keys = f"{fault('disk: {of: all, fsync: 1ms}, for: 1s')}, workload: database-primary"
-    scenario = yaml.safe_load(f"{{duration: 5s, protocol: raft, {keys}}}")
-    comparison = leadersim.compare(scenario, [rival, ETCD], seeds=1, jobs=1).summary
-
-    assert isinstance(comparison, Comparison)
-    assert (comparison.best, comparison.status) == ([], "inconclusive")
-    assert [f.fields["name"] for f in comparison.findings if f.code == "goal-beyond-model"] == ["slow-disk"]
 
 
 @pytest.mark.slow

@@ -7,7 +7,6 @@ from typing import Any
 import pytest
 
 import leadersim
-from analysis.summary.findings import disqualification
 from sim.trace.records import Crashed
 
 RAFT, LEASE = {"name": "raft", "nodes": 3}, {"name": "lock-server", "ttl": "4s"}
@@ -40,7 +39,7 @@ def test_these_partitions_depose_any_leader(protocol: object, sides: list[str]) 
     result = run(protocol, {"partition": sides})
 
     assert result.metrics["leader_changes"] == 1
-    assert disqualification(result.summary.findings) is None
+    assert result.status == "pass"
 
 
 @pytest.mark.parametrize(
@@ -60,9 +59,7 @@ def test_these_partitions_depose_any_leader(protocol: object, sides: list[str]) 
         ("redis-sentinel", [{"partition": ["leader", "followers"]}], False),  # it stops the replication
     ],
 )
-def test_a_fault_that_touches_nothing_keeps_a_run_from_being_ranked(
+def test_a_fault_that_touches_nothing_keeps_a_run_from_passing(
     protocol: object, faults: list[dict[str, Any]], is_idle: bool
 ) -> None:
-    found = [each for each in run(protocol, *faults).summary.findings if each.code == "fault-without-effect"]
-
-    assert (disqualification(found) is not None) == is_idle
+    assert ("fault-without-effect" in run(protocol, *faults).verdict.reasons) == is_idle

@@ -40,13 +40,13 @@ def codes(result: Result) -> set[str]:
 
 
 @pytest.mark.parametrize("name", WORKLOADS)
-def test_write_arrives_after_the_partition_and_a_run_that_ends_before_has_a_warning(name: str) -> None:
+def test_write_arrives_after_the_partition_and_a_run_that_ends_before_is_inconclusive(name: str) -> None:
     short, long = isolated(name, "15s"), isolated(name)
 
     assert short.metrics["stale_writes"] == long.metrics["split_brain_time"] == 0
     assert short.metrics["detail.at_end.pending_writes"] == (long.metrics["stale_writes"] or 0) > 0
     assert "stale-writes-pending" in codes(short) - codes(long)
-    assert short.summary.disqualification is not None
+    assert short.status == "inconclusive"
     assert "stale-write" in long.verdict.reasons
 
 

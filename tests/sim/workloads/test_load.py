@@ -93,7 +93,6 @@ def test_a_workload_that_overloads_a_node_makes_the_run_inconclusive(protocol: o
 
     assert result.verdict.status == "inconclusive"
     assert result.verdict.reasons == ("workload-overloaded",)
-    assert result.summary.disqualification is not None
 
 
 @pytest.mark.parametrize("fault", [{"slow": "leader", "factor": "20x"}, {"pause": "leader"}], ids=str)
@@ -105,9 +104,10 @@ def test_a_backlog_that_a_fault_builds_up_is_a_result(fault: dict[str, str]) -> 
     assert result.verdict.status == "pass"
 
 
-def test_under_latency_downtime_is_ranked_only_with_a_workload() -> None:
+def test_under_latency_downtime_meets_a_limit_only_with_a_workload() -> None:
     slower = {"at": "1s", "degrade": {"from": "leader", "to": "all", "latency": "2s"}, "for": "2s"}
     scenario = {"schema": 2, "duration": "8s", "protocol": "raft", "faults": [slower]}
+    scenario["expect"] = {"downtime": "< 8s"}
     writes = {"workload": {"name": "external-store", "fenced": True}}
     without, with_writes = (
         leadersim.compare(scenario | keys, ["raft", "lock-server"], seeds=2, jobs=1).summary
@@ -116,8 +116,7 @@ def test_under_latency_downtime_is_ranked_only_with_a_workload() -> None:
 
     assert isinstance(without, Comparison)
     assert without.status == "inconclusive"
-    assert not without.best
-    assert "goal-needs-workload" in [finding.code for finding in without.findings]
+    assert "needs-workload" in [finding.code for finding in without.findings]
     assert with_writes.status == "pass"
 
 

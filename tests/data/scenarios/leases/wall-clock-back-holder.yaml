@@ -11,6 +11,7 @@ faults:
   - {at: 8s, isolate: leader, for: 10s}
 preconditions: [leader_changes >= 1]
 expect:
+  stale_writes: ">= 0"  # writes into the partition are still on their way at the end
   detail.violations: 0
   detail.violations.assumptions_broken: ">= 1"
   # 4 s, minus the time until the next poll and the drift margin.

@@ -11,5 +11,6 @@ faults:
   - {at: 8s, isolate: leader, for: 10s}
 preconditions: [leader_changes >= 1]
 expect:
+  stale_writes: ">= 0"  # writes into the partition are still on their way at the end
   detail.violations.assumptions_broken: 0
   stale_leader_time: 0s
