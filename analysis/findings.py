@@ -151,11 +151,10 @@ def _find_lost_state(facts: Facts) -> Iterator[Finding]:
     if not losses or losses[0].must_be_tolerated or not all(each.broken_assumption for each in violations):
         return
     # A split brain that another fault has caused, such as a later pause, is not the loss's.
-    causes = {None, "wipe", "delete_lock"}
     harms_ns = [
         *(each.at_ns for each in violations if each.property in LOST_COMMIT | {"election_safety"}),
         *(each.at_ns for each in facts.of(AnomalyDetected) if each.anomaly == "updates_lost"),
-        *(each.from_ns for each in facts.split_brain if (each.fault and each.fault.action) in causes),
+        *(each.from_ns for each in facts.split_brain if each.fault is None or each.fault.loses_state),
         *(outage.to_ns for outage in facts.outages if not outage.recovered),
     ]
     if any(at_ns >= losses[0].at_ns for at_ns in harms_ns):

@@ -42,6 +42,8 @@ def format_duration(duration_ns: float, *, compact: bool = False) -> str:
     seconds = duration_ns / SECOND
     if not seconds:
         return "0 s"
+    if duration_ns < 1_000:
+        return "an instant"
     if seconds < 0.0995:
         return f"{seconds * 1000:.0f} ms" if seconds >= 0.0095 else f"{seconds * 1000:.2g} ms"
     if seconds < 0.995:

@@ -745,15 +745,15 @@ class Expect(dict[str, Any]):
             recovery_timeouts: times that no leader became effective within the recovery bound, although no fault prevented one (count); an integer such as 0 or >= 1
             leadership_lost: times that a leader lost its leadership, even if it regained it; releasing a lock does not count (count); an integer such as 0 or >= 1
             leader_changes: elections that replaced a leader, even by the same node; acquiring a released lock does not count (count); an integer such as 0 or >= 1
-            split_brain_time: time in which two running nodes were leader, and the older could act without anyone's consent (seconds); a duration such as < 1s
-            split_brain_incidents: intervals that make up split_brain_time (count); an integer such as 0 or >= 1
+            split_brain_time: time in which two running nodes would pass their leadership check, and the older needed no quorum (seconds); a duration such as < 1s
+            split_brain_incidents: intervals that make up split_brain_time; an instant, as on waking from a pause, is one of 1 ns (count); an integer such as 0 or >= 1
             stale_leader_time: time in which a node, paused or not, still considered itself leader after a successor was elected (seconds); a duration such as < 1s
             stale_writes: writes that a store accepted from a replaced leader after its successor had written or read there (count); an integer such as 0 or >= 1
             stale_reads: reads that returned a value which had been overwritten before they began (count); an integer such as 0 or >= 1
             lost_writes: acknowledged writes that were lost (count); an integer such as 0 or >= 1
             lost_write_period: the longest period in which a primary with replicas confirmed writes that were then lost (RPO) (seconds); a duration such as < 1s
             same_term: terms with two leaders, simultaneous or not: a bug, unless state was lost (count); an integer such as 0 or >= 1
-            failed_writes: fraction of commands since the first leader that failed, exceeded client_timeout, or were lost (fraction); a percentage such as >= 95%
+            failed_writes: fraction of client writes since the first leader that failed, exceeded client_timeout, or were lost (fraction); a percentage such as >= 95%
             messages_per_second: messages sent per simulated second (per_second); a rate such as < 100/s
         """
 

@@ -81,13 +81,15 @@ class LedNow:
 
 @dataclass(frozen=True, slots=True)
 class FollowedNow:
-    """The effect of `Host.follow`: the process no longer considers itself the leader.
+    """The effect of `Host.follow` or `Host.release`: the process no longer considers itself the leader.
 
     Attributes:
         reason: The reason that it gave.
+        released: Whether it called `release`.
     """
 
     reason: str
+    released: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -320,6 +322,14 @@ class RecordingHost:
             reason: Why the process stopped leading.
         """
         self.effects.append(FollowedNow(reason))
+
+    def release(self, reason: str = "released") -> None:
+        """Record a `FollowedNow` that is `released`.
+
+        Args:
+            reason: Why the process gave up its lock.
+        """
+        self.effects.append(FollowedNow(reason, released=True))
 
     def note(self, kind: str, *values: object) -> None:
         """Record a `Noted`.

@@ -16,10 +16,10 @@ import yaml
 from sim.trace.records import Harm
 
 Kind = Literal[
-    "crash", "power_off", "wipe", "stop", "restart", "pause", "freeze", "reset_connections", "transfer",
-    "clock", "disk", "partition", "slow disk", "idle slow disk", "heavy loss", "long latency",
+    "crash", "power_off", "wipe", "stop", "pause", "freeze", "reset_connections", "transfer",
+    "disk", "partition", "slow disk", "idle slow disk", "heavy loss", "long latency",
 ]  # fmt: skip
-"""The key of a fault, or something that faults and settings can both bring about."""
+"""What happened, whichever fault or setting brought it about."""
 Target = Literal["leader", "follower", "contender", "server", "store"]
 """What a node was when it was hit. Without a coordination service, the contenders are the servers too."""
 Election = Literal["during", "after"]
@@ -138,7 +138,7 @@ def load_protocols() -> Mapping[str, Accuracy]:
 
 
 def list_deviations(protocol: str) -> tuple[Deviation, ...]:
-    """Return the deviations that apply to a protocol: its own if it is built in, and the general ones."""
+    """Return the deviations that apply to a `ProtocolSpec.deviations_of`, including the general ones."""
     own = load_protocols().get(protocol)
     return *(own.deviations if own else ()), *load_general_deviations()
 

@@ -128,7 +128,7 @@ protocols:
           limit. If a member with the data is left, start them one by one.
       - text: A starting member does not advance its election ticks, so the first election is up to one timeout late.
         name: late-first-election
-        when: {fault: [crash, power_off, stop, restart], election: [after]}
+        when: {fault: [crash, power_off, stop], election: [after]}
         warning: The election after the restart may be up to one election timeout too late. A real member shortens its
           first timeout when it starts.
       - text: On SIGTERM, etcd first drains its client connections, which can take 5 s and two election timeouts. The

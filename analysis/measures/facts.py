@@ -16,7 +16,7 @@ from analysis.measures.leaderships import Leadership, find_leaderships
 from analysis.measures.outages import Outage, find_outages
 from analysis.measures.split_brain import SplitBrain, find_split_brain, is_split
 from analysis.measures.timeline import Timeline, build_timeline
-from sim.trace.records import AnomalyTotal, FaultStarted, Record, RunEnded, WriteJudged, get_start
+from sim.trace.records import AnomalyTotal, FaultStarted, Record, Resumed, RunEnded, WriteJudged, get_start
 from sim.trace.run_data import Run
 
 _Kind = TypeVar("_Kind")
@@ -68,7 +68,7 @@ class Facts:
         """The time of `availability` with "none", "one" and "several" leaders. An idle lock has one."""
         times: Counter[str] = Counter()
         for moment, duration_ns in self.timeline.between(self.availability.from_ns, self.availability.to_ns):
-            if is_split(self.start, moment):
+            if is_split(self.start, moment.leaders):
                 times["several"] += duration_ns
             else:
                 times["one" if moment.reached else "none"] += duration_ns
@@ -80,7 +80,7 @@ class Facts:
         period = self.availability
         moments = self.timeline.between(period.from_ns, period.to_ns)
         served_ns = sum(
-            moment.served * span_ns for moment, span_ns in moments if is_split(self.start, moment)
+            moment.served * span_ns for moment, span_ns in moments if is_split(self.start, moment.leaders)
         )
         return served_ns / period.period_ns if period.period_ns else None
 
@@ -174,6 +174,15 @@ class Facts:
         """The split-brain incidents."""
         writes = self.of(WriteJudged)
         return find_split_brain(self.start, self.timeline, self._history, self._all_changes, writes)
+
+    @property
+    def is_split_only_on_waking(self) -> bool:
+        """Whether there was split brain, and each incident was the instant in which a leader resumed."""
+        resumed_ns = {resumed.at_ns for resumed in self.of(Resumed)}
+        return bool(self.split_brain) and all(
+            incident.recovered and incident.from_ns == incident.to_ns and incident.from_ns in resumed_ns
+            for incident in self.split_brain
+        )
 
     @cached_property
     def anomaly_totals(self) -> dict[str, int]:

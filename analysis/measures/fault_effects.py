@@ -55,7 +55,7 @@ class FaultEffects:
             self.impairments.update(record, self._cause, is_exit=record.node == self._exited)
         elif type(record) is FaultStarted and not record.missed:
             self._faults.append(record)
-            self._acting = record
+            self._acting = None if record.category == "heal" else record
         elif type(record) is FaultContinued:
             self._acting = self._find_start(record)
         # A leader that crashes steps down first, and that is when its clients lose it.

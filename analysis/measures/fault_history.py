@@ -129,10 +129,13 @@ def list_faults(start: RunStarted, occurrences: Sequence[FaultStarted]) -> Itera
 
 
 class FaultHistory:
-    """The occurrences of faults that hit a node, for looking them up by time."""
+    """The occurrences of faults that hit a node, for looking them up by time.
+
+    A repair is never a cause. If a node rejoins after a `heal` and deposes the leader, the partition is.
+    """
 
     def __init__(self, start: RunStarted, faults: Sequence[FaultSpan]) -> None:
-        self._spans = [span for span in faults if not span.start.missed]
+        self._spans = [span for span in faults if not (span.start.missed or span.is_repair)]
         self._starts_ns = [span.from_ns for span in self._spans]
         self._start = start
 

@@ -125,6 +125,8 @@ def acquire_time(facts: Facts) -> Measurement:
     """Longest time from the deliberate release of a lock to its next holder; this is not a leader change."""
     waits = []
     for at_ns, due_ns, acquired_ns in facts.timeline.releases:
+        if acquired_ns is not None and acquired_ns < 0:
+            continue  # in the warm-up
         if acquired_ns is not None:
             waits.append(Observed((acquired_ns - at_ns) / SECOND))
         elif due_ns < facts.duration_ns:  # the next holder was overdue when the run ended
@@ -214,8 +216,7 @@ def recovery_timeouts(facts: Facts) -> Value:
 def leadership_lost(facts: Facts) -> Value:
     """Times that a leader lost its leadership, even if it regained it; releasing a lock does not count."""
     ended = sum(leadership.ended_by != "end" and leadership.to_ns >= 0 for leadership in facts.leaderships)
-    if facts.timeline.ends_in(facts.timeline.stale_leader):
-        ended += 1  # it has lost its leadership, although it does not know yet
+    ended += len(facts.timeline.stale_at_end)  # they do not know yet
     return ended - sum(release.at_ns >= 0 for release in facts.timeline.releases)
 
 
@@ -230,19 +231,18 @@ def leader_changes(facts: Facts) -> Value:
 
 @metric("split_brain_time", unit="seconds")
 def split_brain_time(facts: Facts) -> Value:
-    """Time in which two running nodes were leader, and the older could act without anyone's consent."""
+    """Time in which two running nodes would pass their leadership check, and the older needed no quorum."""
     return sum(incident.duration_ns for incident in facts.split_brain) / SECOND
 
 
 @metric("split_brain_incidents", unit="count")
 def split_brain_incidents(facts: Facts) -> Value:
-    """Intervals that make up split_brain_time."""
+    """Intervals that make up split_brain_time; an instant, as on waking from a pause, is one of 1 ns."""
     return len(facts.split_brain)
 
 
 def _ends_with_stale_leader(facts: Facts) -> bool:
-    # The intervals would not show it in a run that stops at an election, since it has had no time yet.
-    return sum(leadership.ended_by == "end" for leadership in facts.leaderships) > 1
+    return bool(facts.timeline.stale_at_end)
 
 
 @metric("stale_leader_time", unit="seconds", is_growing=_ends_with_stale_leader)
@@ -281,7 +281,7 @@ def lost_writes(facts: Facts) -> Value:
     is_in_log = not (facts.start.resources or facts.start.replication)
     if is_in_log and any(violation.property in LOST_COMMIT for violation in facts.of(Violated)):
         return None
-    return 0 if facts.run.tally.ended > 0 else None
+    return 0 if facts.run.tally.writes else None
 
 
 @metric("lost_write_period", unit="seconds")
@@ -309,7 +309,7 @@ def same_term(facts: Facts) -> Value:
 
 @metric("failed_writes", unit="fraction")
 def failed_writes(facts: Facts) -> Value:
-    """Fraction of commands since the first leader that failed, exceeded client_timeout, or were lost."""
+    """Fraction of client writes since the first leader that failed, exceeded client_timeout, or were lost."""
     return facts.run.tally.failed_fraction(int(lost_writes(facts) or 0))
 
 
@@ -364,14 +364,17 @@ def early_faults(facts: Facts) -> Value:
 
 @metric("detail.split_votes", unit="count")
 def split_votes(facts: Facts) -> Value:
-    """Terms with a candidate but no winner."""
-    return len({campaign.term for campaign in facts.of(Campaigned)} - {led.term for led in facts.of(Led)})
+    """Terms that had several candidates after the warm-up, and no winner."""
+    campaigns = {(campaign.term, campaign.node) for campaign in facts.of(Campaigned) if campaign.at_ns >= 0}
+    candidates = Counter(term for term, _ in campaigns)
+    won = {led.term for led in facts.of(Led)}
+    return sum(count > 1 and term not in won for term, count in candidates.items())
 
 
 @metric("detail.leaderships", unit="count")
 def leaderships(facts: Facts) -> Value:
-    """Intervals in which one node was leader in one term."""
-    return len(facts.leaderships)
+    """Intervals in which one node was leader in one term, except those that ended in the warm-up."""
+    return sum(leadership.to_ns >= min(0, facts.duration_ns) for leadership in facts.leaderships)
 
 
 @metric("detail.highest_term", unit="count")
@@ -453,6 +456,10 @@ for _name, _info in ANOMALIES.items():
 # Details: time without a leader ------------------------------------------------------------------
 
 
+def _drop_warm_up(intervals: Sequence[Interval]) -> list[Interval]:
+    return [(max(0, from_ns), to_ns) for from_ns, to_ns in intervals if to_ns > 0]
+
+
 def _declare_gaps(name: str, doc: str, get_gaps: Callable[[Facts], Sequence[Interval]]) -> None:
     """Declare the metrics `name`, `name.longest` and `name.total`."""
 
@@ -476,11 +483,13 @@ def _declare_gaps(name: str, doc: str, get_gaps: Callable[[Facts], Sequence[Inte
 
 _declare_gaps(
     "detail.gaps.effective",
-    "there was no effective leader, including at the start of the run and while a lock was free",
-    lambda facts: facts.timeline.gaps,
+    "there was no effective leader, including before the first one and while a lock was free",
+    lambda facts: _drop_warm_up(facts.timeline.gaps),
 )
 _declare_gaps(
-    "detail.gaps.claimed", "no running node considered itself leader", lambda facts: facts.timeline.unclaimed
+    "detail.gaps.claimed",
+    "no running node considered itself leader",
+    lambda facts: _drop_warm_up(facts.timeline.unclaimed),
 )
 
 
@@ -491,13 +500,15 @@ def _ends_in_gap(facts: Facts) -> bool:
 @metric("detail.gaps.with_majority", unit="seconds", is_growing=_ends_in_gap)
 def gaps_with_majority(facts: Facts) -> Value:
     """Time without an effective leader in which one could be elected."""
-    return sum(facts.timeline.electable_ns(*gap) for gap in facts.timeline.gaps) / SECOND
+    return sum(facts.timeline.electable_ns(*gap) for gap in _drop_warm_up(facts.timeline.gaps)) / SECOND
 
 
 @metric("detail.gaps.no_majority", unit="seconds", is_growing=_ends_in_gap)
 def gaps_without_majority(facts: Facts) -> Value:
     """Time without an effective leader in which none could be elected."""
-    return sum(overlap_ns(facts.timeline.blocked, *gap) for gap in facts.timeline.gaps) / SECOND
+    return (
+        sum(overlap_ns(facts.timeline.blocked, *gap) for gap in _drop_warm_up(facts.timeline.gaps)) / SECOND
+    )
 
 
 # Details: clients --------------------------------------------------------------------------------
@@ -541,7 +552,7 @@ for _name, _percent, _doc in (
     ("p99", 99, "99th percentile"),
     ("longest", 100, "maximum"),
 ):
-    metric(f"detail.latency.{_name}", unit="seconds", doc=f"{_doc} latency of successful client commands")(
+    metric(f"detail.latency.{_name}", unit="seconds", doc=f"{_doc} latency of successful client writes")(
         partial(_measure_latency, _percent)
     )
 

@@ -125,7 +125,7 @@ class Onsets:
         if contact.contact_ns - resumed_ns > self._start.timer_ns:
             return True
         later = self._history.select_started(resumed_ns + 1, contact.at_ns)
-        return any(not (span.is_repair or span.start.workload_only) for span in later)
+        return any(not span.start.workload_only for span in later)
 
     def _find_request_to_leave(self, leader: Leader, lost_ns: int) -> FaultStarted | None:
         """Return the last fault within the recovery bound that asked a leader to leave, if any."""

@@ -1,7 +1,8 @@
 """Locks that are released on purpose, as by a job that takes one for each of its runs.
 
 Such a lock often has no holder, and nothing is wrong with that. Its next acquisition is therefore no change
-of leader, and clients count as served until the next holder is overdue.
+of leader, and clients count as served if the next holder comes in time. If it does not, the whole wait is
+downtime, like that of a late request: with a bound of 1 s, a wait of 1.2 s costs 1.2 s and not 0.2 s.
 """
 
 from __future__ import annotations
@@ -10,7 +11,6 @@ from collections.abc import Iterator, Sequence
 from statistics import median_low
 from typing import NamedTuple
 
-from protocols.api import RELEASED
 from sim.trace.cluster_state import State
 from sim.trace.records import FaultStarted, Followed, Led, Record, get_start
 
@@ -22,7 +22,7 @@ class LockRelease(NamedTuple):
     """A holder gave up its lock on purpose.
 
     Attributes:
-        due_ns: The time by which the next holder normally has it.
+        due_ns: Until when no holder is needed.
         acquired_ns: When the next holder acquired it, or None if there was none.
     """
 
@@ -43,6 +43,8 @@ def find_releases(records: Sequence[Record]) -> dict[tuple[int, str], LockReleas
         if start.schedule_ns and not start.clients:
             # The next run is due a whole number of intervals after this one began.
             due_ns = released.at_ns + (held_ns - released.at_ns) % start.schedule_ns + start.client_timeout_ns
+        elif (records[-1].at_ns if acquired_ns is None else acquired_ns) > due_ns:
+            due_ns = released.at_ns
         releases[released.at_ns, released.node] = LockRelease(released.at_ns, due_ns, acquired_ns)
     return releases
 
@@ -74,7 +76,7 @@ def _find_waits(records: Sequence[Record]) -> Iterator[_Wait]:
             held_ns[record.node] = record.at_ns
             yield from (wait._replace(acquired_ns=record.at_ns) for wait in waiting)
             waiting = []
-        elif type(record) is Followed and record.reason in RELEASED:
+        elif type(record) is Followed and record.released:
             waiting.append(_Wait(held_ns[record.node], record, None))
     yield from waiting
 

@@ -1,4 +1,4 @@
-"""Split brain: two running leaders, of which the older can act without anyone's consent.
+"""Split brain: two running nodes would pass their own leadership check, and the older needs no quorum to act.
 
     n1   ===== leads ===== . . . . paused . . . . ==== leads ====| steps down
     n2                              | elected =================================
@@ -10,6 +10,9 @@ but no majority will accept its entries, so it is only a *stale leader*. So is o
 split brain if the older one runs and needs no quorum to act, like the holder of a lease, or any leader that
 writes to an external store. Two leaders of the same term are always split brain.
 
+An instant is enough. A client of ZooKeeper that wakes from a pause has only a flag to check, and can begin a
+write before it reads that its session has expired. The holder of a lease checks its clock, and begins none.
+
 `is_split` decides this for one moment of the timeline, and consecutive such moments are one *incident*. Its
 harm is counted apart from its duration: a store that checks fencing tokens rejects the older leader's writes,
 and any other store accepts them, as *stale writes*.
@@ -18,24 +21,26 @@ and any other store accepts them, as *stale writes*.
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from functools import partial
 from operator import attrgetter
 
 from analysis.measures.election_time import LeaderChange
 from analysis.measures.fault_history import FaultHistory
-from analysis.measures.timeline import Moment, Timeline
+from analysis.measures.timeline import Claim, Timeline
 from sim.trace.records import FaultStarted, RunStarted, WriteJudged
 
+INSTANT_NS = 1
+"""The least duration of an incident, so that a `split_brain_time` of 0 always means that there was none."""
 
-def is_split(start: RunStarted, moment: Moment) -> bool:
-    """Return whether there is split brain in a moment of the run that began with `start`."""
-    if len(moment.leaders) < 2:
+
+def is_split(start: RunStarted, leaders: Sequence[Claim]) -> bool:
+    """Return whether these simultaneous leaders are split brain, in the run that began with `start`."""
+    if len(leaders) < 2:
         return False
     # A quorum tells leaders apart by their terms, so it cannot stop two that have the same.
-    terms = {leader.term for leader in moment.leaders}
-    share_a_term = len(terms) < len(moment.leaders)
+    terms = {leader.term for leader in leaders}
+    share_a_term = len(terms) < len(leaders)
     return start.leaders_act_alone or share_a_term
 
 
@@ -56,7 +61,7 @@ class SplitBrain:
     @property
     def duration_ns(self) -> int:
         """The duration, which is only a lower bound unless the cluster `recovered`."""
-        return self.to_ns - self.from_ns
+        return max(INSTANT_NS, self.to_ns - self.from_ns)
 
 
 def find_split_brain(
@@ -68,18 +73,30 @@ def find_split_brain(
 ) -> list[SplitBrain]:
     """Return the incidents in time order. `writes` are the stale and the rejected writes of the run."""
     incidents = []
-    for from_ns, to_ns in timeline.intervals(partial(is_split, start)):
-        # The last of these moments is the one that ended the incident, unless the run ended first.
-        moments = timeline.moments[timeline.index_at(from_ns) : timeline.index_at(to_ns) + 1]
-        recovered = not is_split(start, moments[-1])
-        rivals = {leader for moment in moments if is_split(start, moment) for leader in moment.leaders}
+    for from_ns, end_ns, rivals in _find_periods(start, timeline):
+        to_ns = timeline.to_ns if end_ns is None else end_ns
         terms, nodes = zip(*sorted(rivals), strict=True)
         fault = _find_fault(nodes, from_ns, timeline, changes) or history.find_suspect(from_ns, from_ns)
         cause = history.name_cause(fault, from_ns)
-        incidents.append(SplitBrain(from_ns, to_ns, recovered, nodes, terms, fault, cause))
+        incidents.append(SplitBrain(from_ns, to_ns, end_ns is not None, nodes, terms, fault, cause))
     for write in writes:
         _count_write(write, incidents)
     return incidents
+
+
+def _find_periods(start: RunStarted, timeline: Timeline) -> Iterator[tuple[int, int | None, set[Claim]]]:
+    """Yield the start of each incident, its end or None if the run ended first, and its leaders."""
+    from_ns, rivals = 0, set[Claim]()
+    for moment in timeline.moments:
+        if not rivals:
+            from_ns = moment.at_ns
+        if is_split(start, moment.rivals):
+            rivals.update(moment.rivals)
+        if rivals and not is_split(start, moment.leaders):
+            yield from_ns, moment.at_ns, rivals
+            rivals = set()
+    if rivals:
+        yield from_ns, None, rivals
 
 
 def _count_write(write: WriteJudged, incidents: Sequence[SplitBrain]) -> None:

@@ -41,7 +41,7 @@ from analysis.measures.outage_reasons import OutageReason, find_reason, is_obstr
 from analysis.measures.released_locks import LockRelease, find_releases
 from analysis.measures.succession import Leader, Replacement, Succession
 from sim.trace.cluster_state import State
-from sim.trace.records import FaultStarted, Record, get_start
+from sim.trace.records import FaultStarted, LeadershipChecked, Led, Record, Resumed, get_start
 
 Interval = tuple[int, int]
 """A start and an end in nanoseconds. The end is not part of it."""
@@ -59,7 +59,8 @@ class Moment(NamedTuple):
     """What holds from `at_ns` until the next moment.
 
     Attributes:
-        leaders: The running nodes that consider themselves leader.
+        leaders: The running nodes that consider themselves leader, and would pass their own check of it.
+        rivals: Such nodes that met within the instant `at_ns`, even if only one is left at its end.
         effective: The effective leaders.
         reached: The fraction of the clients that reach one of those. Without clients it is 0 or 1.
         served: The part of `reached` that is not failing.
@@ -71,6 +72,7 @@ class Moment(NamedTuple):
 
     at_ns: int
     leaders: tuple[Claim, ...]
+    rivals: tuple[Claim, ...]
     effective: tuple[Leader, ...]
     reached: float
     served: float
@@ -107,6 +109,7 @@ class _Replay:
         self._succession = Succession(self._cluster, releases)  # who replaced whom
         self._effects = FaultEffects(self._cluster, self._measure_reach)  # which fault did what
         self._late = LateRequests(records)  # whose requests take too long
+        self._rivals: dict[Claim, None] = {}  # the leaders that have met another in the current instant
         # No record marks the time at which a late request is sent, or the next holder of a lock is due.
         due_ns = (release.due_ns for release in releases.values() if release.due_ns <= self._end_ns)
         self.silent_changes_ns = {*self._late.times_ns, *due_ns}
@@ -114,10 +117,14 @@ class _Replay:
     def advance(self, at_ns: int, records: Sequence[Record]) -> bool:
         """Apply the records of one instant, and return whether anything may have changed."""
         has_changed = at_ns in self.silent_changes_ns
+        self._rivals.clear()
         for record in records:
             self._succession.apply(record)
             self._effects.apply(record)
             has_changed |= self._cluster.apply(record)
+            # A leader that wakes up can begin a write before it reads the message that deposes it.
+            if type(record) in (Led, Resumed, LeadershipChecked) and len(leaders := self._list_leaders()) > 1:
+                self._rivals |= dict.fromkeys(leaders)
         self._effects.end_instant(at_ns)
         self._late.advance(at_ns)
         return has_changed
@@ -125,15 +132,15 @@ class _Replay:
     def observe(self, at_ns: int) -> Moment:
         """Return what holds from now on."""
         cluster, succession = self._cluster, self._succession
-        claims = [Claim(term, node) for node, term in cluster.leader_terms.items()]
-        stalled = [node for term, node in claims if self._late.is_stalled(node, term)]
+        stalled = [node for node, term in cluster.leader_terms.items() if self._late.is_stalled(node, term)]
         cluster.raise_fence(stalled)  # a store that has seen a new leader's token refuses the older ones
         effective = cluster.effective_leaders(stalled)
         reached = self._measure_reach(at_ns, stalled)
         served = self._subtract_failing(reached, effective)
         return Moment(
             at_ns,
-            leaders=tuple(claim for claim in claims if claim.node in cluster.running),
+            leaders=self._list_leaders(),
+            rivals=tuple(self._rivals),
             effective=tuple(succession.leaders[node] for node in effective),
             reached=reached,
             served=served,
@@ -141,6 +148,14 @@ class _Replay:
             can_elect=cluster.can_elect(),
             is_unobstructed=not effective and not is_obstructed(cluster, stalled),
             has_stale_leader=bool(succession.stale),
+        )
+
+    def _list_leaders(self) -> tuple[Claim, ...]:
+        cluster = self._cluster
+        return tuple(
+            Claim(term, node)
+            for node, term in cluster.leader_terms.items()
+            if node in cluster.running and cluster.passes_check[node]
         )
 
     def _measure_reach(self, at_ns: int, stalled: Collection[str] = ()) -> float:
@@ -175,6 +190,7 @@ class _Replay:
             harmful_faults=self._effects.harmful_faults,
             interruptions=self._effects.interruptions,
             paused_leaders=paused if cluster.start.leaders_act_alone else (),
+            stale_at_end=frozenset(self._succession.stale),
             blocked_reason=cluster.election.explanation,
         )
 
@@ -192,6 +208,7 @@ class Timeline:
         harmful_faults: The faults that directly left more clients unserved, each with its time.
         interruptions: The crashes and pauses that faults and the liveness check made.
         paused_leaders: The leaders that are paused at the end, if they can act alone when they resume.
+        stale_at_end: The nodes that consider themselves leader at the end, despite a successor.
         blocked_reason: Why nobody can be elected at the end, if the settings are responsible, or else "".
     """
 
@@ -203,6 +220,7 @@ class Timeline:
     harmful_faults: list[tuple[int, FaultStarted]]
     interruptions: list[Interruption]
     paused_leaders: tuple[str, ...]
+    stale_at_end: frozenset[str]
     blocked_reason: str
 
     @property

@@ -45,7 +45,7 @@ def describe_fault(fault: FaultStarted, facts: Facts) -> str:
     targeted = were(fault.targets, f"targeted by {with_article(fault.noun)}")
     if fault.category in ("crash", "pause") and not is_told_by(fault, facts.interruptions_by(fault)):
         return targeted + _describe_earlier_interruptions(fault, facts)
-    if fault.action == "delete_lock":
+    if fault.loses_state and fault.category == "admin":
         return f"{fault.event}, and deleted nothing"
     if fault.category in ("slow", "admin") and (states := _describe_earlier_interruptions(fault, facts)):
         return targeted + states

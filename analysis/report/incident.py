@@ -225,7 +225,7 @@ def _harm(metrics: Metrics, findings: Sequence[Finding]) -> Iterator[Block]:
     if share := metrics["failed_writes"]:
         timeout = format_duration(facts.start.client_timeout_ns)
         failed = "failed, were lost" if metrics["lost_writes"] else "failed"
-        harms.append(f"{format_share(share)} of the requests {failed} or took over {timeout}.")
+        harms.append(f"{format_share(share)} of the writes {failed} or took over {timeout}.")
     yield from map(Paragraph, dict.fromkeys(harms) or ["No harm was found, apart from any downtime."])
     titles = {"split_brain_time": "split brain (two leaders that act at once)"} | {
         name: anomaly_title(name) for name in ANOMALY_CODES

@@ -107,6 +107,9 @@ def events(facts: Facts, brief: bool = False) -> list[Event]:
         # The onset may be a last contact well before the fault. An effect is never told before its cause.
         elif fault and fault.at_ns >= change.onset_ns:
             by_fault[id(fault)].append(event)
+        elif change.fault:
+            cause = f"cause: {change.fault.description or change.fault.noun}"
+            found.append(replace(event, effects=(*event.effects, cause)))
         else:
             found.append(event)
     for outage in untold.values():

@@ -36,6 +36,7 @@ def rows_of(metrics: Metrics, verdict: Verdict, names: Iterable[str], tables: It
         "has_workload": facts.has_workload,
         "ends_with_leader": facts.timeline.moments[-1].reached > 0,
         "served_in_split_brain": facts.served_in_split_brain,
+        "split_on_waking": facts.is_split_only_on_waking,
         "acts_alone": start.leaders_act_alone,
         "is_synchronous": start.is_synchronous,
         "health_check_s": start.health_check_ns / 1e9 if start.replication and start.clients else None,

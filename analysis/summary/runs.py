@@ -273,7 +273,7 @@ class Runs:
             self.distribution("lost_write_period", "period of lost writes (RPO)", affected=True),
             self.distribution("detail.writes.refused", "writes rejected by fencing", affected=True),
             self.distribution("acquire_time", "wait for a released lock"),
-            self.distribution("failed_writes", "failed requests"),
+            self.distribution("failed_writes", "failed writes"),
             self.distribution("detail.latency.p99", "write latency, p99 of a run"),
         ]
         return [row for row in rows if row.runs]

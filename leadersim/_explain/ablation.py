@@ -171,11 +171,11 @@ def diagnose(
     end_s = work_s() + budget_s
     reruns = _Reruns(case, signature, budget_s * 2 / 3, budget_s / 12, pool or Pool())
     faults = [fault for fault in injected_faults(case) if not fault.setting]
-    ablations = _ablate(reruns, len(faults), end_s)
+    ablations = _ablate(reruns, faults, end_s)
     left_s = end_s - work_s()
     if _depends_on_environment(reruns, case, _find_irrelevant(ablations)):
         faults = injected_faults(case)
-        ablations = _ablate(reruns, len(faults), work_s() + budget_s)
+        ablations = _ablate(reruns, faults, work_s() + budget_s)
     end_s = work_s() + left_s  # the settings must not displace the other experiments
     needed = _find_needed(ablations)
     # If a necessary fault broke an assumption of the protocol, that fault is explanation enough.
@@ -371,7 +371,7 @@ def _depends_on_environment(reruns: _Reruns, case: Case, irrelevant: frozenset[i
     return reruns.are_gone(reruns.count_failures_without(irrelevant | settings, reruns.too_many))
 
 
-def _ablate(reruns: _Reruns, fault_count: int, end_s: float) -> tuple[Ablation, ...]:
+def _ablate(reruns: _Reruns, injected: Sequence[InjectedFault], end_s: float) -> tuple[Ablation, ...]:
     """Ablate each of the first faults, and then groups of those that are not necessary by themselves.
 
     Faults can substitute for each other, so removing one at a time cannot show that they are irrelevant.
@@ -391,7 +391,7 @@ def _ablate(reruns: _Reruns, fault_count: int, end_s: float) -> tuple[Ablation, 
             return None
         return reruns.are_gone(reruns.count_failures_without(faults, reruns.too_many))
 
-    singles = [ablate(frozenset({index})) for index in range(fault_count)]
+    singles = [ablate(frozenset({index})) for index, fault in enumerate(injected) if not fault.is_heal]
     rest = frozenset(single.faults[0] for single in singles if not single.necessary)
     groups: list[frozenset[int]] = []
 
@@ -411,7 +411,7 @@ def _ablate(reruns: _Reruns, fault_count: int, end_s: float) -> tuple[Ablation, 
     is_settled = all(prevents(faults) is False for faults in substitutions())
     idle = rest
     if rest and not ablate(rest).irrelevant:
-        idle = frozenset(fault for fault in rest if singles[fault].irrelevant)
+        idle = rest & _find_irrelevant(singles)
     cleared = idle if is_settled and idle and ablate(idle).irrelevant else frozenset()
     is_only_cause = is_settled and len(groups) == 1 and not any(single.necessary for single in singles)
     return (

@@ -27,7 +27,7 @@ from leadersim._hosted.stdlib.files import Files, FileSystem
 from leadersim._hosted.stdlib.patches import WALL_OFFSET_NS, own, running
 from leadersim._hosted.stdlib.system_files import SERVICE_ACCOUNT, describe_machine
 from leadersim._hosted.writes import count_calls
-from protocols.api import MS, RELEASED, SECOND, DeleteLock, Handler, Stop
+from protocols.api import MS, SECOND, DeleteLock, Handler, Stop
 from sim.errors import NotSimulated, UserError
 from sim.trace.records import GAVE_UP, ProcessWaiting, get_start
 from sim.workloads.application import Calls
@@ -312,9 +312,10 @@ class HostedProcess:
         term = self._current_term()
         if term == self.term:
             return
-        if self.term is not None:
-            reason = GAVE_UP if HostedProcess.uses_leading else RELEASED[0]
-            self.host.follow("its deadline passed" if self._is_overdue else reason)
+        if self.term is not None and HostedProcess.uses_leading:
+            self.host.follow("its deadline passed" if self._is_overdue else GAVE_UP)
+        elif self.term is not None:
+            self.host.release()
         self.term = term
         if term is not None:
             self._refuse_election_at_store()
@@ -364,7 +365,7 @@ class HostedProcess:
             None,
             HostedProcess.leaderships,
         ):
-            self.host.follow(RELEASED[0])  # another copy came and went during the last call
+            self.host.release()  # another copy came and went during the last call
             self.term = None
         self._work += 1
         return self._origin(RESOURCE)

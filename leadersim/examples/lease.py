@@ -8,7 +8,7 @@ The holder counts its lease from the moment it asked, and the server from the mo
 therefore stops leading before the server lends the lease to another, even if the two cannot communicate.
 
 Unlike Raft's, this argument rests on time. It fails if a clock runs too fast or too slow, or if the holder is
-paused and misses its own deadline. Only a store that checks the fencing token is then still safe. The
+paused between its check and its write. Only a store that checks the fencing token is then still safe. The
 protocol `lock-server` adds releases, notifications and margins that can be set.
 
     leadersim run 04-lease --protocol leadersim.examples.lease:SPEC
@@ -158,6 +158,10 @@ class Contender:
             self.token = reply.token
             self.host.lead(reply.token)
             self.request_timer.set(remaining // 3)  # from now on it renews, and no longer polls
+
+    def leads(self) -> int | None:
+        """Check the clock before acting: after a pause, the timer may be overdue and not have fired yet."""
+        return self.token if self.host.now() < self.expires_at else None
 
     def on_expiry(self) -> None:
         """Stop leading, without having heard from anybody."""

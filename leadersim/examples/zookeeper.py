@@ -234,7 +234,9 @@ class Client:
         """
         zxid = self.zxid
         if zxid is not None:
-            self.step_down("released")
+            self.zxid = None
+            self.silence_timer.cancel()
+            self.host.release()
             self.ask("delete", zxid)
 
     def step_down(self, reason: str) -> None:

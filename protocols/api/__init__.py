@@ -10,7 +10,6 @@
 from protocols.api.host import (
     MS,
     NOTES,
-    RELEASED,
     SECOND,
     DaemonAction,
     EmptyStorage,
@@ -87,7 +86,6 @@ from protocols.api.timers import (
 __all__ = [
     "MS",
     "NOTES",
-    "RELEASED",
     "SECOND",
     "Assumptions",
     "BrokenRule",

@@ -135,8 +135,16 @@ class Host(Protocol):
         """Report that this node no longer considers itself the leader.
 
         Args:
-            reason: A short explanation for the trace, such as "lease expired". After "released" or
-                "resigned", the wait for the next holder counts as idle time and not as an outage.
+            reason: A short explanation for the trace, such as "lease expired".
+        """
+
+    def release(self, reason: str = "released") -> None:
+        """Report that this node gives up its lock on purpose. Call this in place of `follow`.
+
+        The wait for the next holder is then no leader change, and no outage unless that holder is overdue.
+
+        Args:
+            reason: A short explanation for the trace.
         """
 
     def note(self, kind: str, *values: object) -> None:
@@ -229,9 +237,6 @@ class EmptyStorage:
 
 # Events that protocols report -------------------------------------------------------------------
 
-RELEASED = ("released", "resigned")
-"""The reasons for `Host.follow` that mean that a leader gave up its leadership on purpose."""
-
 
 NOTES: dict[str, tuple[str, ...]] = {
     # Elections.
@@ -317,8 +322,9 @@ class KeepsLog(Protocol):
 class SupportsLeads(Protocol):
     """A process that can check whether it still leads, as an application would before it acts.
 
-    Without this method, a process leads from its call of `Host.lead` until its call of `Host.follow`. The
-    invariants always go by these calls, so exclusive leadership needs a bound on pauses even with it.
+    Without this method, a process leads from its call of `Host.lead` until its call of `Host.follow`. With
+    it, a leader that fails the check has no part in split brain. It is asked often, and must change nothing.
+    The invariants always go by the calls, so exclusive leadership needs a bound on pauses even with it.
     """
 
     def leads(self) -> int | None:

@@ -206,6 +206,7 @@ class DeleteLock:
         owners: The contenders that lose their lock or place.
         sessions: The client of each session that a server has reported with the note "session_granted".
         prefix: If a store has many keys, how those of the lock begin.
+        only_holder: Whether to delete only the lock itself, and no place in its queue.
 
     Example:
         >>> from leadersim.protocol import DeleteLock
@@ -217,6 +218,7 @@ class DeleteLock:
     owners: tuple[NodeId, ...]
     sessions: Mapping[int, NodeId] = field(default_factory=dict)
     prefix: str = ""
+    only_holder: bool = False
 
     label = "delete lock"
 
@@ -224,11 +226,10 @@ class DeleteLock:
         """Return the keys to delete, each with its owner.
 
         Args:
-            keys: The owner of each key that is a lock or a place in its queue.
+            keys: The owner of each key that is a lock or a place in its queue, the oldest first.
         """
-        return {
-            key: owner for key, owner in keys.items() if owner in self.owners and key.startswith(self.prefix)
-        }
+        found = [key for key, owner in keys.items() if owner in self.owners and key.startswith(self.prefix)]
+        return {key: keys[key] for key in (found[:1] if self.only_holder else found)}
 
 
 @message

@@ -238,6 +238,7 @@ class Bully(Member):
 
 SPEC = ProtocolSpec(
     name="bully",
+    deviations_of="bully",
     summary="Bully: the highest-ranked live member leads; each side of a partition has its own leader",
     parameters=BullyParameters,
     roles=roles(Bully),

@@ -245,6 +245,7 @@ class RingMember(Member):
 
 SPEC = ProtocolSpec(
     name="ring",
+    deviations_of="ring",
     summary="Chang-Roberts ring election: the member with the largest identity leads",
     parameters=RingParameters,
     roles=roles(RingMember),

@@ -624,7 +624,7 @@ class Stack:
         }
         self._last_id = 0
         self._deadlines: dict[Connection, int] = {}
-        self._timer = timer("retransmission", self._on_timer)
+        self._timer = timer("tcp retransmission", self._on_timer)
         self._timer_at: int | None = None
 
     def end_programs(self) -> None:

@@ -210,7 +210,7 @@ class Contender:
         """Resign and rejoin the queue. Does nothing unless this contender is the leader."""
         if self.term is None:
             return
-        self._stop_leading("resigned")
+        self._stop_leading(self.host.release, "resigned")
         if self._release is None:
             self._leave()
         else:
@@ -290,7 +290,7 @@ class Contender:
         They delete their key. Closing the session has the same effect, and also covers a key whose creation
         is still in flight.
         """
-        self._stop_leading("resigned")
+        self._stop_leading(self.host.release, "resigned")
         self._task.cancel()
         self._again.cancel()
         if self.session.over:
@@ -298,17 +298,17 @@ class Contender:
         else:
             self.session.close(command.done)
 
-    def _stop_leading(self, reason: str) -> None:
+    def _stop_leading(self, report: Callable[[str], None], reason: str) -> None:
         self._hold.cancel()
         if self.term is not None:
             self.term = None
-            self.host.follow(reason)
+            report(reason)
 
     def _on_session_end(self, reason: str) -> None:
         """Step down and start again, because the key is deleted with the session's lease."""
         if self.term is not None and not self.parameters.obey_done:
             return
-        self._stop_leading(reason)
+        self._stop_leading(self.host.follow, reason)
         if self.host.now() - self._granted_at < self.parameters.retry_interval:
             # A deposed primary denies every new lease at once, so the contender would spin.
             self._task.cancel()

@@ -73,6 +73,7 @@ def make_spec(
     """
     return ProtocolSpec(
         name=name,
+        deviations_of=name,
         summary=summary,
         parameters=NaiveParameters if naive else EtcdParameters,
         roles=(

@@ -299,6 +299,13 @@ class Contender:
             self.term = None
             self.host.follow(reason)
 
+    def give_up(self) -> None:
+        """Stop leading on purpose, before a `release`; see `Host.release`."""
+        self._end.cancel()
+        if self.term is not None:
+            self.term = None
+            self.host.release()
+
     def learn(self, leader: NodeId, term: int) -> None:
         """Record in the trace who leads, unless this contender already knew.
 
@@ -341,7 +348,7 @@ class Contender:
             yield from self.rest(pause)
             if self.is_tenure_over():
                 term = self.term
-                self.lose("released")  # before releasing, to avoid split brain (client-go, ReleaseOnCancel)
+                self.give_up()  # before releasing, to avoid split brain (client-go, ReleaseOnCancel)
                 yield from self.release(term)
                 return True
             if self.term is not None:

@@ -587,7 +587,10 @@ class Lock(Contender):
                 if term is not None:
                     reason = yield from self._monitor()
                     yield from self._finish_work()
-                    self.lose(reason)
+                    if reason is None:
+                        self.give_up()
+                    else:
+                        self.lose(reason)
                 yield from self.release(term)
                 if term is not None:
                     continue
@@ -621,7 +624,7 @@ class Lock(Contender):
             is_refused = key.holder is None and not is_refused
 
     def _monitor(self) -> Script:
-        """Watch the lock for as long as this session holds it, and return why that ended (monitorLock)."""
+        """Watch the lock, and return why it was lost, or None when it is to be released (monitorLock)."""
         index, retries = None, self.parameters.monitor_retries
         while not self.is_tenure_over():
             key = yield self._get(index, QUERY_TIME, consistent=True)
@@ -636,7 +639,7 @@ class Lock(Contender):
                     return "Consul unavailable"
                 yield Sleep(self.parameters.monitor_retry_time)
                 index, retries = None, retries - 1
-        return "released"
+        return None
 
     def _finish_work(self) -> Script:
         """Work on for the grace period, unless the work has ended by itself (killChild)."""
@@ -715,6 +718,7 @@ PRESETS = (
 
 SPEC = ProtocolSpec(
     name="consul-lock",
+    deviations_of="consul-lock",
     summary="A lock held by a Consul session, as `consul lock` and Vault on Consul storage use it",
     parameters=ConsulLockParameters,
     roles=(

@@ -725,6 +725,7 @@ class PrimaryAndStandby(IndependentServers):
 
 SPEC = ProtocolSpec(
     name="lease",
+    deviations_of="lease",
     summary="A lease in a database row (UPDATE ... WHERE expires_at < now), with a fencing token",
     parameters=DatabaseRowParameters,
     roles=(contender_role(RowContender), server_role(Database, lambda parameters: 1 + parameters.replicas)),

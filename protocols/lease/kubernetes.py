@@ -836,6 +836,7 @@ PRESETS = (
 
 SPEC = ProtocolSpec(
     name="kubernetes",
+    deviations_of="kubernetes",
     summary="Kubernetes client-go leaderelection: compare-and-swap on a Lease, timed by local clocks",
     parameters=KubernetesParameters,
     roles=(contender_role(LeaderElector), server_role(ApiServer)),

@@ -558,6 +558,7 @@ class LockContender(TcpContender):
 
 SPEC = ProtocolSpec(
     name="lock-server",
+    deviations_of="lock-server",
     summary="A single lock server that grants leases with increasing fencing tokens",
     parameters=LockServerParameters,
     roles=(contender_role(LockContender), server_role(LockServer)),

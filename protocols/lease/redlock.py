@@ -488,6 +488,7 @@ class RedlockContender(TcpContender):
 
 SPEC = ProtocolSpec(
     name="redlock",
+    deviations_of="redlock",
     summary="Redlock: a lock on a majority of independent Redis nodes, without fencing tokens",
     parameters=RedlockParameters,
     roles=(contender_role(RedlockContender), server_role(RedisNode, lambda parameters: parameters.servers)),

@@ -294,7 +294,7 @@ class Scheduler(TcpContender):
                 self.begin_tenure(parameters.job_duration or self._time_left(due))
                 while not self.is_tenure_over():
                     yield from self.rest(parameters.lock_at_most_for)
-                self.lose("released")
+                self.give_up()
                 yield from self.release(reply.row.run)
             elif reply.row.locked_by:
                 self.learn(reply.row.locked_by, reply.row.run)
@@ -336,6 +336,7 @@ PRESETS = (
 
 SPEC = ProtocolSpec(
     name="shedlock",
+    deviations_of="shedlock",
     summary="A lock around a scheduled job that is never renewed: ShedLock, or SET NX EX in Redis",
     parameters=ShedLockParameters,
     roles=(contender_role(Scheduler), server_role(LockDatabase)),

@@ -93,6 +93,7 @@ def make_spec(
     """Return the specification of Raft, or of a variant with another state machine, service or process."""
     return ProtocolSpec(
         name=name,
+        deviations_of=name,
         summary="Raft: one leader per term, elected by a majority, replicates a log",
         parameters=RaftParameters,
         roles=(server_role(machine, service, process=process),),

@@ -17,6 +17,7 @@ from protocols.sentinel.sentinel import Sentinel
 
 SPEC = ProtocolSpec(
     name="redis-sentinel",
+    deviations_of="redis-sentinel",
     summary="A Redis master with asynchronous replicas, which Redis Sentinel fails over",
     parameters=SentinelParameters,
     roles=(

@@ -108,7 +108,7 @@ class Contender:
     def _on_stop(self, source: NodeId, stop: Stop) -> None:
         """Step down and close the session (ClientCnxn.close). Without a connection, it is left to expire."""
         self._closing, self._script = True, None
-        self.follow("released")
+        self.give_up()
         self.client.call(("close_session",), lambda error, value: stop.done())
 
     # Leading ------------------------------------------------------------------------------------
@@ -124,6 +124,12 @@ class Contender:
         if self.leading is not None:
             self.leading, self.resigned = None, False
             self.host.follow(reason)
+
+    def give_up(self) -> None:
+        """Step down on purpose, if leading."""
+        if self.leading is not None:
+            self.leading, self.resigned = None, False
+            self.host.release()
 
     def _on_late(self, round_trip: int) -> None:
         """Report that a slow reply has voided the guarantee of exclusive leadership.
@@ -166,7 +172,7 @@ class Contender:
         """Wait until this contender no longer leads. If it resigns, it has nothing to delete."""
         while self.leading is not None and not self.resigned:
             yield WAIT
-        self.follow("released")
+        self.give_up()
 
     def prepare(self) -> Script:
         """Make sure that the parent of all candidates' nodes exists."""
@@ -267,7 +273,7 @@ class Sequential(Recipe):
 
     def leave(self, own: str) -> Script:
         """Step down, then delete the znode, which notifies the next candidate."""
-        self.contender.follow("released")
+        self.contender.give_up()
         yield from self.contender.ask("delete", own, ANY_VERSION)
 
     def enter(self) -> Script:
@@ -381,7 +387,7 @@ class CreateWatch(Recipe):
                 contender.lead(epoch)
                 yield WAIT
                 if contender.resigned:
-                    contender.follow("released")
+                    contender.give_up()
                     yield from self.release()
             elif (yield from contender.read("exists", LEADER, True)) is not None:
                 event = yield WAIT

@@ -33,6 +33,7 @@ _SERVER = partial(QuorumPeer, service=ClientService)
 
 ENSEMBLE = ProtocolSpec(
     name="zookeeper-ensemble",
+    deviations_of="zookeeper-ensemble",
     summary="Leader election among ZooKeeper servers: fast leader election and Zab",
     parameters=ZabParameters,
     roles=(Role("contender", "n", lambda parameters: parameters.nodes, _ENSEMBLE_SERVER, ZooKeeperStorage),),
@@ -50,6 +51,7 @@ def with_clients(name: str, summary: str, contender: Callable[..., Process]) -> 
     """Return the specification of an ensemble whose clients are instances of `contender`."""
     return ProtocolSpec(
         name=name,
+        deviations_of=name,
         summary=summary,
         parameters=ZooKeeperParameters,
         roles=(

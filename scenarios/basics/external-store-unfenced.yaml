@@ -17,4 +17,5 @@ expect:
   # is sent when the leader resumes 2 s later, after the store has accepted writes from the new leader. This is the
   # flaw that the scenario demonstrates.
   stale_writes: ">= 1"
+  split_brain_incidents: ">= 1"  # on waking
   detail.writes.refused: 0

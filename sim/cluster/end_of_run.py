@@ -7,7 +7,6 @@ from collections.abc import Callable, Sequence
 from dataclasses import fields
 from typing import TYPE_CHECKING, Any
 
-from protocols.api import RELEASED
 from sim.trace.cluster_state import State
 from sim.trace.records import FaultEnded, FaultStarted, Followed, Led, Record, get_start
 from sim.workloads.client import RetryingClient
@@ -85,7 +84,7 @@ class RunEnd:
 
     def _is_late_release(self, record: Record, state: State) -> bool:
         """Return whether an effective, unimpaired holder releases its lock during the extension."""
-        if type(record) is not Followed or record.reason not in RELEASED:
+        if type(record) is not Followed or not record.released:
             return False
         is_late = record.at_ns > self._world.scenario.duration_ns
         return is_late and record.node in state.effective_leaders() and not state.is_impaired(record.node)

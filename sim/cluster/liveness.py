@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
-from protocols.api import RELEASED
 from protocols.quorum_rules import ClusterView
 from sim.cluster.voters import Voters
 from sim.engine.kernel import Steps
@@ -257,11 +256,14 @@ class LivenessPhase:
             return
         leader = leaders[0]
 
-        def on_stopped(node: str, reason: str) -> None:
+        def on_released(node: str) -> None:
             nonlocal until_ns
-            is_on_purpose = reason in RELEASED or (world.protocol.is_hosted and reason == GAVE_UP)
-            if node == leader and is_on_purpose:  # such as a lock that is released after each job
+            if node == leader:  # such as a lock that is released after each job
                 until_ns = 0
+
+        def on_stopped(node: str, reason: str) -> None:
+            if world.protocol.is_hosted and reason == GAVE_UP:
+                on_released(node)
             if world.now < until_ns and node == leader:
                 world.report("stability", (node,), f"{node} stopped leading without any fault: {reason}")
 
@@ -275,5 +277,6 @@ class LivenessPhase:
             world.checks["stability"] = world.now >= until_ns
 
         world.finalizers.append(on_finished)
+        world.trace.listen("released", on_released)
         world.trace.listen("followed", on_stopped)
         world.trace.listen("led", began)

@@ -18,10 +18,10 @@ class LockDeletions:
         world.trace.listen("session_granted", self._on_session_granted)
         world.trace.listen("lock_deleted", self._on_lock_deleted)
 
-    def request(self, fault: int, owners: tuple[str, ...], prefix: str) -> None:
+    def request(self, fault: int, owners: tuple[str, ...], prefix: str, only_holder: bool) -> None:
         """Send a command to the servers that are up, for the entry of `faults:` with the index `fault`."""
         world = self._world
-        command = DeleteLock(len(self._asked), owners, dict(self._sessions), prefix)
+        command = DeleteLock(len(self._asked), owners, dict(self._sessions), prefix, only_holder)
         self._asked.append((fault, world.now))
         for name in world.protocol.lock_servers or world.servers:
             if world.nodes[name].up:

@@ -49,6 +49,7 @@ from sim.trace.records import (
     Crashed,
     Exited,
     Followed,
+    LeadershipChecked,
     Led,
     MessageOutcome,
     Paused,
@@ -74,10 +75,11 @@ class Node:
     """A machine. Its clock, disk and TCP stack persist, while its process crashes and restarts."""
 
     __slots__ = (
-        "_cpu", "_create", "_ending", "_overdue", "_random", "_registered", "_restart_due", "_supervisor",
-        "_table", "_tcp_timer", "boots", "clock", "contends", "disk", "down_table", "frozen", "handlers",
-        "has_own_token", "host", "host_up", "inbox", "incarnation", "kernel", "leading_term", "name",
-        "network", "paused", "process", "stopping", "tcp", "terms", "token", "trace",
+        "_cpu", "_create", "_ending", "_is_watched", "_overdue", "_passes_check", "_random", "_registered",
+        "_restart_due", "_supervisor", "_table", "_tcp_timer", "boots", "clock", "contends", "disk",
+        "down_table", "frozen", "handlers", "has_own_token", "host", "host_up", "inbox", "incarnation",
+        "kernel", "leading_term", "name", "network", "paused", "process", "stopping", "tcp", "terms", "token",
+        "trace",
     )  # fmt: skip
 
     def __init__(
@@ -121,6 +123,8 @@ class Node:
         self.leading_term: int | None = None  # set while the process considers itself leader
         self.token: int | None = None  # the protocol's own value for that term
         self.has_own_token = True  # false if the protocol has no terms
+        self._is_watched = False  # see `watch_check`
+        self._passes_check = True  # as last recorded
 
         # Its messages and timers.
         self.inbox: deque[tuple[str, object]] = deque()  # arrivals during a pause
@@ -238,20 +242,27 @@ class Node:
             if self.token is not None:
                 return  # it has renewed its lease
             token = self.terms.invent_token()
-        self.token = token
+        self.token, self._passes_check = token, True
         self.leading_term = term = self.terms.begin(token)
         rank = self.terms.note_leader(self.name, term)
         if self.contends:
+            self.trace.emit("leading", self.name)  # the checks of its rivals are recorded first
             self.trace.announce(Led(self.now, self.name, term, self.has_own_token, rank - term), term)
         else:
             self.trace.announce(ServiceLed(self.now, self.name, term), term)
 
-    def stop_leading(self, reason: str) -> None:
-        """Record that the process has stopped leading, if it was leading."""
+    def stop_leading(self, reason: str, released: bool = False) -> None:
+        """Record that the process has stopped leading, if it was leading; see `Host.follow` and `release`."""
         term, self.leading_term, self.token = self.leading_term, None, None
-        if term is not None:
-            followed = Followed if self.contends else ServiceFollowed
-            self.trace.announce(followed(self.now, self.name, term, reason), reason)
+        if term is None:
+            return
+        self._passes_check = True
+        if released:
+            self.trace.emit("released", self.name)
+        if self.contends:
+            self.trace.announce(Followed(self.now, self.name, term, reason, released), reason)
+        else:
+            self.trace.announce(ServiceFollowed(self.now, self.name, term, reason), reason)
 
     def leads(self) -> int | None:
         """Return the process's token if it considers itself leader now; see `SupportsLeads`."""
@@ -260,6 +271,26 @@ class Node:
         if type(answer) is bool:
             return self.token if answer else None
         return answer
+
+    def watch_check(self, has_rival: bool) -> None:
+        """Begin or cease to `record_check` after each step of the process.
+
+        That is slow, and matters only for split brain. A leader that fails its check stays watched without a
+        rival, since a reply may yet renew its lease.
+        """
+        is_watched = hasattr(self.process, "leads") and (has_rival or not self._passes_check)
+        if is_watched != self._is_watched:
+            self._is_watched = is_watched
+            self._reroute_work()
+
+    def record_check(self) -> None:
+        """Ask a watched, running leader whether it leads, and record the answer if it has changed."""
+        if not self._is_watched or self.paused or self.leading_term is None:
+            return
+        passes = self.leads() is not None
+        if passes != self._passes_check:
+            self._passes_check = passes
+            self.trace.add_observation(LeadershipChecked(self.now, self.name, passes))
 
     # Pauses ---------------------------------------------------------------------------------------
 
@@ -287,6 +318,7 @@ class Node:
         if self.frozen:
             self.thaw()
         self.paused = False
+        self.record_check()
         self.trace.announce(Resumed(self.now, self.name))
         self.handlers = self._running_table()
         self._divert_timers()
@@ -392,7 +424,15 @@ class Node:
         assert self.process is not None
         if self._cpu is not None:
             return UniformHandlers(self._queue_up, self.tcp.handlers)
+        if self._is_watched:
+            return UniformHandlers(self._handle, self.tcp.handlers)
         return dict(self._table)  # a plain dict, because lookups in a subclass take twice as long
+
+    def _reroute_work(self) -> None:
+        """Let a new processor or watch take effect, if the process runs."""
+        if self.process is not None and not self.paused and not self._ending:
+            self.handlers = self._running_table()
+            self._divert_timers()
 
     def _hold(self, source: str, message: object) -> None:
         self.inbox.append((source, message))
@@ -404,6 +444,7 @@ class Node:
     def _handle(self, source: str, message: object) -> None:
         if handler := self._table.get(type(message)):
             check_result(handler(source, message))
+            self.record_check()
         else:
             check_ignored(self.process, type(message))
 
@@ -437,7 +478,7 @@ class Node:
             return self._fire_later
         if self._cpu is not None:
             return self._queue_timer
-        return self._fire if self.trace.level == "full" else None
+        return self._fire if self._is_watched or self.trace.level == "full" else None
 
     def _divert_timers(self) -> None:
         diversion = self._diversion()
@@ -453,11 +494,13 @@ class Node:
         assert self._cpu is not None
         timer.postpone()
         self._cpu.add(lambda: self._fire(timer) if timer.take_overdue() else None, NodeTimer)
+        self.record_check()  # a lease ends on time, even if its timer has to wait
 
     def _fire(self, timer: NodeTimer) -> None:
         if self.trace.level == "full":
             self.trace.detail(TimerFired(self.now, self.name, timer.name))
         check_result(timer.callback())
+        self.record_check()
 
     def set_service_time(self, service: Sampler | None, factor: float = 1) -> None:
         """Handle messages and timers serially, each taking a draw of `service` times `factor`."""
@@ -466,9 +509,7 @@ class Node:
         elif service is not None:
             on_saturated = partial(self.trace.emit, "saturated", self.name)
             self._cpu = Cpu(self.kernel, lambda: self.paused, service, factor, on_saturated)
-            if self.process is not None and not self.paused:
-                self.handlers = self._running_table()
-                self._divert_timers()
+            self._reroute_work()
 
     # What the TCP stack needs: `protocols.common.tcp.Machine` -------------------------------------
 
@@ -494,7 +535,7 @@ class Node:
 
     def wake(self, work: Callable[[], None]) -> None:
         """Make a call in the process as soon as it can run."""
-        if self.paused or self._ending or self._cpu is not None:
+        if self.paused or self._ending or self._is_watched or self._cpu is not None:
             self.receive(self.name, Wakeup(work))
         else:
             work()
@@ -606,6 +647,10 @@ class NodeHost:
     def follow(self, reason: str) -> None:
         """Record that the process has stopped leading."""
         self._node.stop_leading(reason)
+
+    def release(self, reason: str = "released") -> None:
+        """Record that the process has given up its lock on purpose."""
+        self._node.stop_leading(reason, released=True)
 
     def note(self, kind: str, *values: object) -> None:
         """Call the listeners to `kind`."""

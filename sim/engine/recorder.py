@@ -1,9 +1,9 @@
 """Dispatches the events of a run to listeners, keeps its records, and computes its digest.
 
 Every event has a kind: a key of `protocols.api.NOTES`, a change of a node's state (led, followed,
-service_led, service_followed, started, crashed, paused, resumed), or one of saving, saved, effect,
-write_confirmed, process_raised, narrated and run_ending. Invariants, fault triggers and the trace itself
-subscribe before the run. An event without listeners costs one dictionary lookup.
+service_led, service_followed, started, crashed, paused, resumed), or one of saving, saved, effect, leading,
+released, write_confirmed, process_raised, narrated and run_ending. Invariants, fault triggers and the trace
+itself subscribe before the run. An event without listeners costs one dictionary lookup.
 """
 
 from __future__ import annotations

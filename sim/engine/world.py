@@ -195,7 +195,7 @@ class World(Protocol):
     def lose_state(self, nodes: tuple[str, ...], event: str) -> None:
         """Record that stored state is gone, which excuses the violations that follow; see `StateLost`."""
 
-    def delete_locks(self, fault: int, owners: tuple[str, ...], prefix: str) -> None:
+    def delete_locks(self, fault: int, owners: tuple[str, ...], prefix: str, only_holder: bool) -> None:
         """Ask the servers to delete the locks of some contenders, for that entry of `faults:`."""
 
     def report(self, property: str, nodes: tuple[str, ...], evidence: str) -> None:

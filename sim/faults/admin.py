@@ -17,7 +17,7 @@ from sim.errors import UserError
 from sim.faults.base import ActiveFault, Fault
 from sim.faults.wording import describe_selector
 from sim.syntax.base import Model, validation_error
-from sim.syntax.selectors import Nodes, Targets
+from sim.syntax.selectors import Nodes, SelectorContext, Targets
 from sim.trace.records import FaultStarted
 from sim.trace.wording import join_words, name_nodes, name_parts, were
 
@@ -161,13 +161,15 @@ class DeleteLock(Fault):
     """Delete the lock of a contender from its store: the znode, the key, the row or the Lease.
 
     Where waiting contenders have a znode or key of their own, this deletes their place in the queue. A
-    lock that all share is deleted if it names one of the targets.
+    lock that all share is deleted if it names one of the targets. `leader` means whoever has the lock in
+    the store, even if that contender has crashed or does not know it yet.
     """
 
     example = "{at: 10s, delete_lock: leader}"
     noun = "lock deletion"
     category = "admin"
     at_once = loses_state = True
+    waits_for_leader = False
     delete_lock: Targets = Field(description="contenders whose lock, or place in the queue, is deleted")
     key: str = Field(
         "", description="for a service of your own that has several keys: how the name of its lock begins"
@@ -180,12 +182,25 @@ class DeleteLock(Fault):
 
     def describe_event(self, on: ActiveFault) -> str:
         """Return a clause such as "an operator tried to delete n1's lock". `LockDeleted` has the outcome."""
+        if self._is_of_holder:
+            return "an operator tried to delete the lock"
         return f"an operator tried to delete {name_parts(self._list_owners(on) or on.targets, 'lock')}"
 
     def begin(self, on: ActiveFault) -> None:
         """Send the command to the servers."""
-        if owners := self._list_owners(on):
-            on.world.delete_locks(on.index, owners, self.key)
+        if self._is_of_holder:
+            on.world.delete_locks(on.index, on.world.contenders, self.key, only_holder=True)
+        elif owners := self._list_owners(on):
+            on.world.delete_locks(on.index, owners, self.key, only_holder=False)
+
+    @property
+    def _is_of_holder(self) -> bool:
+        return self.delete_lock.parts == ("leader",)
+
+    def _select(self, context: SelectorContext) -> tuple[Nodes, ...]:
+        if self._is_of_holder and not context.leader:  # only the store knows whose lock it has
+            return (context.world.contenders,)
+        return super()._select(context)
 
     def _list_owners(self, on: ActiveFault) -> Nodes:
         return tuple(node for node in on.targets if node in on.world.contenders)

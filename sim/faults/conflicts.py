@@ -147,7 +147,7 @@ def _restarts(faults: tuple[Fault, ...], context: Context) -> Iterator[ErrorAt]:
 
 def _may_kill(fault: Fault, restart: Restart, at: int, context: Context) -> bool:
     """Return whether `fault` may have ended a process that `restart` starts."""
-    if not fault._is_built_in():  # it can do anything
+    if fault._has_own_effect():  # it can do anything
         return True
     full_disk = isinstance(fault, DiskFault) and fault.disk.full
     if not (restart.ends(fault) or full_disk) or (fault.fixed_at is not None and fault.fixed_at > at):

@@ -18,7 +18,7 @@ from sim.syntax.selectors import Nodes, Selector, Targets, list_candidates
 from sim.trace.wording import LISTED_MAX, join_words, name_nodes, were
 
 if TYPE_CHECKING:
-    from protocols.api import ProtocolSpec
+    from protocols.api import Group, ProtocolSpec
     from protocols.common.tcp import Connection
     from sim.engine.kernel import Steps
     from sim.trace.records import FaultStarted
@@ -466,18 +466,23 @@ class ResetConnections(Fault):
     reset_connections: Targets = Field(description="nodes whose connections are reset")
     to: Targets | None = Field(None, description="only the connections with these nodes (default: all)")
 
-    def can_act(self, protocol: ProtocolSpec, parameters: Any) -> bool:
+    def can_act(self, protocol: ProtocolSpec, parameters: Any, group: Group) -> bool:
         """Return whether a possible target uses TCP. A hosted program is assumed to.
 
         Args:
             protocol: The protocol of the scenario.
             parameters: An instance of its parameters dataclass.
+            group: The nodes by role, including those of the workload.
         """
         if protocol.is_hosted:
             return True
-        from protocols.testing import group_of, samples
+        from protocols.testing import samples
 
-        sides = (set(list_candidates(side, group_of(protocol, parameters))) for side in self.selectors)
+        sides = [set(list_candidates(side, group)) for side in self.selectors]
+        for contender, store in product(group.contenders, group.resources):  # these are always connected
+            for ends in ((contender, store), (store, contender)):
+                if all(end in side for end, side in zip(ends, sides, strict=False)):
+                    return True
         return all(
             any(host.tcp.programs for _, host, _ in samples(protocol, parameters, side)) for side in sides
         )

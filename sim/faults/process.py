@@ -155,7 +155,7 @@ class Stop(ProcessFault):
     example = "{at: 10s, stop: leader, restart_after: 5s}"
     noun = "graceful stop"
     category = "crash"
-    planned = True
+    planned = graceful = True
     acts_on = "process"
     stop: Targets = Field(description="nodes whose process is stopped")
     restart_after: RestartAfter = None
@@ -219,7 +219,7 @@ class Restart(Fault):
     example = "{at: 10s, restart: n1}"
     category = "restart"
     acts_on = "process"
-    at_once = True
+    at_once, waits_for_leader = True, False
     restart: Targets = Field(description="nodes whose process is restarted")
 
     def describe_event(self, on: ActiveFault) -> str:

@@ -18,7 +18,7 @@ def _read_accepted(written: object, context: Context) -> tuple[str, ...]:
     if context.protocol is None:  # it has an error of its own
         return written
     protocol = context.protocol.name
-    own = accuracy.list_names(protocol)
+    own = accuracy.list_names(context.protocol.deviations_of)
     if context.is_cluster_changed:
         # One list serves all protocols of a comparison, and each keeps the names that it has.
         of_others = set(_list_all_names()) - set(own)

@@ -242,7 +242,7 @@ def _explain_unchecked(name: str, context: Context) -> str:
     if name in OF_OWN_WRITES and spec.workload is None:
         return f"{spec.name} is not a service with `writes`"
     # A user's protocol may keep a log that is not on its disk.
-    is_log_known = spec.name in BUILT_IN
+    is_log_known = spec.deviations_of in BUILT_IN
     if name in OF_LOGS and is_log_known and not any(hasattr(role.storage(), "log") for role in spec.roles):
         return f"{spec.name} has no replicated log"
     if name in OF_LIVENESS and not (isinstance(liveness, Mapping) and OF_LIVENESS[name] in liveness):

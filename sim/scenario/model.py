@@ -334,7 +334,7 @@ class Scenario(Model):
         conflicts.check(value, info.context)
         if (protocol := info.data.get("protocol")) is not None:
             validation.check_admin_commands(value, protocol, info.context)
-            validation.check_connection_resets(value, protocol)
+            validation.check_connection_resets(value, protocol, info.context)
             validation.check_wipes(value, protocol, info.context)
             validation.check_lock_deletions(value, protocol, info.context)
             validation.check_requests(value, protocol)

@@ -119,12 +119,15 @@ def check_admin_commands(faults: tuple[Fault, ...], protocol: ProtocolBlock, con
         raise validation_error(errors)
 
 
-def check_connection_resets(faults: tuple[Fault, ...], protocol: ProtocolBlock) -> None:
+def check_connection_resets(faults: tuple[Fault, ...], protocol: ProtocolBlock, context: Context) -> None:
     """Reject connection resets whose targets have no connections in this protocol's model.
 
     Raises:
         ValidationError: With the path of each such fault.
     """
+    if context.names is None:  # the workload has an error of its own
+        return
+    group = context.names.group
     text = (
         f"these nodes have no TCP connections in the model of {protocol.name}, so a reset would have no "
         "effect; use a short `isolate` to lose the messages in flight"
@@ -132,7 +135,8 @@ def check_connection_resets(faults: tuple[Fault, ...], protocol: ProtocolBlock) 
     errors = [
         ((index, fault.name), text)
         for index, fault in enumerate(faults)
-        if isinstance(fault, ResetConnections) and not fault.can_act(protocol.spec, protocol.parameters)
+        if isinstance(fault, ResetConnections)
+        and not fault.can_act(protocol.spec, protocol.parameters, group)
     ]
     if errors:
         raise validation_error(errors)

@@ -43,6 +43,10 @@ class _ConnectedHost(RecordingHost):
         super().follow(reason)
         self._world.follow(self.id, reason)
 
+    def release(self, reason: str = "released") -> None:
+        super().release(reason)
+        self._world.follow(self.id, reason)
+
     def note(self, kind: str, *values: object) -> None:
         super().note(kind, *values)
         self._world.note(self.id, kind, *values)

@@ -237,6 +237,7 @@ class StepHost:
         self.exit = partial(world.exit, node)
         self.lead = partial(world.lead, node)
         self.follow = partial(world.follow, node)
+        self.release = lambda reason="released": world.follow(node, reason)
         self.after_saves = partial(world.after_saves, node)
         self.transmit = partial(execution.transmit, node)
         self.tcp = tcp.Stack(self, self.now, lambda name, callback: _NeverFires())

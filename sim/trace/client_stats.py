@@ -16,6 +16,7 @@ _COUNTS = (
     "ok",
     "fail",
     "info",
+    "writes",
     "good",
     "attempts",
     "early",
@@ -39,7 +40,8 @@ def three_digits(value_ns: int) -> int:
 class OperationTally:
     """The counts and latencies (three significant digits) of the client operations of one run.
 
-    An operation is *good* if it succeeded within `client_timeout_ns`. Operations invoked after
+    Any operation but a read is a write, and only writes have a latency, or are `good` or `early`.
+    A write is *good* if it succeeded within `client_timeout_ns`. Operations invoked after
     `until_ns` are not counted, so that the totals do not depend on how long a run is extended.
     Those invoked before `from_ns`, when the first leader was ready, are `early`. They have no latency.
     If the run `has_warm_up`, those invoked in it are not counted, and none of the others is early.
@@ -50,6 +52,7 @@ class OperationTally:
     ok: int = 0
     fail: int = 0
     info: int = 0
+    writes: int = 0
     good: int = 0
     attempts: int = 0
     latencies: dict[int, int] = field(default_factory=dict)
@@ -59,46 +62,49 @@ class OperationTally:
     from_ns: float = field(default=0, compare=False)
     until_ns: float = field(default=inf, compare=False)
     has_warm_up: bool = field(default=False, compare=False)
-    _pending: Counter[int] = field(default_factory=Counter, compare=False)  # by the time of invocation
+    # By the time of invocation, and whether they are reads.
+    _pending: Counter[tuple[int, bool]] = field(default_factory=Counter, compare=False)
 
-    def on_invoked(self, at_ns: int) -> None:
+    def on_invoked(self, at_ns: int, is_read: bool = False) -> None:
         """Register an operation."""
         if 0 <= at_ns <= self.until_ns:
-            self._pending[at_ns] = self._pending.get(at_ns, 0) + 1
+            self._pending[at_ns, is_read] = self._pending.get((at_ns, is_read), 0) + 1
 
-    def on_completed(self, invoked_ns: int, at_ns: int, outcome: str) -> None:
+    def on_completed(self, invoked_ns: int, at_ns: int, outcome: str, is_read: bool = False) -> None:
         """Count the end of an operation, with the outcome "ok", "fail" or "info"."""
         if not 0 <= invoked_ns <= self.until_ns:
             return
-        if others := self._pending.pop(invoked_ns) - 1:
-            self._pending[invoked_ns] = others
-        latency = at_ns - invoked_ns
-        good, is_early = 0, invoked_ns < self.from_ns and not self.has_warm_up
+        if others := self._pending.pop((invoked_ns, is_read)) - 1:
+            self._pending[invoked_ns, is_read] = others
         if outcome == "ok":
             self.ok += 1
-            if not is_early:
-                rounded = three_digits(latency)
-                self.latencies[rounded] = self.latencies.get(rounded, 0) + 1
-            good = latency <= self.client_timeout_ns
         elif outcome == "fail":
             self.fail += 1
         else:
             self.info += 1
-        self.good += good
-        if is_early:
+        if is_read:
+            return
+        latency_ns = at_ns - invoked_ns
+        is_good = outcome == "ok" and latency_ns <= self.client_timeout_ns
+        self.writes += 1
+        self.good += is_good
+        if invoked_ns < self.from_ns and not self.has_warm_up:
             self.early += 1
-            self.early_good += good
+            self.early_good += is_good
+        elif outcome == "ok":
+            rounded = three_digits(latency_ns)
+            self.latencies[rounded] = self.latencies.get(rounded, 0) + 1
 
     def count_attempts(self, invoked_ns: int, attempts: int) -> None:
-        """Add the attempts of an operation, unless it belongs to the warm-up."""
-        if invoked_ns >= 0:
+        """Add the attempts of an operation, unless it belongs to the warm-up or the extension."""
+        if 0 <= invoked_ns <= self.until_ns:
             self.attempts += attempts
 
     def finish(self, at_ns: int) -> None:
         """End the run. Operations pending for longer than the client timeout count as `info`."""
-        for invoked_ns in list(self._pending.elements()):
+        for invoked_ns, is_read in list(self._pending.elements()):
             if at_ns - invoked_ns > self.client_timeout_ns:
-                self.on_completed(invoked_ns, at_ns, "info")
+                self.on_completed(invoked_ns, at_ns, "info", is_read)
 
     def as_dict(self) -> dict[str, Any]:
         """Return a finished tally for JSON: counts, and [latency, count] pairs."""
@@ -125,11 +131,11 @@ class OperationTally:
         self.lost_uncounted += sum(not 0 <= at_ns <= self.until_ns for at_ns in confirmed_ns)
 
     def failed_fraction(self, lost: int = 0) -> float | None:
-        """Return the fraction of operations that were not good or were `lost`, or None if there were none.
+        """Return the fraction of writes that were not good or were `lost`, or None if there were none.
 
         As for availability, the time before the first leader is left out, unless there is no other.
         """
-        good, ended = self.good, self.ended
+        good, ended = self.good, self.writes
         if ended > self.early:
             good, ended = good - self.early_good, ended - self.early
         return 1 - max(0, good - (lost - self.lost_uncounted)) / ended if ended else None

@@ -28,6 +28,7 @@ from sim.trace.records import (
     FaultStarted,
     Followed,
     LeaderKnown,
+    LeadershipChecked,
     Led,
     LinksCut,
     LinksHealed,
@@ -67,6 +68,7 @@ class State:
         self.stopping: dict[str, FaultStarted] = {}  # the nodes that have received SIGTERM and not exited yet
         self.cut: set[tuple[str, str]] = set()
         self.leader_terms: dict[str, int] = {}  # node -> term, for nodes that consider themselves leader
+        self.passes_check: dict[str, bool] = {}  # whether each of them would pass its own leadership check
         self.service_leaders: dict[str, int] = {}  # node -> term, for leaders that are only servers
         self.nodes = {
             node: NodeAssessed(0, node, is_impaired=False, has_quorum=False, is_partitioned=False)
@@ -95,9 +97,12 @@ class State:
                 self.election = record
             case Led():
                 self.leader_terms[record.node] = record.term
+                self.passes_check[record.node] = True
                 self.ranks[record.node] = record.rank
                 if self.start.resources:
                     self._ready.add((record.node, record.term))
+            case LeadershipChecked():
+                self.passes_check[record.node] = record.passes
             case Served():
                 self._ready.add((record.node, record.term))
             case Followed():
@@ -152,7 +157,7 @@ class State:
                 self.cut.update(record.links)
             case LinksHealed():
                 self.cut.difference_update(record.links)
-            case FaultStarted(category="crash", action="stop"):
+            case FaultStarted(category="crash", graceful=True):
                 self.stopping |= {node: record for node in record.targets if node in self.live}
             case ServiceLed():
                 self.service_leaders[record.node] = record.term

@@ -160,7 +160,7 @@ class RetryingClient:
         now: int = self._kernel._now
         world = self._world
         pending = Command(self._serial, command, now, world.leader_events.newest_answer)
-        world.tally.on_invoked(now)
+        world.tally.on_invoked(now, is_read=command[0] == "get")
         self.failures.on_sent(self._serial, now)
         for listener in world.trace.listeners["command_began"]:
             listener(self._host.id, command)
@@ -282,7 +282,7 @@ class RetryingClient:
         world = self._world
         now: int = self._kernel._now
         self.failures.on_ended(command.serial, now, outcome == "ok")
-        world.tally.on_completed(command.invoked_at, now, outcome)
+        world.tally.on_completed(command.invoked_at, now, outcome, is_read=command.command[0] == "get")
         world.tally.count_attempts(command.invoked_at, command.attempts)
         if world.trace.details is not None:
             self._record(command, now, outcome, value, node, term)

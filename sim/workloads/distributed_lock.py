@@ -17,7 +17,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from protocols.api import MS, RELEASED, NodeId, ProtocolSpec, longest_poll_ns, parameter, record
+from protocols.api import MS, NodeId, ProtocolSpec, longest_poll_ns, parameter, record
 from sim.rng.distributions import Uniform
 from sim.workloads.application import Application, Applications
 from sim.workloads.fencing import resign
@@ -196,6 +196,7 @@ class SectionChecker(AnomalyChecker):
         self._poll_ns = longest_poll_ns(world.parameters)
         self._was_released = False
         world.trace.listen("followed", self._on_followed)
+        world.trace.listen("released", self._on_released)
 
     def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: int | None) -> None:
         """Check an entry, or a write that replaced version `result` and ended a visit."""
@@ -236,7 +237,9 @@ class SectionChecker(AnomalyChecker):
             self.leave(node, last_possible_visit)
         if node == self._holder:
             self._free_since = self.world.now
-            self._was_released = reason in RELEASED
+
+    def _on_released(self, node: NodeId) -> None:
+        self._was_released |= node == self._holder
 
     def _hand_over(self, node: NodeId, term: int) -> None:
         if self._free_since is not None:
@@ -244,7 +247,7 @@ class SectionChecker(AnomalyChecker):
             if node != self._holder:
                 self.measure("hand_over", free_ns)
             self._check_free_time(node, term, free_ns)
-        self._holder, self._free_since = node, None
+        self._holder, self._free_since, self._was_released = node, None, False
 
     def _check_free_time(self, node: NodeId, term: int, free_ns: int) -> None:
         limit_ns = self._parameters.notification_timeout

@@ -17,7 +17,7 @@ import pytest
 import leadersim
 from analysis.measures.metrics import Metrics
 from protocols import registry
-from protocols.api import RELEASED, SECOND
+from protocols.api import SECOND
 from protocols.quorum_rules import NoQuorum
 from sim.faults import FAULTS
 from sim.trace.records import Crashed, Followed, Led, Record
@@ -117,7 +117,7 @@ def is_released_after_the_fault(metrics: Metrics) -> bool:
     fault = metrics.facts.faults[0]
     events = (record for record in leaderships(metrics) if record.at_ns > fault.from_ns)
     first = next(events, None)
-    return type(first) is Followed and first.reason in RELEASED and first.at_ns >= fault.to_ns > fault.from_ns
+    return type(first) is Followed and first.released and first.at_ns >= fault.to_ns > fault.from_ns
 
 
 def compare_with_conformance(coverage: Coverage, written: Written, seed: int) -> None:

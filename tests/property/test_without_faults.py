@@ -9,7 +9,6 @@ import pytest
 
 import leadersim
 from protocols import registry
-from protocols.api import RELEASED
 from sim.run import topology_of
 from sim.trace.records import Followed, Led
 from sim.workloads import registry as workloads
@@ -37,12 +36,11 @@ def run(protocol: str | Entry, workload: str | Entry | None, seed: int = 1, **ke
 def assert_undamaged(result: leadersim.Result) -> None:
     """Assert that a run passed, and that nothing in it could be read as the effect of a fault."""
     metrics = result.metrics
-    reasons = {record.reason for record in result.records if isinstance(record, Followed)}
 
     assert result.summary.status == "pass"
     assert {*serious_codes(result.summary)} <= {"first-leader-late"}  # some take long for so short a run
     assert metrics["availability"] == 1
-    assert reasons <= set(RELEASED)
+    assert all(followed.released for followed in metrics.facts.of(Followed))
     for name in (
         "outages",
         "leader_changes",

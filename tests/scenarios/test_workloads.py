@@ -128,7 +128,7 @@ def test_all_anomalies_are_documented_and_belong_to_a_workload() -> None:
 
 def test_two_holders_of_an_unfenced_lock_fail_the_run_even_without_a_stale_write() -> None:
     """The first holder is paused inside the critical section, and abandons its write when it resumes."""
-    protocol, workload = {"name": "zookeeper", "timeout": "2s"}, {"name": "distributed-lock", "hold": "60s"}
+    protocol, workload = {"name": "lease", "timeout": "2s"}, {"name": "distributed-lock", "hold": "60s"}
     faults = [{"at": "1s", "pause": "leader", "for": "5s"}]
 
     result = run(

@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from functools import cache
 from itertools import pairwise
 
-from protocols.api import MS, RELEASED
+from protocols.api import MS
 from sim.trace.records import (
     Crashed,
     FaultStarted,
@@ -257,7 +257,7 @@ def _find_times_without_leader(box: BlackBox, client: str) -> Iterator[Span]:
 
 def _is_release(box: BlackBox, record: Record) -> bool:
     """Return whether a holder gave its lock back, which it cannot do over a link that is cut."""
-    if not isinstance(record, Followed) or record.reason not in RELEASED:
+    if not isinstance(record, Followed) or not record.released:
         return False
     sent = (message for message in box.messages if message.sent_at_ns == record.at_ns)
     return not any(message.source == record.node and message.outcome == "cut" for message in sent)

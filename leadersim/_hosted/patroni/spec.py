@@ -87,6 +87,7 @@ def _server(host: Any, group: Group, parameters: PatroniParameters, image: Any) 
 
 SPEC = ProtocolSpec(
     name="patroni",
+    deviations_of="patroni",
     summary="The installed Patroni on etcd or ZooKeeper, above a model of PostgreSQL.",
     parameters=PatroniParameters,
     roles=(

@@ -176,7 +176,7 @@ def test_a_graceful_stop_is_planned_only_if_it_is_the_leader_that_is_stopped() -
     """Stopping its peers makes it fail. They exit at 24, and b is back at 30."""
     leader: list[Record] = [
         fault(20, 0, "stop", "a"),
-        Followed(24, "a", 1, "released"),
+        Followed(24, "a", 1, "released", released=True),
         Crashed(24, "a", "stop", True),
     ]
     peers: list[Record] = [

@@ -9,6 +9,7 @@ from analysis.measures.split_brain import SplitBrain
 from sim.trace.records import (
     FaultEnded,
     Followed,
+    LeadershipChecked,
     Led,
     LinksCut,
     Paused,
@@ -131,7 +132,7 @@ SUCCESSOR = Led(20, "b", 2)
         ),
         pytest.param(
             [UNRELATED, *crash_fault(5, "a", 1), Started(6, "a", 1), Led(8, "c", 2),
-             Followed(9, "c", 2, "released"), Led(10, "a", 3), Led(20, "b", 3)],
+             Followed(9, "c", 2, "released", released=True), Led(10, "a", 3), Led(20, "b", 3)],
             "unknown",
             id="an earlier change to another leader",
         ),
@@ -175,11 +176,19 @@ def test_changing_leaders_are_one_incident() -> None:
 
 
 def test_leaders_that_take_turns_are_no_incident() -> None:
-    """The old leader steps down before the election, at its instant, or as soon as it resumes."""
+    """The old leader steps down before the election, or just before it, or fails its check on waking."""
     assert not incidents(
-        Led(1, "a", 1), Followed(2, "a", 1, "x"), Led(3, "b", 2), Led(5, "c", 3), Followed(5, "b", 2, "x"),
-        Paused(8, "c"), Led(9, "a", 4), Resumed(20, "c"), Followed(20, "c", 3, "x"),
+        Led(1, "a", 1), Followed(2, "a", 1, "x"), Led(3, "b", 2), Followed(5, "b", 2, "x"), Led(5, "c", 3),
+        Paused(8, "c"), Led(9, "a", 4), LeadershipChecked(20, "c", False), Resumed(20, "c"),
+        Followed(25, "c", 3, "x"),
     )  # fmt: skip
+
+
+def test_a_leader_that_steps_down_as_soon_as_it_wakes_is_an_incident() -> None:
+    (incident,) = incidents(
+        Led(1, "a", 1), Paused(8, "a"), Led(9, "b", 2), Resumed(20, "a"), Followed(20, "a", 1, "x")
+    )
+    assert (incident.from_ns, incident.duration_ns, incident.nodes) == (20, 1, ("a", "b"))
 
 
 def test_two_leaders_in_one_term_count_even_one_after_the_other() -> None:

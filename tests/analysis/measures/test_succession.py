@@ -104,17 +104,25 @@ def test_a_stale_leader_that_cannot_act_does_not_take_over_again(
     ]
 
 
-@pytest.mark.parametrize("reason", ["released", "resigned"])
-def test_the_acquisition_of_a_released_lock_replaces_nobody(reason: str) -> None:
-    line = replayed(Followed(20, "a", 1, reason), *B_IS_ELECTED, Followed(40, "b", 2, reason))
+def test_the_acquisition_of_a_released_lock_replaces_nobody() -> None:
+    line = replayed(
+        Followed(20, "a", 1, "x", released=True), *B_IS_ELECTED, Followed(40, "b", 2, "x", released=True)
+    )
 
     allowed = 5 + 3 * 10  # the acquire bound, and three times the usual wait
     assert line.replacements == []
-    assert line.releases == [LockRelease(20, 20 + allowed, 30), LockRelease(40, 40 + allowed, None)]
+    assert line.releases == [LockRelease(20, 20 + allowed, 30), LockRelease(40, 40, None)]
+
+
+@pytest.mark.parametrize("reason", ["released", "resigned"])
+def test_no_word_releases_a_lock(reason: str) -> None:
+    line = replayed(Followed(20, "a", 1, reason), *B_IS_ELECTED)
+
+    assert (len(line.replacements), line.releases) == (1, [])
 
 
 def test_a_holder_that_releases_its_lock_because_it_is_stopped_is_replaced() -> None:
-    line = replayed(fault(18, 0, "stop", "a"), Followed(20, "a", 1, "released"), *B_IS_ELECTED)
+    line = replayed(fault(18, 0, "stop", "a"), Followed(20, "a", 1, "released", released=True), *B_IS_ELECTED)
 
     assert (line.replacements, line.releases) == ([Replacement(A, B, 20)], [])
 
@@ -127,7 +135,7 @@ def test_a_replaced_leader_that_steps_down_is_no_second_loss() -> None:
 
 
 def test_a_replaced_holder_has_nothing_to_release() -> None:
-    assert replayed(*B_IS_ELECTED, Followed(40, "a", 1, "released")).releases == []
+    assert replayed(*B_IS_ELECTED, Followed(40, "a", 1, "released", released=True)).releases == []
 
 
 @pytest.mark.parametrize(

@@ -107,9 +107,10 @@ def test_a_search_that_could_not_see_two_leaders_is_inconclusive() -> None:
     assert leadersim.fuzz(PROMISES_NOTHING, cases=1, ignore=["election_safety"])
 
 
-@pytest.mark.parametrize(("at", "status"), [("0s", "inconclusive"), ("1s", "pass")])
-def test_a_given_fault_must_hit_a_node(at: str, status: str, tmp_path: Path) -> None:
+@pytest.mark.parametrize(("duration", "status"), [("100ms", "inconclusive"), ("2s", "pass")])
+def test_a_given_fault_must_hit_a_node(duration: str, status: str, tmp_path: Path) -> None:
+    """No leader is elected within 150 ms."""
     (tmp_path / "crash.yaml").write_text(
-        f"protocol: raft\nduration: 2s\nfaults: [{{at: {at}, crash: leader}}]"
+        f"protocol: raft\nduration: {duration}\nfaults: [{{at: 0s, crash: leader}}]"
     )
     assert leadersim.fuzz("raft", start_with=tmp_path, cases=1).status == status

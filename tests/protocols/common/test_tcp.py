@@ -83,8 +83,8 @@ def seconds_until_given_up(bench: Bench, connection: Connection) -> float:
     """Lose everything that n1 sends until its kernel has forgotten the connection."""
     host = bench.hosts["n1"]
     while connection.exists:
-        host.now_ns += host.timers["retransmission"].after_ns or 0
-        bench.fire("n1", "retransmission")
+        host.now_ns += host.timers["tcp retransmission"].after_ns or 0
+        bench.fire("n1", "tcp retransmission")
         bench.drop()
     return host.now_ns / SECOND
 
@@ -133,16 +133,16 @@ def test_what_is_lost_is_sent_again_after_growing_times() -> None:
     waits = []
     for _ in range(3):
         host = bench.hosts["n1"]
-        after = host.timers["retransmission"].after_ns
+        after = host.timers["tcp retransmission"].after_ns
         assert after is not None
         waits.append(after)
         host.now_ns += after
-        bench.fire("n1", "retransmission")
+        bench.fire("n1", "tcp retransmission")
         assert payloads(bench) == ["lost"]
         bench.drop()
     assert waits == [(MINIMUM_RTO + TICK) * factor for factor in (1, 1, 2)]
     bench.hosts["n1"].now_ns += 8 * MINIMUM_RTO
-    bench.fire("n1", "retransmission")
+    bench.fire("n1", "tcp retransmission")
     bench.settle()
 
     assert other.delivered == ["lost"]
@@ -158,9 +158,9 @@ def test_a_lost_request_for_a_connection_is_repeated() -> None:
     collect(bench)
     bench.drop()
     host = bench.hosts["n1"]
-    assert host.timers["retransmission"].after_ns == FIRST_RTO
+    assert host.timers["tcp retransmission"].after_ns == FIRST_RTO
     host.now_ns += FIRST_RTO
-    bench.fire("n1", "retransmission")
+    bench.fire("n1", "tcp retransmission")
 
     assert [type(envelope.message) for envelope in bench.pending()] == [Open]
 
@@ -200,7 +200,7 @@ def test_a_late_copy_of_the_request_does_not_revive_a_connection_for_ever() -> N
     flush(bench)
     assert one.closed == []
     bench.hosts["n1"].now_ns += FIRST_RTO
-    bench.fire("n1", "retransmission")
+    bench.fire("n1", "tcp retransmission")
     flush(bench)
 
     assert one.closed == [connection]
@@ -220,7 +220,7 @@ def test_an_answer_that_nothing_has_arrived_ends_no_healthy_connection() -> None
         bench.deliver(second)
         bench.deliver(*bench.pending(Acknowledged))
         bench.hosts["n1"].now_ns += 10 * FIRST_RTO
-        bench.fire("n1", "retransmission")
+        bench.fire("n1", "tcp retransmission")
     flush(bench)
     bench.tell("n2", "n1", Acknowledged(connection.id, False, 0))
 
@@ -256,7 +256,7 @@ def test_closing_is_said_again_until_the_other_side_knows() -> None:
     bench.drop(bench.pending(Segment)[-1])
     assert other.closed == []
     bench.hosts["n1"].now_ns += FIRST_RTO
-    bench.fire("n1", "retransmission")
+    bench.fire("n1", "tcp retransmission")
     (said,) = bench.pending(Segment)
     again = bench.duplicate(said)
     bench.deliver(said)
@@ -279,7 +279,7 @@ def test_data_sent_before_closing_is_delivered_first(lost: bool) -> None:
     if lost:
         bench.drop()
         bench.hosts["n1"].now_ns += FIRST_RTO
-        bench.fire("n1", "retransmission")
+        bench.fire("n1", "tcp retransmission")
     flush(bench)
 
     assert other.delivered == ["release"]

@@ -50,7 +50,7 @@ def test_crashes_leave_no_timers_behind() -> None:
         node.start()
     world.probes["n1"].alarm("t")
 
-    assert [timer.name for timer in node.clock.timers] == ["retransmission", "t"]
+    assert [timer.name for timer in node.clock.timers] == ["tcp retransmission", "t"]
 
 
 def test_messages_of_a_crashed_node_that_are_on_their_way_still_arrive() -> None:

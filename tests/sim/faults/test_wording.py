@@ -50,7 +50,7 @@ WORDS = {
 
 @pytest.mark.parametrize("entry", WORDS)
 def test_the_name_and_the_event(entry: str) -> None:
-    records = leadersim.run(leadersim.loads(f"{HEAD}faults: [{{at: 10ms, {entry}}}]")).records
+    records = leadersim.run(leadersim.loads(f"{HEAD}faults: [{{every: 1h, first: 10ms, {entry}}}]")).records
 
     (started,) = (record for record in records if type(record) is FaultStarted)
 

@@ -33,6 +33,7 @@ from sim.trace.records import (
     Followed,
     LastContact,
     LeaderKnown,
+    LeadershipChecked,
     Led,
     LinksCut,
     LinksHealed,
@@ -114,6 +115,7 @@ SAMPLE: list[Record] = [
     Exited(21, "n2", "lease lost", -1),
     StartRefused(22, "n1", "checksum mismatch"),
     DiskWritten(22, "n1"),
+    LeadershipChecked(22, "n1", False),
     StateLost(22, ("n1",), "n1's disk was wiped"),
     ProcessRaised(22, "n2", "KeyError", "1", "  File \"a.py\", line 1, in f\n", True),
     ErrorLogged(22, "n2", "lost n1", "lost *", "a.py:1 in f", True),
@@ -246,9 +248,9 @@ def test_a_corrupt_line_is_named(written: Path, corruption: str) -> None:
         (b'{"kind":"run_started"}\n', ":1: not a leadersim trace"),
         (
             b'{"format":"leadersim-trace","version":1}\n',
-            ":1: trace version 1; this leadersim reads version 6. Run the",
+            ":1: trace version 1; this leadersim reads version 7. Run the",
         ),
-        (b'{"format":"leadersim-trace"}\n', ":1: trace version None; this leadersim reads version 6"),
+        (b'{"format":"leadersim-trace"}\n', ":1: trace version None; this leadersim reads version 7"),
     ],
 )
 def test_a_file_that_is_no_trace_or_newer_is_refused(tmp_path: Path, content: bytes, message: str) -> None:

@@ -1,0 +1,180 @@
+"""Whole runs in which a figure or a verdict once followed from a name, a queue or a coincidence."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any
+
+import pytest
+import yaml
+
+import leadersim
+from analysis.result import Result
+from leadersim.examples import lease
+from leadersim.faults import ActiveFault, Fault, Targets
+from protocols.api import SECOND
+from sim.trace.records import FaultStarted, Led, LockDeleted, Served
+
+
+def run(protocol: str, keys: str, seed: int = 1) -> Result:
+    """Run a scenario whose keys are written as in a file."""
+    scenario = f"{{warm_up: auto, duration: 16s, protocol: {{timeout: 2s, name: {protocol}}}, {keys}}}"
+    return leadersim.run(yaml.safe_load(scenario), seed=seed)
+
+
+# Split brain ----------------------------------------------------------------------------------------
+
+PAUSE = "faults: [{at: 1s, pause: leader, for: 8s}]"
+SHORT_LEASE = "leadersim.examples.lease:SPEC"
+
+
+@pytest.mark.parametrize("protocol", ["raft", "zookeeper", "etcd", "lease", "lock-server", SHORT_LEASE])
+def test_split_brain_on_waking_is_had_by_the_protocols_that_then_begin_a_write(protocol: str) -> None:
+    results = [run(protocol, PAUSE + ", workload: {name: external-store, rate: 5/s}", n) for n in range(6)]
+    begins_write = any(result.metrics["stale_writes"] for result in results)
+
+    assert begins_write == (protocol in ("raft", "zookeeper", "etcd"))
+    assert {result.metrics["split_brain_incidents"] for result in results} == {int(begins_write)}
+
+
+def test_an_instant_is_shown_as_on_waking() -> None:
+    result = run("zookeeper", PAUSE)
+
+    assert result.verdict.reasons == ("split-brain",)
+    assert "on waking, unfenced" in str(result)
+
+
+def test_a_lease_ends_on_time_although_its_timer_waits_for_a_slow_processor() -> None:
+    metrics = run("lease", "faults: [{at: 1s, slow: leader, factor: 300000x, for: 10s}]").metrics
+
+    assert metrics["stale_leader_time"]
+    assert metrics["split_brain_incidents"] == 0
+
+
+class Revived(lease.Contender):
+    """It never steps down, and counts its lease anew from any denial."""
+
+    def __init__(self, *arguments: Any) -> None:
+        super().__init__(*arguments)
+        self.handlers[lease.Denied] = self.on_denied
+
+    def on_denied(self, server: str, denied: lease.Denied) -> None:
+        if self.token is not None:
+            self.expires_at = self.host.now() + self.parameters.ttl
+
+    def on_expiry(self) -> None:
+        pass
+
+
+REVIVED = replace(lease.SPEC, roles=(replace(lease.SPEC.roles[0], create=Revived), lease.SPEC.roles[1]))
+
+
+def test_split_brain_begins_when_a_reply_revives_an_expired_lease() -> None:
+    (incident,) = run(f"{__name__}:REVIVED", PAUSE + ", network: {latency: 5ms}").metrics.facts.split_brain
+
+    assert incident.from_ns / SECOND == pytest.approx(9 + 2 * 0.005)
+
+
+# Faults that name the leader ------------------------------------------------------------------------
+
+
+def test_faults_wait_for_one_leader_after_another() -> None:
+    crashes = ", ".join(f"{{at: {at}, crash: leader}}" for at in ("1s", "1.1s", "1.2s"))
+    facts = run("lease, nodes: 4", f"faults: [{crashes}]").metrics.facts
+
+    waited = [(fault.fault, fault.at_ns, fault.targets) for fault in facts.of(FaultStarted)[1:]]
+    second, third = facts.of(Served)[1:3]
+    assert waited == [(1, second.at_ns + 1, (second.node,)), (2, third.at_ns + 1, (third.node,))]
+
+
+def test_a_fault_waits_for_the_leader_of_the_servers() -> None:
+    crashes = "faults: [{at: 1s, crash: service leader}, {at: 1.01s, crash: service leader}]"
+
+    assert run("zookeeper, servers: 5", crashes).metrics["detail.missed_faults"] == 0
+
+
+@pytest.mark.parametrize("side", ["leader", "minority with the leader"])
+def test_a_waiting_partition_does_not_begin_after_its_heal(side: str) -> None:
+    faults = f"{{at: 1s, crash: leader, for: 1s}}, {{at: 1.1s, partition: [{side}, others]}}, {{at: 2s, heal: true}}"
+
+    assert run("raft", f"faults: [{faults}]").verdict.reasons == ("fault-missed",)
+
+
+@pytest.mark.parametrize("protocol", ["lease", "kubernetes", "lock-server", "redlock", "zookeeper", "etcd"])
+def test_the_lock_of_a_dead_leader_is_deleted_at_once(protocol: str) -> None:
+    facts = run(
+        protocol, "faults: [{at: 1s, power_off: leader}, {at: 1.1s, delete_lock: leader}]"
+    ).metrics.facts
+
+    deleted = [(each.node, each.asked_ns) for each in facts.of(LockDeleted)]
+    assert deleted == [(facts.of(Led)[0].node, 1_100_000_000)]
+
+
+# Causes and deviations ------------------------------------------------------------------------------
+
+
+def test_the_cause_of_an_election_after_a_heal_is_the_partition() -> None:
+    result = run("raft", "faults: [{at: 1s, partition: [a follower, others]}, {at: 10s, heal: true}]")
+
+    assert list(result.leader_changes["cause"]) == ["partition"]
+    assert "cause: partition" in " ".join(str(result).split())
+
+
+class Stall(Fault):
+    nodes: Targets
+
+    def begin(self, on: ActiveFault) -> None:
+        for node in on.nodes:
+            node.pause()
+            on.at_end(node.resume)
+
+
+class Update(Fault):
+    nodes: Targets
+
+    def begin(self, on: ActiveFault) -> None:
+        for node in on.nodes:
+            node.crash("update")
+            on.at_end(node.start)
+
+
+@pytest.mark.parametrize("fault", ["Stall", "Update"])
+def test_a_users_own_fault_meets_the_deviations_of_what_it_did(fault: str) -> None:
+    result = run("zookeeper", f"faults: [{{at: 1s, name: '{__name__}:{fault}', nodes: servers, for: 5s}}]")
+
+    assert [deviation.name for deviation in result.metrics.facts.end.deviations] == ["session-given-up"]
+
+
+def test_the_connections_of_plain_raft_to_its_store_can_be_reset() -> None:
+    result = run("raft", "workload: external-store, faults: [{at: 1s, reset_connections: leader}]")
+
+    assert "were reset" in result.metrics.facts.of(FaultStarted)[0].event
+
+
+# Figures count what their labels say ----------------------------------------------------------------
+
+
+def test_reads_have_no_part_in_the_figures_of_writes() -> None:
+    protocol = "raft, voter_stickiness: true, reads: lease"
+    keys = "network: {latency: 10ms}, workload: {name: database-primary, rate: 5/s, reads: 80%}"
+    metrics = run(protocol, keys + ", client_timeout: 30ms").metrics
+
+    assert metrics["detail.latency.p50"] == 4 * 0.01  # a read crosses two links
+    assert metrics["failed_writes"] == 1
+
+
+def test_nothing_of_the_first_election_counts_after_a_warm_up() -> None:
+    protocol = {"name": "raft", "election_timeout": "150ms..160ms"}
+    scenario = {"duration": "20s", "protocol": protocol, "network": {"latency": "15ms"}}
+    names = "detail.split_votes", "detail.gaps.effective", "detail.gaps.claimed.total"
+
+    cold, warm = leadersim.run(scenario), leadersim.run(scenario | {"warm_up": "20s"})
+
+    assert all(cold.metrics[name] for name in names)
+    assert not any(warm.metrics[name] for name in names)
+
+
+def test_each_leader_that_is_stale_at_the_end_has_lost_its_leadership() -> None:
+    result = run("raft, nodes: 5", "faults: [{at: 1s, isolate: leader}, {at: 9s, isolate: leader}]")
+
+    assert result.metrics["leadership_lost"] == 2
