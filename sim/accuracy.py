@@ -37,6 +37,7 @@ Trait = Literal[
     "no leader",
     "stepped down",
     "stalled at the end",
+    "refused at the end",
     "shared machine reset",
 ]
 """What a run had. "clients" write to the cluster itself, and "no leader" is about the end of the run."""

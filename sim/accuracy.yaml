@@ -539,8 +539,9 @@ protocols:
     agreement: With the kazoo recipe, the median failover time after a kill is within 2 % of kazoo 2.11.0. With the
       default recipe, the mean overlap of a leader that is cut off with its successor is within 0.1 s of ZooKeeper
       3.8.0 and its Java client, with a clock that is true or up to 50 % slow. After a deleted znode, the same clients
-      lead as with kazoo and Curator 5.9.0, within half a second, and the holder does not notice. Other recipes and faults
-      were not measured.
+      lead as with kazoo and Curator 5.9.0, within half a second, and the holder does not notice. After a wipe, a crash or
+      a pause of its only server, the median time until Curator leads again is within 1 s of Curator 5.9.0 with ZooKeeper 3.9.3.
+      Other recipes and faults were not measured.
     deviations:
       - *idle-service
       - &zookeeper-servers
@@ -552,17 +553,21 @@ protocols:
         text: Servers that have lost their data refuse a client that has seen a higher zxid, as ZooKeeper 3.8.0 does. Its
           kazoo client got a new session once the writes of other clients had raised the zxid, and the model has no others.
         name: zxid-ahead
-        when: {fault: [wipe], of: server, run: [no leader]}
-        warning: Servers that have lost their data refuse every client that has seen a newer transaction. Real clients get
-          back in when they are restarted, or when other clients have written enough, which may end the outage sooner.
-      - text: A disconnected client waits until a server tells it that its session has expired. Curator, and
-          ZooKeeper's client since 3.9.3, give the session up by themselves.
+        when: {fault: [wipe], of: server, run: [refused at the end]}
+        warning: The wiped servers still refused clients when the run ended, because those had seen newer transactions.
+          A refused client cannot take over, and one that still leads holds no lock. Real clients may get back in sooner,
+          when they are restarted or when other clients have written enough.
+      - text: With the recipes `sequential` and `herd`, a disconnected client waits until a server tells it that its
+          session has expired. ZooKeeper's client since 3.9.3 gives the session up by itself.
         name: session-given-up
         when: {fault: [crash, power_off, stop, pause, freeze, partition], of: server, longer_than: session_timeout,
-          run: [no quorum], settings: {recipe: [sequential, herd, curator]}}
+          run: [no quorum], settings: {recipe: [sequential, herd]}}
         hides: outages
         warning: The outage may be too short, by up to a session_timeout. The simulated clients keep their sessions
-          while the servers are away, whereas Curator and recent clients give them up.
+          while the servers are away, whereas recent clients give them up.
+      - text: If no server answers even TCP's handshake, Curator gives its session up after 5/3 of the session timeout. With
+          ZooKeeper's client since 3.9.3 it does so after 4/3.
+        no_warning: The leader has stepped down by then, and each latch replaces its old znode once it is connected again.
     presets:
       curator-5: *read
 

@@ -268,6 +268,7 @@ NOTES: dict[str, tuple[str, ...]] = {
     "synchronous_standbys": ("primary", "standbys", "quorum"),  # as now recorded; `primary` is "" if none are
     # Client sessions, reported by each server.
     "session_granted": ("session", "client"),  # that client opens it through this server
+    "session_refused": ("client",),  # that client has seen a newer transaction than this server
     "session_opened": ("session",),  # the transaction that opens it was applied here
     "session_closed": ("session",),  # the transaction that closes it was applied here
     "znode_created": ("path", "session"),  # an ephemeral node of that session

@@ -1,7 +1,7 @@
 """The ZooKeeper client handle: its connection, session and watches (ClientCnxn.java).
 
 Like a real client, it can detect on its own only that it is disconnected or reconnected. It learns that its
-session has expired only from a server.
+session has expired only from a server. Curator does not wait for that.
 """
 
 from __future__ import annotations
@@ -168,6 +168,7 @@ class ZooKeeperClient:
                 if packet.session:
                     self._resume(packet)
                 else:
+                    self._host.narrate("learned that its session had expired")
                     self._expire()
 
     def _resume(self, connected: Connected) -> None:
@@ -184,8 +185,7 @@ class ZooKeeperClient:
         self._become(CONNECTED)
 
     def _expire(self) -> None:
-        """Handle the server's notice that the session has expired, and open a new session."""
-        self._host.narrate("learned that its session had expired")
+        """Forget the session, its watches and the last zxid, and open a new session."""
         self._close()
         self.session = self._password = self.last_zxid = 0
         self.timeout = self._parameters.session_timeout
@@ -241,6 +241,28 @@ class ZooKeeperClient:
     def _ping(self) -> None:
         self._send(ClientPing())
         self._pinged_at.append(self._sent_at)
+
+
+class CuratorClient(ZooKeeperClient):
+    """The client of Curator 5.9, which gives up its session after a session timeout without a connection.
+
+    Source: ConnectionStateManager.checkSessionExpiration.
+    """
+
+    def __init__(self, host: Host, *arguments: Any) -> None:
+        super().__init__(host, *arguments)
+        self._suspended_timer = host.timer("suspended", self._give_up_session)
+
+    def _become(self, state: str) -> None:
+        if state != DISCONNECTED:
+            self._suspended_timer.cancel()
+        elif self.state == CONNECTED:  # a failed attempt to reconnect does not start it again
+            self._suspended_timer.set(self.timeout)
+        super()._become(state)
+
+    def _give_up_session(self) -> None:
+        self._host.narrate("gave up its session after {waited_ns} disconnected", waited_ns=self.timeout)
+        self._expire()
 
 
 class KazooClient(ZooKeeperClient):

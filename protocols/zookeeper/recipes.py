@@ -22,6 +22,7 @@ from protocols.zookeeper.client import (
     CONNECTION_LOSS,
     EXPIRED,
     SESSION_EXPIRED,
+    CuratorClient,
     KazooClient,
     ZooKeeperClient,
 )
@@ -339,7 +340,29 @@ class Herd(Sequential):
 
 
 class Curator(Sequential):
-    """Curator's LeaderLatch, which checks that the current session owns the first znode (CURATOR-696)."""
+    """Curator's LeaderLatch, which checks that the current session owns the first znode (CURATOR-696).
+
+    The latch remembers its znode in a new session, and replaces it when its turn comes. So nobody has to
+    wait until the servers expire a session that was given up:
+
+        0 s server down   10 s session given up   15 s server back   16 s znode replaced, and not at 25 s
+    """
+
+    client = CuratorClient
+    _znode: tuple[str, int] | None = None  # its path and czxid
+
+    def campaign(self) -> Script:
+        """Campaign until the znode is of no more use, then make sure that it is gone (LeaderLatch.reset)."""
+        yield from super().campaign()
+        assert self._znode is not None
+        yield from unless("no_node", self.contender.ask("delete", self._znode[0], ANY_VERSION))
+        self._znode = None
+
+    def enter(self) -> Script:
+        """Create a znode, unless the latch still has one from an earlier session."""
+        if self._znode is None:
+            self._znode = yield from super().enter()
+        return self._znode
 
     def wait_behind(self, predecessor: str) -> Script:
         """Watch the predecessor with getData, which sets no watch if the znode is absent."""

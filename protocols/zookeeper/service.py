@@ -148,6 +148,7 @@ class ClientService(Service):
     def _on_connect(self, client: Client, connect: Connect) -> None:
         """Open or resume a session, unless the client has seen a newer zxid than this server."""
         if connect.last_zxid > self.peer.history.committed_zxid:
+            self.host.note("session_refused", client.connection.peer)
             self._dismiss(client)
             return
         client.timeout = self._granted(connect.timeout)

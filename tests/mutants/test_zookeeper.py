@@ -424,13 +424,6 @@ class EntersAgain(Curator):
 class TrustsItsPath(Curator):
     """Z05: a node of the old session is taken for our own (CURATOR-696)."""
 
-    _known: Any = None
-
-    def enter(self) -> Script:
-        if self._known is None:
-            self._known = yield from super().enter()
-        return self._known
-
     def confirm(self, own: str) -> Script:
         return True
         yield
@@ -528,13 +521,14 @@ def dies_in_the_gap(recipe: type[Recipe]) -> tuple[bool, int]:
 
 
 def expires_unseen(recipe: type[Recipe]) -> bool:
-    """Return whether we lead with a new session while the node of the old one is still there."""
+    """Return whether we lead in a new session with the node of the old one."""
     desk = Desk(recipe)
     desk.settle()
+    before = desk.leads
     desk.expire()
     desk.connect()
     desk.settle()
-    return desk.leads is not None
+    return desk.leads == before
 
 
 def is_disconnected(recipe: type[Recipe]) -> bool:

@@ -1,4 +1,4 @@
-// A contender for measure_deleted_lock.py: it prints a line when Curator's LeaderLatch gains or loses the leadership.
+// A contender for the measurements: it prints a line when Curator's LeaderLatch gains or loses the leadership.
 
 import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.CuratorFrameworkFactory;

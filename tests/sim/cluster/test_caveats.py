@@ -74,8 +74,13 @@ ZOOKEEPER = "{name: zookeeper, session_timeout: 4s, recipe: %s}"
         ),
         ("hashicorp-raft", ROLLING % "6s", ["no-back-off"]),
         ("hashicorp-raft", ROLLING % "16s", []),
-        (ZOOKEEPER % "curator", fault("crash: servers, restart_after: 5s", "15s"), ["session-given-up"]),
-        (ZOOKEEPER % "curator", fault("crash: servers, restart_after: 3s", "15s"), []),
+        (ZOOKEEPER % "sequential", fault("crash: servers, restart_after: 5s", "15s"), ["session-given-up"]),
+        (ZOOKEEPER % "sequential", fault("crash: servers, restart_after: 3s", "15s"), []),
+        (ZOOKEEPER % "curator", fault("crash: servers, restart_after: 5s", "15s"), []),
+        (ZOOKEEPER % "kazoo", fault("wipe: servers, restart_after: 1s", "15s"), ["zxid-ahead"]),
+        (ZOOKEEPER % "sequential", fault("wipe: servers, restart_after: 1s", "15s"), ["zxid-ahead"]),
+        (ZOOKEEPER % "curator", fault("wipe: servers, restart_after: 1s", "15s"), []),  # refused until 7 s
+        (ZOOKEEPER % "kazoo", fault("wipe: s1, restart_after: 1s", "15s"), []),  # the others have the data
         (ZOOKEEPER % "kazoo", fault("crash: servers, restart_after: 5s", "15s"), []),
         ("{name: raft, preset: pysyncobj-0.3, election_timeout: [400ms, 500ms]}", "", ["polled-timers"]),
         ("{name: raft, preset: pysyncobj-0.3}", "", []),
