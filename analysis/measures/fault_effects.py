@@ -112,7 +112,7 @@ class FaultEffects:
 
 
 def _is_own_exit(record: Record) -> TypeGuard[Crashed]:
-    return type(record) is Crashed and record.cause in ("exit", "watchdog")
+    return type(record) is Crashed and record.by_itself
 
 
 @dataclass(slots=True)

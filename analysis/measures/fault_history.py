@@ -98,6 +98,7 @@ class ListedFault:
     fault: int
     name: str
     action: str
+    category: str
     random: bool
     at_once: bool
     occurrences: int
@@ -120,6 +121,7 @@ def list_faults(start: RunStarted, occurrences: Sequence[FaultStarted]) -> Itera
             index,
             name=start.faults[index] if index < len(start.faults) else records[0].noun,
             action=records[0].action if records else "",
+            category=records[0].category if records else "",
             random=index in start.random_faults or any(record.random for record in records),
             at_once=any(record.at_once for record in records),
             occurrences=len(records),

@@ -180,7 +180,7 @@ def _has_unfenced_pause(runs: Runs) -> bool:
         return False
     if runs.runs_with("detail.at_end.paused_leaders"):  # it has yet to resume; see `ended-too-early`
         return False
-    pauses = {row["fault"] for row in runs.rows("faults") if row["action"] == "pause"}
+    pauses = {row["fault"] for row in runs.rows("faults") if row["category"] == "pause"}
     if any(row["fault"] in pauses for row in runs.rows("leader_changes")):
         return True
     return any(row["bound"] == "pause" and row["exceeded_by"] for row in runs.rows("assumptions"))

@@ -255,7 +255,7 @@ class Runs:
         return [
             row["name"]
             for index, row in self._faults_that_hit
-            if index not in timed and row["action"] not in _REPAIRS
+            if index not in timed and row["category"] not in _REPAIRS
         ]
 
     @property

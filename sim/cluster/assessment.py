@@ -59,7 +59,7 @@ class Assessor:
                 self._daemon_faults[record.fault, record.targets] += 1
             case FaultEnded() if (record.fault, record.targets) in self._daemon_faults:
                 self._daemon_faults -= Counter([(record.fault, record.targets)])
-            case FaultStarted() | FaultEnded() if record.action != "stop":
+            case FaultStarted(graceful=False) | FaultEnded():
                 return False  # the effects of the other faults have records of their own
         self.view.without_daemon = [node for _, targets in self._daemon_faults for node in targets]
         return True

@@ -179,13 +179,16 @@ class Node:
         if self.process is not None:
             check_unchanged(self.process, self._registered)
 
-    def crash(self, cause: str = "crash", host_up: bool = True, survivors: int = 0) -> int:
+    def crash(
+        self, cause: str = "crash", host_up: bool = True, survivors: int = 0, by_itself: bool = False
+    ) -> int:
         """Kill the process, and return how many records a lying disk lost. The supervisor leaves it down.
 
         Args:
             cause: The cause, for the trace.
             host_up: Whether the machine stays up, so that it closes the connections and refuses new ones.
             survivors: How many unsynced records reach the disk anyway (a torn write).
+            by_itself: Whether the process brought it about, and no fault.
         """
         self._restart_due = False
         if self.process is None:
@@ -206,7 +209,7 @@ class Node:
             self.tcp.end_programs()
         else:
             self._power_off()
-        self.trace.announce(Crashed(self.now, self.name, cause, host_up))
+        self.trace.announce(Crashed(self.now, self.name, cause, host_up, by_itself))
         return lost
 
     def _discard_process(self) -> None:
@@ -384,7 +387,7 @@ class Node:
                 self.trace.add_event(
                     Exited(self.now, self.name, reason, -1 if delay_ns is None else delay_ns)
                 )
-                self.crash("exit")
+                self.crash("exit", by_itself=True)
                 if delay_ns is not None:
                     self._restart_after(delay_ns)
 
@@ -392,7 +395,7 @@ class Node:
 
     def reboot(self, cause: str, after_ns: int) -> None:
         """Reset the machine, and start its process after `after_ns` unless a fault hits it meanwhile."""
-        self.crash(cause, host_up=False)
+        self.crash(cause, host_up=False, by_itself=True)
         self._restart_after(after_ns)
 
     def _restart_after(self, delay_ns: int) -> None:

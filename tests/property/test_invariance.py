@@ -53,7 +53,7 @@ def build(protocol: str, fault: Document) -> Document:
     if protocol == "raft":
         settings |= {"pre_vote": True, "check_quorum": True}
     return {
-        "warm_up": "15s" if protocol == "raft" else "5s",
+        "warm_up": "40s" if protocol == "raft" else "5s",  # so that its timers can drift apart
         "duration": "20s",
         "protocol": settings,
         "network": {"latency": "1ms..3ms"},  # with a constant one, any change decides the ties anew

@@ -95,7 +95,8 @@ def test_a_fault_waits_for_the_leader_of_the_servers() -> None:
 
 @pytest.mark.parametrize("side", ["leader", "minority with the leader"])
 def test_a_waiting_partition_does_not_begin_after_its_heal(side: str) -> None:
-    faults = f"{{at: 1s, crash: leader, for: 1s}}, {{at: 1.1s, partition: [{side}, others]}}, {{at: 2s, heal: true}}"
+    partition = f"{{at: 1.1s, partition: [{side}, others]}}"
+    faults = f"{{at: 1s, crash: leader, for: 1s}}, {partition}, {{at: 2s, heal: true}}"
 
     assert run("raft", f"faults: [{faults}]").verdict.reasons == ("fault-missed",)
 
@@ -129,16 +130,16 @@ class Stall(Fault):
             on.at_end(node.resume)
 
 
-class Update(Fault):
+class Watchdog(Fault):
     nodes: Targets
 
     def begin(self, on: ActiveFault) -> None:
         for node in on.nodes:
-            node.crash("update")
+            node.crash("watchdog")
             on.at_end(node.start)
 
 
-@pytest.mark.parametrize("fault", ["Stall", "Update"])
+@pytest.mark.parametrize("fault", ["Stall", "Watchdog"])
 def test_a_users_own_fault_meets_the_deviations_of_what_it_did(fault: str) -> None:
     result = run("zookeeper", f"faults: [{{at: 1s, name: '{__name__}:{fault}', nodes: servers, for: 5s}}]")
 

@@ -258,7 +258,11 @@ def test_a_full_disk_impairs_a_leader_when_it_dies_of_it() -> None:
 
 def test_an_exit_of_the_leader_is_not_an_onset() -> None:
     """A leader's own exit is no onset, even if a fault starts at that instant."""
-    events: list[Record] = [UNRELATED, fault(30, 0, "disk", "b"), Crashed(30, "a", "exit", True)]
+    events: list[Record] = [
+        UNRELATED,
+        fault(30, 0, "disk", "b"),
+        Crashed(30, "a", "exit", True, by_itself=True),
+    ]
 
     assert change(*events, LastContact(30, "a", 22), *SUCCESSOR).onset_ns == 22
 
