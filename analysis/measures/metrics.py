@@ -552,9 +552,11 @@ for _name, _percent, _doc in (
     ("p99", 99, "99th percentile"),
     ("longest", 100, "maximum"),
 ):
-    metric(f"detail.latency.{_name}", unit="seconds", doc=f"{_doc} latency of successful client writes")(
-        partial(_measure_latency, _percent)
-    )
+    metric(
+        f"detail.latency.{_name}",
+        unit="seconds",
+        doc=f"{_doc} latency of successful client writes since the first leader",
+    )(partial(_measure_latency, _percent))
 
 
 # Details: cost and violations --------------------------------------------------------------------

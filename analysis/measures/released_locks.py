@@ -52,12 +52,14 @@ def find_releases(records: Sequence[Record]) -> dict[tuple[int, str], LockReleas
 def has_freed_the_lock(cluster: State, node: str, release: LockRelease) -> bool:
     """Return whether a release has freed the lock. That of an impaired holder may never reach the server.
 
-    For a scheduled job, even such a release counts if the next run of the job begins on time.
+    Even such a release counts if the next holder comes on time, and either runs a scheduled job or only had
+    to wait for the servers, as when they pause for 50 ms. In other cases a short lease may just have expired.
     """
     if not cluster.is_impaired(node):
         return True
     is_on_time = release.acquired_ns is not None and release.acquired_ns <= release.due_ns
-    return bool(cluster.start.schedule_ns) and is_on_time and node not in cluster.stopping
+    is_no_failover = bool(cluster.start.schedule_ns) or not cluster.can_elect()
+    return is_no_failover and is_on_time and node not in cluster.stopping
 
 
 class _Wait(NamedTuple):

@@ -120,6 +120,10 @@ class ResourceImage:
         return other
 
 
+_OF_SERVICE = ("late_starts", "early_starts", "missed_notifications", "refused_below_limit")
+"""The anomalies that, like downtime, do not count in the warm-up. Those of safety count throughout."""
+
+
 class AnomalyChecker:
     """Observes a resource from outside the simulated nodes, and counts anomalies.
 
@@ -166,6 +170,8 @@ class AnomalyChecker:
         victims: tuple[tuple[NodeId, int], ...] = (),
     ) -> None:
         """Record `amount` occurrences of an anomaly that `node` caused in `term`; see `AnomalyDetected`."""
+        if self.world.now < 0 and anomaly in _OF_SERVICE:
+            return
         self._counts[anomaly] += amount
         now = self.world.now
         self.world.trace.add_event(
@@ -175,7 +181,9 @@ class AnomalyChecker:
         )
 
     def measure(self, name: str, duration_ns: int) -> None:
-        """Add a duration to the statistics `<name>.mean` and `<name>.max`."""
+        """Add a duration to the statistics `<name>.mean` and `<name>.max`, unless it ends in the warm-up."""
+        if self.world.now < 0:
+            return
         number, total, longest = self._durations.get(name, (0, 0, 0))
         self._durations[name] = number + 1, total + duration_ns, max(longest, duration_ns)
 

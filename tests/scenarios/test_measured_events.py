@@ -179,3 +179,19 @@ def test_each_leader_that_is_stale_at_the_end_has_lost_its_leadership() -> None:
     result = run("raft, nodes: 5", "faults: [{at: 1s, isolate: leader}, {at: 9s, isolate: leader}]")
 
     assert result.metrics["leadership_lost"] == 2
+
+
+def test_the_hand_overs_of_the_warm_up_do_not_dilute_their_mean() -> None:
+    keys = "workload: distributed-lock, faults: [{at: 1s, power_off: leader}], duration: 6s, warm_up: "
+    short, long = (run("zookeeper", keys + warm_up).metrics for warm_up in ("2s", "30s"))
+
+    name = "detail.anomalies.hand_over.mean"
+    assert long[name] == pytest.approx(short[name], rel=0.3)
+
+
+def test_a_release_during_a_brief_pause_of_the_server_is_no_leader_change() -> None:
+    pause = "{when: {event: leader_elected}, pause: servers, for: 300ms}"
+    metrics = run("lease", f"workload: {{name: distributed-lock, hold: 100ms}}, faults: [{pause}]").metrics
+
+    assert metrics["leader_changes"] == 0
+    assert (metrics["acquire_time"] or 0) > 0.15
