@@ -360,7 +360,20 @@ def _find_untested(metrics: Metrics) -> Iterator[Finding]:
     names = {fault.fault: fault.name for fault in facts.listed_faults}
     for index, reason in facts.end.idle_faults:
         yield Finding("fault-without-effect", {"fault": names[index], "reason": reason})
+    for fault in _find_cut_short(facts):
+        yield Finding("fault-cut-short", {"fault": names[fault.fault], "duration": fault.waited_ns / SECOND})
     yield from _find_unchecked(metrics)
+
+
+def _find_cut_short(facts: Facts) -> Iterator[FaultStarted]:
+    """Yield the faults that spent over a tenth of their time waiting, since their repair did not wait."""
+    repairs_ns = {span.from_ns for span in facts.faults if span.is_repair}
+    for span in facts.faults:
+        fault = span.start
+        ends_ns = {span.to_ns, *(hit.to_ns for hit in facts.interruptions_by(fault))}
+        due_ns = fault.at_ns - fault.waited_ns
+        if any(10 * fault.waited_ns > end_ns - due_ns for end_ns in repairs_ns & ends_ns):
+            yield fault
 
 
 def _find_unchecked(metrics: Metrics) -> Iterator[Finding]:

@@ -16,6 +16,7 @@ from analysis.measures.leaderships import Leadership, find_leaderships
 from analysis.measures.outages import Outage, find_outages
 from analysis.measures.split_brain import SplitBrain, find_split_brain, is_split
 from analysis.measures.timeline import Timeline, build_timeline
+from protocols.api import MS
 from sim.trace.records import AnomalyTotal, FaultStarted, Record, Resumed, RunEnded, WriteJudged, get_start
 from sim.trace.run_data import Run
 
@@ -177,10 +178,10 @@ class Facts:
 
     @property
     def is_split_only_on_waking(self) -> bool:
-        """Whether there was split brain, and each incident was the instant in which a leader resumed."""
+        """Whether there was split brain, and each incident ended within a millisecond of a resumption."""
         resumed_ns = {resumed.at_ns for resumed in self.of(Resumed)}
         return bool(self.split_brain) and all(
-            incident.recovered and incident.from_ns == incident.to_ns and incident.from_ns in resumed_ns
+            incident.recovered and incident.duration_ns < MS and incident.from_ns in resumed_ns
             for incident in self.split_brain
         )
 

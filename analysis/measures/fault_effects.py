@@ -80,7 +80,7 @@ class FaultEffects:
                 return self._cluster.stopping[record.node]
             if record.cause == "disk full":
                 of_disks = (fault for fault in reversed(self._faults) if fault.category == "disk")
-                return next((fault for fault in of_disks if record.node in fault.targets), None)
+                return next((fault for fault in of_disks if record.node in fault.targets), self._acting)
         return self._acting
 
     def _find_start(self, step: FaultContinued) -> FaultStarted | None:

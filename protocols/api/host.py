@@ -324,7 +324,7 @@ class SupportsLeads(Protocol):
     """A process that can check whether it still leads, as an application would before it acts.
 
     Without this method, a process leads from its call of `Host.lead` until its call of `Host.follow`. With
-    it, a leader that fails the check has no part in split brain. It is asked often, and must change nothing.
+    it, a leader that fails the check has no part in split brain. It may be asked after any step.
     The invariants always go by the calls, so exclusive leadership needs a bound on pauses even with it.
     """
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from protocols.api import DeleteLock
 from sim.engine.world import World
-from sim.trace.records import LockDeleted
+from sim.trace.records import Led, LockDeleted
 
 
 class LockDeletions:
@@ -21,6 +21,10 @@ class LockDeletions:
     def request(self, fault: int, owners: tuple[str, ...], prefix: str, only_holder: bool) -> None:
         """Send a command to the servers that are up, for the entry of `faults:` with the index `fault`."""
         world = self._world
+        if only_holder and world.protocol.is_service:
+            # A program's keys need not form a queue: the oldest may be the heartbeat of a standby.
+            leaders = tuple(record.node for record in world.trace.events if type(record) is Led)
+            owners, only_holder = leaders[-1:], False
         command = DeleteLock(len(self._asked), owners, dict(self._sessions), prefix, only_holder)
         self._asked.append((fault, world.now))
         for name in world.protocol.lock_servers or world.servers:

@@ -10,21 +10,21 @@ from sim.engine.world import World
 
 
 def watch_rivals(world: World) -> None:
-    """Have each leader watched for as long as it has a rival; see `Node.watch_check`."""
+    """Have each leader watched for as long as it has a rival; see `Node.watch_leadership`."""
     leaders: dict[str, Node] = {}
 
     def on_leading(name: str) -> None:
         leaders[name] = world.nodes[name]
         for leader in leaders.values():
-            leader.watch_check(has_rival=len(leaders) > 1)
+            leader.watch_leadership(has_rival=len(leaders) > 1)
             if leader.name != name:  # the new one is in the middle of a step
-                leader.record_check()
+                leader.check_leadership()
 
     def on_followed(name: str, reason: str) -> None:
         leaders.pop(name, None)
-        world.nodes[name].watch_check(has_rival=False)
+        world.nodes[name].watch_leadership(has_rival=False)
         for leader in leaders.values():
-            leader.watch_check(has_rival=len(leaders) > 1)
+            leader.watch_leadership(has_rival=len(leaders) > 1)
 
     world.trace.listen("leading", on_leading)
     world.trace.listen("followed", on_followed)

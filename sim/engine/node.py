@@ -123,7 +123,7 @@ class Node:
         self.leading_term: int | None = None  # set while the process considers itself leader
         self.token: int | None = None  # the protocol's own value for that term
         self.has_own_token = True  # false if the protocol has no terms
-        self._is_watched = False  # see `watch_check`
+        self._is_watched = False  # see `watch_leadership`
         self._passes_check = True  # as last recorded
 
         # Its messages and timers.
@@ -275,8 +275,8 @@ class Node:
             return self.token if answer else None
         return answer
 
-    def watch_check(self, has_rival: bool) -> None:
-        """Begin or cease to `record_check` after each step of the process.
+    def watch_leadership(self, has_rival: bool) -> None:
+        """Begin or cease to `check_leadership` after each step of the process.
 
         That is slow, and matters only for split brain. A leader that fails its check stays watched without a
         rival, since a reply may yet renew its lease.
@@ -286,7 +286,7 @@ class Node:
             self._is_watched = is_watched
             self._reroute_work()
 
-    def record_check(self) -> None:
+    def check_leadership(self) -> None:
         """Ask a watched, running leader whether it leads, and record the answer if it has changed."""
         if not self._is_watched or self.paused or self.leading_term is None:
             return
@@ -321,7 +321,7 @@ class Node:
         if self.frozen:
             self.thaw()
         self.paused = False
-        self.record_check()
+        self.check_leadership()
         self.trace.announce(Resumed(self.now, self.name))
         self.handlers = self._running_table()
         self._divert_timers()
@@ -447,7 +447,7 @@ class Node:
     def _handle(self, source: str, message: object) -> None:
         if handler := self._table.get(type(message)):
             check_result(handler(source, message))
-            self.record_check()
+            self.check_leadership()
         else:
             check_ignored(self.process, type(message))
 
@@ -497,13 +497,13 @@ class Node:
         assert self._cpu is not None
         timer.postpone()
         self._cpu.add(lambda: self._fire(timer) if timer.take_overdue() else None, NodeTimer)
-        self.record_check()  # a lease ends on time, even if its timer has to wait
+        self.check_leadership()  # a lease ends on time, even if its timer has to wait
 
     def _fire(self, timer: NodeTimer) -> None:
         if self.trace.level == "full":
             self.trace.detail(TimerFired(self.now, self.name, timer.name))
         check_result(timer.callback())
-        self.record_check()
+        self.check_leadership()
 
     def set_service_time(self, service: Sampler | None, factor: float = 1) -> None:
         """Handle messages and timers serially, each taking a draw of `service` times `factor`."""

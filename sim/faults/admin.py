@@ -161,8 +161,8 @@ class DeleteLock(Fault):
     """Delete the lock of a contender from its store: the znode, the key, the row or the Lease.
 
     Where waiting contenders have a znode or key of their own, this deletes their place in the queue. A
-    lock that all share is deleted if it names one of the targets. `leader` means whoever has the lock in
-    the store, even if that contender has crashed or does not know it yet.
+    lock that all share is deleted if it names one of the targets. By itself, `leader` means whoever has the
+    lock in the store, dead or alive. For a service of your own, it means the copy that led last.
     """
 
     example = "{at: 10s, delete_lock: leader}"

@@ -241,4 +241,4 @@ class ClockFault(Fault):
     def _record(on: ActiveFault, node: Node, step_ns: int = 0) -> None:
         rate_ppm = node.clock.rate_ppb / 1000
         on.world.trace.add_event(ClockChanged(on.world.now, node.name, step_ns, rate_ppm))
-        node.record_check()  # a step can end a lease, or bring it back
+        node.check_leadership()  # a step can end a lease, or bring it back

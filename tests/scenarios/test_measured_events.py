@@ -37,8 +37,9 @@ def test_split_brain_on_waking_is_had_by_the_protocols_that_then_begin_a_write(p
     assert {result.metrics["split_brain_incidents"] for result in results} == {int(begins_write)}
 
 
-def test_an_instant_is_shown_as_on_waking() -> None:
-    result = run("zookeeper", PAUSE)
+@pytest.mark.parametrize("service_time", ["0s", "1us"])
+def test_an_instant_is_shown_as_on_waking(service_time: str) -> None:
+    result = run("zookeeper", f"{PAUSE}, nodes: {{service_time: {service_time}}}")
 
     assert result.verdict.reasons == ("split-brain",)
     assert "on waking, unfenced" in str(result)
@@ -75,6 +76,14 @@ def test_split_brain_begins_when_a_reply_revives_an_expired_lease() -> None:
     assert incident.from_ns / SECOND == pytest.approx(9 + 2 * 0.005)
 
 
+def test_the_first_check_of_the_quorum_does_not_precede_the_first_replies() -> None:
+    """The heartbeat nearest to the timeout of 1 s leaves at 0.7 s, and a round trip takes 0.8 s."""
+    timers = {"election_timeout": "1s..3s", "heartbeat_interval": "700ms", "check_quorum": True}
+    scenario = {"duration": "30s", "protocol": {"name": "raft", **timers}, "network": {"latency": "400ms"}}
+
+    assert "quorum_lost" not in set(leadersim.run(scenario).leaderships["ended_by"])
+
+
 # Faults that name the leader ------------------------------------------------------------------------
 
 
@@ -99,6 +108,31 @@ def test_a_waiting_partition_does_not_begin_after_its_heal(side: str) -> None:
     faults = f"{{at: 1s, crash: leader, for: 1s}}, {partition}, {{at: 2s, heal: true}}"
 
     assert run("raft", f"faults: [{faults}]").verdict.reasons == ("fault-missed",)
+
+
+@pytest.mark.parametrize(
+    ("faults", "reasons"),
+    [
+        ("{at: 1.1s, partition: [leader, others]}, {at: 4s, heal: true}", ("fault-cut-short",)),
+        ("{at: 1.1s, crash: leader}, {at: 4s, restart: all}", ("fault-cut-short",)),
+        ("{at: 1.1s, partition: [leader, others]}, {at: 30s, heal: true}", ()),
+        ("{at: 1.1s, crash: leader}, {at: 1.1s, clock: {of: n1, step: 1ms}}", ()),
+        ("{at: 1.1s, crash: leader}, {every: 1h, first: 1.2s, isolate: leader}", ("fault-missed",)),
+        ("{at: 1.1s, pause: leader, for: 1ms}, {at: 1.5s, pause: leader, for: 1ms}", ("fault-missed",)),
+    ],
+)
+def test_a_wait_neither_shortens_nor_merges_faults_unnoticed(faults: str, reasons: tuple[str, ...]) -> None:
+    """The lease of 2 s has its next holder between 2.3 s and 3.1 s."""
+    result = run("lease", f"duration: 35s, faults: [{{at: 1s, crash: leader}}, {faults}]")
+
+    assert result.metrics.facts.listed_faults[1].hits == 1
+    assert result.verdict.reasons == reasons
+
+
+def test_a_fault_waits_for_the_only_server() -> None:
+    faults = "faults: [{at: 1s, crash: s1, for: 200ms}, {at: 1.1s, pause: service leader, for: 1ms}]"
+
+    assert run("lease", faults).metrics["detail.missed_faults"] == 0
 
 
 @pytest.mark.parametrize("protocol", ["lease", "kubernetes", "lock-server", "redlock", "zookeeper", "etcd"])
