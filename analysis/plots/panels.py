@@ -17,7 +17,7 @@ from analysis.formatting import format_percent, format_share
 from analysis.measures.distribution import Observed, format_observed
 from analysis.plots.style import ANOMALY, FAINT, INK, SOFT, line_style, truncate
 from analysis.render import LABELS
-from analysis.summary.figures import availability_title, count_runs_with_rejections
+from analysis.summary.figures import availability_title, count_runs_with_rejections, is_split_only_on_waking
 from analysis.summary.summary import Summary
 from sim.escaping import escape
 
@@ -36,13 +36,20 @@ class Panel(NamedTuple):
     format: Callable[[Observed], str] = format_observed
     scale: float = 1
     tainted: Callable[[Summary], float] = lambda _: 0
+    is_on_waking: Callable[[Summary], bool] = lambda _: False
 
 
 def choose_panels(summaries: Sequence[Summary]) -> list[Panel]:
     """Return the three results, and the writes that fencing rejected if there were any."""
     panels = [
         Panel("Election time", "median (s)", election_time),
-        Panel("Split brain", "mean per run (s)", partial(per_run, metric="split_brain_time"), _format_time),
+        Panel(
+            "Split brain",
+            "mean per run (s)",
+            partial(per_run, metric="split_brain_time"),
+            _format_time,
+            is_on_waking=is_split_only_on_waking,
+        ),
         Panel(
             availability_title(summaries).replace("\n", " ").capitalize(),
             "mean (%)",
@@ -132,6 +139,9 @@ def _draw_bar(ax: Axes, y: float, panel: Panel, summary: Summary | None, color: 
     write = partial(ax.annotate, xytext=(3, 0), textcoords="offset points", va="center", size=8)
     if summary is None or (spread := panel.spread(summary)) is None:
         write(NOT_RUN if summary is None else "-", (0, y), color=SOFT).set_in_layout(False)
+        return
+    if panel.is_on_waking(summary):  # a bar of nanoseconds would decide the scale
+        write("on waking", (0, y), color=INK).set_in_layout(False)
         return
     value, tainted = panel.scale * spread.typical.value, panel.scale * panel.tainted(summary)
     low, high = panel.scale * spread.lowest, panel.scale * spread.highest.value

@@ -21,7 +21,7 @@ class LockDeletions:
     def request(self, fault: int, owners: tuple[str, ...], prefix: str, only_holder: bool) -> None:
         """Send a command to the servers that are up, for the entry of `faults:` with the index `fault`."""
         world = self._world
-        if only_holder and world.protocol.is_service:
+        if only_holder and world.protocol.is_hosted:
             # A program's keys need not form a queue: the oldest may be the heartbeat of a standby.
             leaders = tuple(record.node for record in world.trace.events if type(record) is Led)
             owners, only_holder = leaders[-1:], False

@@ -162,7 +162,7 @@ class DeleteLock(Fault):
 
     Where waiting contenders have a znode or key of their own, this deletes their place in the queue. A
     lock that all share is deleted if it names one of the targets. By itself, `leader` means whoever has the
-    lock in the store, dead or alive. For a service of your own, it means the copy that led last.
+    lock in the store, dead or alive. For a real program, it means the copy that led last.
     """
 
     example = "{at: 10s, delete_lock: leader}"

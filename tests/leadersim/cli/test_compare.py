@@ -128,12 +128,12 @@ def test_an_error_names_the_protocol_unless_all_have_it(tmp_path: Path) -> None:
     assert "network.los: unknown key" in of_both
 
 
-@pytest.mark.parametrize(("pause", "is_warned"), [("12s", True), ("1h", False)])
-def test_raft_that_only_timing_spared_gets_a_warning(pause: str, is_warned: bool) -> None:
-    """Raft declares no limit on pauses. No job is due while its leader is paused."""
+@pytest.mark.parametrize(("pause", "status"), [("12s", "fail"), ("1h", "inconclusive")])
+def test_a_paused_raft_does_not_pass_merely_because_no_job_was_due(pause: str, status: str) -> None:
+    """It has split brain on waking, or has yet to wake."""
     workload = {"name": "job-scheduler", "interval": "1h"}
     scenario = WARM | {"faults": [{"at": "1s", "pause": "leader", "for": pause}], "workload": workload}
 
     raft, _ = compare(scenario, ["raft", "lease"], seeds=1, jobs=1).summaries
 
-    assert any(finding.code == "spared-by-timing" for finding in raft.findings) == is_warned
+    assert raft.status == status

@@ -31,6 +31,23 @@ def registering() -> None:
 REGISTERING = leadersim.service(registering, {"redis": leadersim.servers.redis})
 
 
+def standing_by() -> None:
+    """Keep a key while waiting for the lock, which is then older than the lock."""
+    from redis import Redis
+
+    redis, held = Redis("redis"), False
+    leadersim.leading(lambda: held)
+    redis.set(leadersim.node(), "standby", ex=60)
+    while not redis.set("lock", "taken", nx=True, ex=60):
+        time.sleep(1)
+    held = True
+    redis.delete(leadersim.node())
+    time.sleep(60)
+
+
+STANDING_BY = leadersim.service(standing_by, {"redis": leadersim.servers.redis})
+
+
 def scenario(protocol: str, fault: dict[str, Any]) -> dict[str, Any]:
     return {"duration": "12s", "protocol": protocol, "faults": [fault]}
 
@@ -50,6 +67,10 @@ def test_of_several_keys_the_user_must_name_the_lock() -> None:
     result = leadersim.run(scenario(f"{__name__}:REGISTERING", DELETE | {"key": "lock"}))
 
     assert result.metrics["split_brain_time"] == pytest.approx(12 - 5, abs=1.05)
+
+
+def test_the_older_key_of_a_standby_is_not_taken_for_the_lock() -> None:
+    assert leadersim.run(scenario(f"{__name__}:STANDING_BY", DELETE)).metrics["split_brain_incidents"] == 1
 
 
 def test_a_lock_in_postgres_is_refused() -> None:
