@@ -103,7 +103,7 @@ class Campaign(_Campaign):
 
 class DeleteLock(_DeleteLock):
     def __init__(self, delete_lock: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, key: str | None = None) -> None:
-        r"""Delete the lock of a contender from its store: the znode, the key, the row or the Lease. Where waiting contenders have a znode or key of their own, this deletes their place in the queue. A lock that all share is deleted if it names one of the targets. `leader` means whoever has the lock in the store, even if that contender has crashed or does not know it yet.
+        r"""Delete the lock of a contender from its store: the znode, the key, the row or the Lease. Where waiting contenders have a znode or key of their own, this deletes their place in the queue. A lock that all share is deleted if it names one of the targets. By itself, `leader` means whoever has the lock in the store, dead or alive. For a real program, it means the copy that led last.
 
         Args:
             delete_lock: contenders whose lock, or place in the queue, is deleted

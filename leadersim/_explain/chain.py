@@ -25,7 +25,7 @@ from leadersim._explain.traffic import Traffic, between
 from protocols.api import SECOND
 from sim.attempt import EXCEPTION
 from sim.trace import records
-from sim.trace.records import AnomalyDetected, Violated, WriteJudged
+from sim.trace.records import AnomalyDetected, Resumed, Violated, WriteJudged
 from sim.trace.run_data import Run
 
 Subject = Violated | WriteJudged | AnomalyDetected | SplitBrain | Outage | LeaderChange
@@ -156,11 +156,14 @@ def _horizon_ns(facts: Facts, subject: Outage | LeaderChange, from_ns: int) -> i
 
 def _split_brain(facts: Facts, incident: SplitBrain) -> _Incident:
     at_ns = incident.from_ns
-    leading = (each.node for each in facts.leaderships if each.from_ns <= at_ns < each.to_ns)
-    nodes = [node for node in leading if node in incident.nodes]  # others may join later
-    duration = (incident.to_ns - at_ns) / SECOND
+    leading = (each.node for each in facts.leaderships if each.from_ns <= at_ns <= each.to_ns)
+    nodes = [node for node in dict.fromkeys(leading) if node in incident.nodes]  # others may join later
+    duration = incident.duration_ns / SECOND
     sentence = "split brain began between {nodes:and}, and lasted for {duration:seconds}"
     began = chain_step(at_ns, "chain-split-brain", sentence, nodes=nodes, duration=duration)
+    for position, record in enumerate(facts.run.records):
+        if type(record) is Resumed and record.at_ns == incident.to_ns == at_ns:
+            began = replace(began, position=position)  # before the leader steps down in the same instant
     return _harm(facts, [began], nodes)
 
 

@@ -176,6 +176,8 @@ def finding_to_explain(result: Result) -> Finding | None:
     """
     summary = result.summary
     for finding in filter(None, (summary.deciding, *summary.findings)):
+        if finding.code == "fenced-split-brain" and result.metrics.facts.is_split_only_on_waking:
+            continue  # it did no harm, unlike the outage before it
         if finding.is_serious and (finding.metric or finding.code in ("expectation-failed", "no-leader")):
             return finding
     if not result.metrics["outages"]:

@@ -10,6 +10,7 @@ import yaml
 
 import leadersim
 from analysis.result import Result
+from leadersim._explain.chain import causal_chain
 from leadersim.examples import lease
 from leadersim.faults import ActiveFault, Fault, Targets
 from protocols.api import SECOND
@@ -43,6 +44,16 @@ def test_an_instant_is_shown_as_on_waking(service_time: str) -> None:
 
     assert result.verdict.reasons == ("split-brain",)
     assert "on waking, unfenced" in str(result)
+
+
+def test_the_chain_tells_an_instant_with_both_leaders_before_the_step_down() -> None:
+    result = leadersim.run(run("zookeeper", PAUSE).scenario or "", seed=1, trace="full")
+    (incident,) = result.metrics.facts.split_brain
+    chain = causal_chain(result, incident)
+
+    (began,) = (step for step in chain if step.key == "chain-split-brain")
+    assert began.fields == {"nodes": list(incident.nodes), "duration": 1e-9}
+    assert began is not chain[-1]
 
 
 def test_a_lease_ends_on_time_although_its_timer_waits_for_a_slow_processor() -> None:
@@ -146,6 +157,14 @@ def test_the_lock_of_a_dead_leader_is_deleted_at_once(protocol: str) -> None:
 
 
 # Causes and deviations ------------------------------------------------------------------------------
+
+
+@pytest.mark.slow
+def test_explain_does_not_try_a_heal_as_a_cause() -> None:
+    faults = [{"at": "500ms", "partition": ["a follower", "others"]}, {"at": "1500ms", "heal": True}]
+    explained = leadersim.explain({"duration": "2s", "protocol": "raft", "faults": faults}, jobs=1).as_dict()
+
+    assert [row["names"] for row in explained["faults"]] == [["partition of a follower from the other nodes"]]
 
 
 def test_the_cause_of_an_election_after_a_heal_is_the_partition() -> None:
