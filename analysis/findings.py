@@ -360,8 +360,8 @@ def _find_untested(metrics: Metrics) -> Iterator[Finding]:
     names = {fault.fault: fault.name for fault in facts.listed_faults}
     for index, reason in facts.end.idle_faults:
         yield Finding("fault-without-effect", {"fault": names[index], "reason": reason})
-    for fault in _find_cut_short(facts):
-        yield Finding("fault-cut-short", {"fault": names[fault.fault], "duration": fault.waited_ns / SECOND})
+    for late in _find_cut_short(facts):
+        yield Finding("fault-cut-short", {"fault": names[late.fault], "duration": late.waited_ns / SECOND})
     yield from _find_unchecked(metrics)
 
 

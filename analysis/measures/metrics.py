@@ -419,7 +419,7 @@ def writes_refused(facts: Facts) -> Value:
 
 @metric("detail.anomalies", unit="count")
 def anomalies(facts: Facts) -> Value:
-    """Anomalies of all kinds that the workload counted at its resource."""
+    """Anomalies of all kinds that the workload counted at its resource, including lost writes."""
     return sum(anomaly.amount for anomaly in facts.of(AnomalyDetected)) if facts.anomaly_totals else None
 
 
@@ -448,9 +448,18 @@ def _read_anomaly_total(anomaly: str, facts: Facts) -> Value:
     return value / SECOND if value is not None and ANOMALIES[anomaly].unit == "seconds" else value
 
 
+def _ends_unserved(facts: Facts) -> bool:
+    return facts.timeline.moments[-1].served < 1
+
+
+_WAITS = ("hand_over.mean", "hand_over.max", "staleness.mean", "staleness.max", "late_start.max")
+
 for _name, _info in ANOMALIES.items():
     if _name not in HEADLINE_ANOMALIES:
-        metric(anomaly_metric(_name), unit=_info.unit, doc=_info.doc)(partial(_read_anomaly_total, _name))
+        _is_growing = _ends_unserved if _name in _WAITS else None
+        metric(anomaly_metric(_name), unit=_info.unit, doc=_info.doc, is_growing=_is_growing)(
+            partial(_read_anomaly_total, _name)
+        )
 
 
 # Details: time without a leader ------------------------------------------------------------------
@@ -564,7 +573,7 @@ for _name, _percent, _doc in (
 
 @metric("detail.messages", unit="count")
 def messages(facts: Facts) -> Value:
-    """Messages sent."""
+    """Messages sent, except the refusals of a machine whose process is down."""
     return facts.run.costs.messages
 
 

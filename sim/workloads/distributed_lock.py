@@ -249,18 +249,22 @@ class SectionChecker(AnomalyChecker):
             self._check_free_time(node, term, free_ns)
         self._holder, self._free_since, self._was_released = node, None, False
 
-    def _check_free_time(self, node: NodeId, term: int, free_ns: int) -> None:
+    def _check_free_time(self, node: NodeId, term: int, free_ns: int) -> bool:
+        """Count a missed notification if the lock was free for too long, and return whether it was."""
         limit_ns = self._parameters.notification_timeout
         if self._was_released:  # waiters that poll are not notified, so their wait is as configured
             limit_ns += self._poll_ns
         if free_ns > limit_ns:
             detail = f"free for {free_ns / 1e9:g} s after {self._holder} held it"
             self.count("missed_notifications", RESOURCE, node, term, detail)
+        return free_ns > limit_ns
 
     def close(self) -> None:
-        """Count a missed notification if the lock has been free for too long at the end of the run."""
+        """Count the hand-over that is unfinished at the end of the run, if it is overdue."""
         if self._free_since is not None:
-            self._check_free_time("", -1, self.world.now - self._free_since)
+            free_ns = self.world.now - self._free_since
+            if self._check_free_time("", -1, free_ns):
+                self.measure("hand_over", free_ns)
 
 
 def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:

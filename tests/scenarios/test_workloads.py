@@ -227,8 +227,9 @@ def test_a_limit_is_met_if_nothing_unseen_could_break_it(
 ) -> None:
     """ShedLock's jobs reach no store, an allowance always holds, and 1 % of 5 s is far from a second."""
     expect = {f"detail.anomalies.{anomaly}": limit}
+    verdict = run({"duration": "5s", "protocol": "lease", "expect": expect, **parts}).verdict
 
-    assert run({"duration": "5s", "protocol": "lease", "expect": expect, **parts}).status == "pass"
+    assert [outcome.ok for outcome in verdict.expectations] == [True]
 
 
 @pytest.mark.parametrize(

@@ -89,7 +89,12 @@ def describe_scenarios() -> Iterator[str]:
         yield f"\n### {action}\n\n{escape(fault['description'])}\n"
         yield fence("yaml", f"- {FAULTS[action].example}")
         yield from _tabulate_keys(
-            {key: about for key, about in fault["properties"].items() if key not in common}, [action]
+            {
+                key: about
+                for key, about in fault["properties"].items()
+                if key not in common or key in fault["required"]
+            },
+            fault["required"],
         )
     yield "\n## Parts of a scenario\n"
     for name, about in TYPES.items():

@@ -176,7 +176,11 @@ def test_a_recovery_that_lasts_no_time_does_not_end_an_impairment() -> None:
 @pytest.mark.parametrize("cause", ["exit", "watchdog"])
 def test_a_leader_that_ends_its_own_process_is_not_impaired_by_that(cause: str) -> None:
     """It exits because it finds that it has lost its lease during the pause."""
-    events: list[Record] = [*pause_fault(10, 15, "a"), Crashed(16, "a", cause, True), Started(17, "a", 1)]
+    events: list[Record] = [
+        *pause_fault(10, 15, "a"),
+        Crashed(16, "a", cause, True, by_itself=True),
+        Started(17, "a", 1),
+    ]
 
     assert isinstance(events[0], FaultStarted)
     assert replayed(*events).impairments.latest("a", 16) == Impairment(10, events[0], is_exit=False, to_ns=15)
