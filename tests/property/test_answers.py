@@ -218,7 +218,10 @@ def at_both_widths(line: str) -> list[Any]:
     ("line", "columns"),
     [
         *(case for line in (*ANSWERING, *OTHERS) for case in at_both_widths(line)),
-        *(pytest.param("check etcd.yml", columns, marks=pytest.mark.soak) for columns in (80, 120)),
+        *(
+            pytest.param("check etcd.yml --members 3", columns, marks=pytest.mark.soak)
+            for columns in (80, 120)
+        ),
     ],
 )
 def test_no_line_exceeds_the_terminal(line: str, columns: int, monkeypatch: pytest.MonkeyPatch) -> None:

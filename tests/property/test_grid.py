@@ -200,14 +200,18 @@ def check_admissions(cell: Cell, result: Result, box: BlackBox) -> None:
 
 
 def check_verdict(cell: Cell, result: Result, box: BlackBox) -> None:
-    """A run fails if it did harm. Otherwise it passes, since every fault ends in time for a recovery."""
+    """A run fails if it did harm. Every fault ends in time for a recovery."""
     # Within the bounds that `check_stale_reads` asserts, the oracle cannot tell how many there were.
     stale_reads = get_figure(result, "stale_reads") if cell.use_case == "database-primary" else 0
     is_harmed = measure_split_brain_s(box) > 0 or stale_reads > 0 or black_box.has_stale_write(box)
     if cell.use_case == "distributed-lock" and black_box.has_overlapping_sections(box):
         is_harmed = True
+    status = "fail" if is_harmed else "pass"
+    if cell.fault == "pause" and box.start.resources and not is_harmed:
+        # A leader that checks only a flag is split brain on waking. One that checks its clock was just lucky.
+        status = "inconclusive" if cell.protocol == "lock-server" else "fail"
 
-    assert result.summary.status == ("fail" if is_harmed else "pass")
+    assert result.summary.status == status
 
 
 CHECKS = (

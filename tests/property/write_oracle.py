@@ -6,6 +6,7 @@ This module imports nothing from leadersim, so that it cannot share a mistake wi
 from __future__ import annotations
 
 from collections.abc import Iterable
+from math import inf
 from typing import NamedTuple
 
 
@@ -23,17 +24,20 @@ class Observed(NamedTuple):
     interruptions: int
 
 
-def observe(writes: Iterable[Write], interval_s: float, timeout_s: float, until_s: float) -> Observed | None:
+def observe(
+    writes: Iterable[Write], interval_s: float, timeout_s: float, until_s: float, up_s: float = inf
+) -> Observed | None:
     """Return what a client saw between its first confirmation and `until_s`; None if it got none.
 
     The client begins a write every `interval_s`. Each write that is not confirmed within `timeout_s` stands
     for one interval of downtime. An interruption is a series of writes that each took more than an interval.
+    If the cluster is known to have been up before that confirmation, at `up_s`, the count begins then.
     """
     ordered = sorted((write for write in writes if write.began_s < until_s), key=lambda write: write.began_s)
     confirmations = [write.confirmed_s for write in ordered if write.confirmed_s is not None]
     if not confirmations:
         return None
-    first_s = min(confirmations)
+    first_s = min(up_s, *confirmations)
     failed, interruptions, was_late = 0, 0, False
     for began_s, confirmed_s in ordered:
         if began_s >= first_s:
