@@ -176,7 +176,7 @@ class Facts:
         writes = self.of(WriteJudged)
         return find_split_brain(self.start, self.timeline, self._history, self._all_changes, writes)
 
-    @property
+    @cached_property
     def is_split_only_on_waking(self) -> bool:
         """Whether there was split brain, and each incident ended within a millisecond of a resumption."""
         resumed_ns = {resumed.at_ns for resumed in self.of(Resumed)}

@@ -649,6 +649,8 @@ class NodeHost:
 
     def follow(self, reason: str) -> None:
         """Record that the process has stopped leading."""
+        if reason in ("crashed", "end"):  # the simulator's own words for a dead process, and the end of a run
+            reason = f'"{reason}"'
         self._node.stop_leading(reason)
 
     def release(self, reason: str = "released") -> None:

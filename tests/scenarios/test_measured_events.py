@@ -174,6 +174,21 @@ def test_the_cause_of_an_election_after_a_heal_is_the_partition() -> None:
     assert "cause: partition" in " ".join(str(result).split())
 
 
+@pytest.mark.parametrize("reason", ["released", "crashed", "end"])
+def test_no_figure_depends_on_the_reason_for_stepping_down(
+    reason: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def on_expiry(contender: lease.Contender) -> None:
+        contender.token = None
+        contender.host.follow(reason)
+
+    keys = "workload: {name: distributed-lock, hold: 5s}, faults: [{at: 1s, crash: servers, for: 6s}]"
+    original = dict(run(SHORT_LEASE, keys).metrics)
+    monkeypatch.setattr(lease.Contender, "on_expiry", on_expiry)
+
+    assert dict(run(SHORT_LEASE, keys).metrics) == original
+
+
 class Stall(Fault):
     nodes: Targets
 

@@ -296,7 +296,7 @@ def build_drawing(metrics: Metrics) -> dict[str, Any]:
         "roles": roles(records),
         "outages": [[*_times(band), band.what, band.downtime, band.remarks] for band in outages(facts)],
         "split_brain": [
-            [*_times(incident), format_duration(incident.duration_ns)] for incident in facts.split_brain
+            [*_times(incident), _label_split(facts, incident.duration_ns)] for incident in facts.split_brain
         ],
         "stale": [[lane[r.node], _us(r.at_ns), r.resource] for r in judged if r.is_stale],
         "refused": [[lane[r.node], _us(r.at_ns), r.resource] for r in judged if not r.accepted],
@@ -406,3 +406,7 @@ def _excerpts(facts: Facts) -> Iterator[tuple[str, int, tuple[int, int, int], st
     if stale is not None and (stale.node, stale.term) in elected:
         since, to = max(0, stale.at_ns - NEAR_NS // 2), stale.at_ns + NEAR_NS // 3
         yield stale.node, stale.term, (stale.at_ns, since, to), STALE
+
+
+def _label_split(facts: Facts, duration_ns: int) -> str:
+    return "on waking" if facts.is_split_only_on_waking else format_duration(duration_ns)
