@@ -197,11 +197,20 @@ def test_two_clicks_make_overlapping_faults(browser: Any, server: PlayServer) ->
     assert opened.complaints == []
 
 
-def test_a_fault_that_hit_no_node_is_not_drawn_as_if_it_had(browser: Any, server: PlayServer) -> None:
-    """Nobody leads one second after the holder of a lease has crashed."""
+def test_a_fault_that_waited_is_drawn_where_it_struck(browser: Any, server: PlayServer) -> None:
+    """The lease of the crashed holder lasts for more than two further seconds."""
     opened = Play(
         browser, server, "scenario=free-play&protocol=lease&seed=1&crash=leader@10:20&pause=leader@11:8"
     )
+    opened.shown()
+
+    assert float(opened.page.get_by_role("slider", name="paused").get_attribute("aria-valuenow")) > 12
+
+
+def test_a_fault_that_hit_no_node_is_not_drawn_as_if_it_had(browser: Any, server: PlayServer) -> None:
+    """Nobody leads one second after the holder of a lease has crashed, and the next fault ends the wait."""
+    faults = "crash=leader@10:20&pause=leader@11:8&pause=s1@11.5:0.5"
+    opened = Play(browser, server, f"scenario=free-play&protocol=lease&seed=1&{faults}")
     opened.headline("INCONCLUSIVE")
 
     assert opened.page.get_by_role("slider", name="no leader: not paused").count() == 1

@@ -1,4 +1,4 @@
-/* built by `make -C page bundles` from sources with a hash of c5503f0dac74eb56e2d6afb4640ab44ae6cfb4ace1c41b2e4f39f97be7587ac9
+/* built by `make -C page bundles` from sources with a hash of 3874b195484181c6258844b93beae2cd933c817bf636968eb28b2ea828e0581a
   With Preact:
   The MIT License (MIT)
   

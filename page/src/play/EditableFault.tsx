@@ -16,7 +16,9 @@ export function spansOf(view: RunView, of: Setup, setup: Setup, fault: FaultSetu
   const index = of.faults.indexOf(fault), place = index < 0 ? setup.faults.indexOf(fault) : index;
   const hits = view.faults.filter(([number]) => number === place).map(([, what, , lanes, from, to]) => ({ what, lanes, from, to }));
   if (!fault.moves) return hits;
-  const from = fault.at === null ? hits[0]?.from ?? 0 : fault.at * 1e6;
+  // A fault that had to wait for a leader is drawn where it struck.
+  const hasWaited = index >= 0 && hits.length > 0 && hits[0].from > Math.ceil((fault.at ?? 0) * 1e6);
+  const from = fault.at === null || hasWaited ? hits[0]?.from ?? 0 : fault.at * 1e6;
   const to = fault.for === null ? hits[0]?.to ?? view.end : from + fault.for * 1e6;
   const named = (fault.who ?? ['']).filter((name) => !isClient(name)).map((name) => (name === 'leader' ? leaderAt(view, from / 1e6) : view.nodes.indexOf(name)));
   const lanes = named.length && named.every((lane) => lane >= 0) ? named : hits[0]?.lanes ?? [0];
