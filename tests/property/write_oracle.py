@@ -6,7 +6,6 @@ This module imports nothing from leadersim, so that it cannot share a mistake wi
 from __future__ import annotations
 
 from collections.abc import Iterable
-from math import inf
 from typing import NamedTuple
 
 
@@ -25,7 +24,7 @@ class Observed(NamedTuple):
 
 
 def observe(
-    writes: Iterable[Write], interval_s: float, timeout_s: float, until_s: float, up_s: float = inf
+    writes: Iterable[Write], interval_s: float, timeout_s: float, until_s: float, up_s: float = float("inf")
 ) -> Observed | None:
     """Return what a client saw between its first confirmation and `until_s`; None if it got none.
 

@@ -207,7 +207,8 @@ def test_time_to_hand_over_is_from_the_loss_to_the_next_entry(monkeypatch: pytes
     trace.emit("followed", "n2", "crashed")  # at 521 ms
     found = bench.anomalies(3000)
 
-    assert found["hand_over.max"] == 500 * MS
+    assert found["hand_over.max"] == (3000 - 521) * MS  # the second is unfinished
+    assert found["hand_over.mean"] == (500 + 3000 - 521) * MS / 2
     assert found["missed_notifications"] == 1
 
 
