@@ -107,6 +107,13 @@ def test_faults_wait_for_one_leader_after_another() -> None:
     assert waited == [(1, second.at_ns + 1, (second.node,)), (2, third.at_ns + 1, (third.node,))]
 
 
+def test_the_followers_are_never_all_contenders_between_two_holders() -> None:
+    keys = "duration: 2s, workload: distributed-lock, faults: [{at: 1s, crash: followers, for: 500ms}]"
+    crashes = [run("lease", keys, seed).metrics.facts.of(FaultStarted)[0] for seed in range(10)]
+
+    assert {len(crash.targets) for crash in crashes} == {2}
+
+
 def test_a_fault_waits_for_the_leader_of_the_servers() -> None:
     crashes = "faults: [{at: 1s, crash: service leader}, {at: 1.01s, crash: service leader}]"
 
