@@ -259,7 +259,7 @@ class HostedProcess:
 
     @property
     def has_deadline(self) -> bool:
-        """Whether the program has stated when its leadership ends; see `sim.cluster.promises`."""
+        """Whether the program has stated when its leadership ends; see `sim.monitors.programs`."""
         return self._conditions is not None and self._conditions.until is not None
 
     def _belief(self) -> Belief | None:

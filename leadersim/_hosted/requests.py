@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING
 
 from leadersim._hosted.describe import describe, is_complete, may_answer
 from protocols.common.tcp import Connection
-from sim.cluster.promises import tolerated_by
 from sim.engine.collector import quiet_collector
 from sim.faults.triggers import REQUEST_SENT, Request
+from sim.monitors.programs import tolerated_by
 from sim.run import build, execute, extract_run, topology_of
 from sim.trace.run_data import Run
 

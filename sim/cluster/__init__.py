@@ -1,1 +1,1 @@
-"""Assembles a simulated cluster from a scenario, and observes it while it runs."""
+"""Assembles a simulated cluster from a scenario, and runs it."""

@@ -6,10 +6,10 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from protocols.quorum_rules import ClusterView
-from sim.cluster.voters import Voters
 from sim.engine.kernel import Steps
 from sim.engine.world import World
 from sim.faults.network import around
+from sim.monitors.voters import Voters
 from sim.scenario.model import Liveness
 from sim.syntax.quantities import write_duration
 from sim.syntax.selectors import Nodes, Selector, SelectorContext, resolve, spread_to_machines

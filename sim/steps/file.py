@@ -9,8 +9,8 @@ from typing import Annotated, Literal, Self
 from pydantic import Field, field_validator, model_validator
 
 from protocols.api import ChangeMembers, ProtocolSpec
-from sim.cluster.fault_model import PPB_PER_PPM, strictest_assumptions
 from sim.invariants import PROPERTIES
+from sim.monitors.bounds import PPB_PER_PPM, strictest_assumptions
 from sim.scenario.components import Protocol, ProtocolBlock
 from sim.steps.execution import Action, Command, Execution, Setup, Step
 from sim.syntax.base import (

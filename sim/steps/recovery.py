@@ -13,7 +13,7 @@ from math import inf
 
 from protocols.api import NodeId
 from protocols.quorum_rules import ClusterView
-from sim.cluster.fault_model import find_common_assumptions
+from sim.monitors.bounds import find_common_assumptions
 from sim.steps.execution import Execution, Impossible, Step
 from sim.steps.fair_run import STEADY, FairRun, OutOfEvents, Undecided
 from sim.steps.observation import find_longest_timer, observe

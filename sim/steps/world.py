@@ -12,10 +12,10 @@ from typing import Any, TypeVar
 from protocols.api import Group, Handler, Host, NodeId, Process, ProtocolSpec, ReplicatedLog
 from protocols.common.callbacks import NeverRuns, check_result
 from sim import invariants
-from sim.cluster.lost_renewals import watch_lost_renewals
 from sim.engine.handlers import check_handlers, check_ignored, check_unchanged, on_class
 from sim.engine.kernel import Livelock
 from sim.engine.terms import Terms
+from sim.monitors.lost_renewals import watch_lost_renewals
 
 T = TypeVar("T")
 

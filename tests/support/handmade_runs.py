@@ -10,8 +10,8 @@ from typing import Any
 
 from analysis.result import Result
 from protocols.quorum_rules import QuorumRules
-from sim.cluster.assessment import Assessor
 from sim.faults import FAULTS
+from sim.monitors.assessment import Assessor
 from sim.trace.client_stats import Costs, OperationTally
 from sim.trace.records import (
     Crashed,

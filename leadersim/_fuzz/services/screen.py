@@ -11,9 +11,9 @@ from analysis.grouping import group_by
 from analysis.render import Block, Code, Column, Paragraph, Section, Table
 from leadersim._fuzz.services.search import Coverage, Event, Failure, request_of
 from protocols.api import SECOND
-from sim.cluster.promises import OF_TERMS
 from sim.faults import fault_name
 from sim.interface import is_command_line
+from sim.monitors.programs import OF_TERMS
 from sim.syntax.yaml_document import to_yaml
 from sim.trace.records import FaultStarted, Led, Message, Started
 from sim.trace.wording import join_words

@@ -33,10 +33,10 @@ from protocols import registry
 from protocols.api import MS, SECOND
 from protocols.api.spec import Peers
 from sim.attempt import not_deterministic
-from sim.cluster.promises import OF_TERMS
 from sim.engine.run_limits import OutOfTime, cpu_s, events, time_limit
 from sim.errors import UserError
 from sim.faults.triggers import begins_like
+from sim.monitors.programs import OF_TERMS
 from sim.run import simulate
 from sim.syntax.quantities import duration, write_duration
 from sim.trace.expectation import VIOLATION_PREFIX

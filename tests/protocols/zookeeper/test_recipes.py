@@ -21,7 +21,7 @@ from protocols.zookeeper.recipes import (
     Sequential,
 )
 from protocols.zookeeper.spec import SPEC
-from sim.cluster.fault_model import strictest_assumptions
+from sim.monitors.bounds import strictest_assumptions
 from tests.support.zookeeper import Desk
 
 ALL = [*BY_NAME.values()]

@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 
 from protocols.api import MS, Entry
-from sim.cluster.leader_events import LeaderEvents
 from sim.engine.terms import Terms
+from sim.monitors.leader_events import LeaderEvents
 from sim.trace.records import Answered, Campaigned, LeaderKnown, Served, Stalled
 from tests.support.invariant_replay import ListLog
 from tests.support.world import S, World

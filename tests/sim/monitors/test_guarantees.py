@@ -11,15 +11,15 @@ from typing import Any
 
 import pytest
 
-import sim.cluster.fault_model
+import sim.monitors.bounds
 from analysis.result import Result
 from leadersim import run
 from leadersim._run.loading import from_dict
 from protocols import registry
 from protocols.api import MS, SECOND, Assumptions, ProtocolSpec
 from sim.cluster.cluster import Cluster
-from sim.cluster.fault_model import Bound
 from sim.cluster.topology import Topology
+from sim.monitors.bounds import Bound
 from sim.run import build
 from sim.trace.records import BoundMeasured, Violated
 from tests.support.answers import finding_of
@@ -256,7 +256,7 @@ def test_bounds_are_in_the_result() -> None:
 
 
 def test_examples_in_the_docstrings() -> None:
-    assert doctest.testmod(sim.cluster.fault_model).failed == 0
+    assert doctest.testmod(sim.monitors.bounds).failed == 0
 
 
 @pytest.mark.parametrize("stable_storage", [True, False])

@@ -21,9 +21,9 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from protocols.api import SECOND, Assumptions, ProtocolSpec
-from sim.cluster.lost_renewals import watch_lost_renewals
-from sim.cluster.lost_state import LostState
 from sim.invariants.registry import OF_LIVENESS
+from sim.monitors.lost_renewals import watch_lost_renewals
+from sim.monitors.lost_state import LostState
 from sim.syntax.quantities import write_duration
 from sim.trace.records import BoundMeasured
 from sim.trace.wording import join_words

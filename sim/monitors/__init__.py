@@ -1,0 +1,1 @@
+"""Watches a run: who leads, who has a quorum, and what the protocol still guarantees."""
