@@ -116,9 +116,9 @@ def _attempt(
         if isinstance(raised, EndlessLoop):
             cluster.limits.count_as(round(KNOWN_S * run_limits.EVENTS_PER_SECOND))
         cluster.record_totals("exception")
-    model = cluster.fault_model
-    broken = model.broken_assumptions()[0]
-    return Attempt(extract_run(cluster), error, model.lapsed, broken, ignore, event_counts, is_livelock)
+    lapsed = cluster.guarantees.list_unguaranteed()
+    broken = cluster.guarantees.describe_broken()
+    return Attempt(extract_run(cluster), error, lapsed, broken, ignore, event_counts, is_livelock)
 
 
 def _count_events(cluster: Cluster, listen: Iterable[str]) -> Counter[tuple[str, str]]:

@@ -35,7 +35,7 @@ from protocols.common.validation import round_up
 from sim.cluster.topology import Topology
 from sim.errors import ScenarioError
 from sim.faults.process import Pause
-from sim.monitors.bounds import PPB_PER_PPM, combine, strictest_assumptions
+from sim.monitors.assumptions import PPB_PER_PPM, combine, strictest_assumptions
 from sim.rng.distributions import Distribution
 from sim.rng.sampling import quantiles
 from sim.scenario import Scenario

@@ -1,6 +1,6 @@
-"""Decides which violations a wiped disk or a deleted lock excuses.
+"""Finds the wiped disk or the deleted lock that can have caused a violation.
 
-A loss excuses only what it can cause. That of a contender, such as its lock, says nothing about the servers.
+What a contender has lost, such as its lock, says nothing about the servers.
 A replicated service hides the loss of a server from its clients, until it has lost a commit.
 """
 
@@ -17,15 +17,13 @@ if TYPE_CHECKING:
 OF_CONSENSUS = LOST_COMMIT | {"election_safety"}
 """The properties that rest on no timing: one leader in each term, and that no commit is lost."""
 _OF_SESSIONS = ("session_lifetime", "ephemeral_lifetime")
-_DEMANDED = OF_CONSENSUS | {"exclusive_leadership", "linearizability"}
-"""The properties that `must_tolerate` demands. Those of the mechanism, as of votes on disk, cannot hold."""
 
 
 class LostState:
     """The first loss of state among the contenders of a run, and the first among its servers."""
 
-    def __init__(self, world: World, must_be_tolerated: bool) -> None:
-        self._world, self._must_be_tolerated = world, must_be_tolerated
+    def __init__(self, world: World) -> None:
+        self._world = world
         self._of_contenders = self._of_servers = ""
         self._is_hidden = False  # whether the servers' log has so far hidden their loss from the contenders
 
@@ -52,10 +50,8 @@ class LostState:
         for name in nodes:
             self._world.nodes[name].terms.may_start_again = True
 
-    def find_excuse(self, property: str | None, nodes: tuple[str, ...]) -> str:
-        """Return the loss that excuses a violation by these nodes, or "". None stands for some property."""
-        if self._must_be_tolerated and (property is None or property in _DEMANDED):
-            return ""
+    def find_cause(self, property: str | None, nodes: tuple[str, ...]) -> str:
+        """Return the loss that can cause a violation by these nodes, or "". None stands for any property."""
         if property is None or property in OF_LIVENESS:
             return self._of_contenders or self._of_servers
         is_about_contenders = not set(nodes).isdisjoint(self._world.contenders)

@@ -1,4 +1,4 @@
-"""Decides whether a service has promised a property under the faults that a run has had so far.
+"""Finds the faults of a run that a user's program assumes not to happen.
 
 A hosted program has no declared bounds on pauses and delays, as a model has. Instead, it names the kinds of
 fault under which it has at most one leader (`ProtocolSpec.tolerates`). A program that states a deadline has
@@ -23,6 +23,7 @@ from sim.faults.network import Heal, ResetConnections
 from sim.faults.process import Restart
 from sim.faults.requests import Lose
 from sim.invariants.registry import OF_OWN_WRITES
+from sim.monitors.assumptions import Broken
 from sim.trace.records import Crashed, FaultStarted, Led, Started
 
 if TYPE_CHECKING:
@@ -41,7 +42,7 @@ _KINDS = {
 }
 
 
-class Promises:
+class ProgramAssumptions:
     """What a service promises in one run. That depends on what its leaders have passed to `leading`."""
 
     def __init__(self, world: World, faults: Sequence[Fault]) -> None:
@@ -62,13 +63,18 @@ class Promises:
         """Whether nodes may lead at the same time, provided that their terms differ."""
         return self.has_terms and not self._is_exclusive
 
-    def is_allowed(self, property: str, nodes: tuple[str, ...]) -> bool:
-        """Return whether what these nodes do now is normal for the service, although an invariant objects."""
+    def is_late_leader(self, property: str, nodes: tuple[str, ...]) -> bool:
+        """Return whether a peer merely begins to lead after one of a higher term, as it may in Raft."""
         if property != "token_order" or not self.allows_overlap:
             return False
         return _may_be_late(self._world, self._faults, nodes[0])
 
-    def find_excuse(self, property: str, nodes: tuple[str, ...]) -> str:
+    def list_broken(self, property: str, nodes: tuple[str, ...]) -> list[Broken]:
+        """Return the broken assumptions of a property that these nodes violate now."""
+        reason = self._find_reason(property, nodes)
+        return [Broken(reason)] if reason else []
+
+    def _find_reason(self, property: str, nodes: tuple[str, ...]) -> str:
         """Return why a property that these nodes violate now is not promised, or "" if it is."""
         world = self._world
         if property == "progress" and _has_half_open_connection(world):

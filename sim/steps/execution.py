@@ -37,7 +37,7 @@ from protocols.testing import group_of
 from sim.engine.clock import BILLION, WALL_EPOCH_NS
 from sim.engine.handlers import unknown_note
 from sim.engine.run_limits import check_time
-from sim.monitors.bounds import PPB_PER_PPM, find_common_assumptions, strictest_assumptions
+from sim.monitors.assumptions import PPB_PER_PPM, find_common_assumptions, strictest_assumptions
 from sim.monitors.voters import Voters
 from sim.rng.streams import Seed
 from sim.steps.world import CALLS_MAX, EndlessStep, StepWorld
@@ -560,7 +560,8 @@ class Execution:
     def _end(self, machine: StepHost, action: Action) -> None:
         node, world = machine.id, self.world
         stopping = [host.id for host in self.machines.values() if host.is_stopping]
-        if self._down_at_once is not None and len(world.down | {node, *stopping}) > self._down_at_once:
+        down = world.conditions.down | {node, *stopping}
+        if self._down_at_once is not None and len(down) > self._down_at_once:
             raise Impossible("more nodes would be down at once than the protocol assumes")
         if action != "stop" or Stop not in world.handlers[node]:
             machine.has_power = action != "power_off"

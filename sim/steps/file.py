@@ -10,7 +10,7 @@ from pydantic import Field, field_validator, model_validator
 
 from protocols.api import ChangeMembers, ProtocolSpec
 from sim.invariants import PROPERTIES
-from sim.monitors.bounds import PPB_PER_PPM, strictest_assumptions
+from sim.monitors.assumptions import PPB_PER_PPM, strictest_assumptions
 from sim.scenario.components import Protocol, ProtocolBlock
 from sim.steps.execution import Action, Command, Execution, Setup, Step
 from sim.syntax.base import (

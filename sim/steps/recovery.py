@@ -13,7 +13,8 @@ from math import inf
 
 from protocols.api import NodeId
 from protocols.quorum_rules import ClusterView
-from sim.monitors.bounds import find_common_assumptions
+from sim.monitors.assumptions import find_common_assumptions
+from sim.monitors.guarantees import counts_in_steps
 from sim.steps.execution import Execution, Impossible, Step
 from sim.steps.fair_run import STEADY, FairRun, OutOfEvents, Undecided
 from sim.steps.observation import find_longest_timer, observe
@@ -76,7 +77,7 @@ def must_recover(execution: Execution, nodes: Set[NodeId]) -> bool:
     """Return whether the protocol promises a leader if only these nodes are running."""
     setup, group = execution.setup, execution.world.group
     ppm = find_common_assumptions(setup.spec, setup.parameters).clock_rate_ppm or DRIFT_MAX_PPM
-    if "convergence" in execution.world.lapsed or setup.drifts_more_than(ppm):
+    if not counts_in_steps(execution.world.conditions, "convergence") or setup.drifts_more_than(ppm):
         return False
     if setup.spec.replication and not nodes >= set(group.contenders):
         return False  # the replicas that are left may be too stale to be promoted

@@ -15,7 +15,8 @@ from sim import invariants
 from sim.engine.handlers import check_handlers, check_ignored, check_unchanged, on_class
 from sim.engine.kernel import Livelock
 from sim.engine.terms import Terms
-from sim.monitors.lost_renewals import watch_lost_renewals
+from sim.monitors.conditions import Conditions
+from sim.monitors.guarantees import counts_in_steps
 
 T = TypeVar("T")
 
@@ -52,8 +53,7 @@ class StepWorld:
     Attributes:
         stalled: The pending saves of each node whose disk is stalled. Other disks save at once.
         leading: The term of each node that considers itself leader, whether contender or server.
-        down: The nodes that count towards `Assumptions.down_at_once`.
-        lapsed: The properties that are waived, or whose own assumptions no longer hold.
+        conditions: The assumptions that the settings or the events so far have broken.
         soon: The calls that follow as soon as the current handler returns.
     """
 
@@ -74,7 +74,6 @@ class StepWorld:
         self.handlers: dict[NodeId, Mapping[type, Handler]] = {node: {} for node in self.roles}
         self.stalled: dict[NodeId, deque[PendingSave]] = {}
         self.leading: dict[NodeId, int] = {}
-        self.down: set[NodeId] = set()
         self.soon: deque[Callable[[], None]] = deque()
         self._releases_lock = spec.releases_lock
         self._post = post
@@ -84,16 +83,8 @@ class StepWorld:
         self._starts: Counter[NodeId] = Counter()
         self.terms, self._service_terms = Terms(spec.ordered_terms), Terms(ordered=True)
         self._listeners: defaultdict[str, list[Callable[..., None]]] = defaultdict(list)
-        self._assumptions = spec.assumptions_for(parameters)
-        self.lapsed = spec.find_waived(parameters)
-        self.listen("condition_broken", self._lapse)
-        self.listen("reply_late", self._lapse)
-        watch_lost_renewals(self.listen, lambda node: node in self.leading, self._lapse)
-        # Without stable storage, a restarted node has recovered only once it knows a leader.
-        has_stable_storage = all(assumed.stable_storage for assumed in self._assumptions)
-        recoveries = ("started",) if has_stable_storage else ("led", "leader_known")
-        for kind in recoveries:
-            self.listen(kind, lambda node, *values: self.down.discard(node))
+        self.conditions = Conditions(spec, parameters)
+        self.conditions.watch(self.listen, self.roles, lambda node: node in self.leading)
         invariants.attach(invariants.find_applicable(spec, parameters), self, self.listen, self.report)
 
     # Events -------------------------------------------------------------------------------------
@@ -120,12 +111,8 @@ class StepWorld:
 
     def report(self, property: str, nodes: tuple[str, ...], evidence: str) -> None:
         """Report a violation within the assumptions. This engine looks for bugs, and measures no harm."""
-        if property not in self.lapsed:
+        if counts_in_steps(self.conditions, property):
             self._report(property, evidence)
-
-    def _lapse(self, node: NodeId, property: str, cause: object) -> None:
-        if any(property in assumed.properties for assumed in self._assumptions):
-            self.lapsed.add(property)
 
     # Processes ----------------------------------------------------------------------------------
 
@@ -156,10 +143,6 @@ class StepWorld:
         if host_up and hasattr(process, "unsynced"):  # see `UsesPageCache`
             for record in process.unsynced():
                 self.storages[node].apply(record)
-        self.down.add(node)
-        for assumed in self._assumptions:
-            if assumed.down_at_once is not None and len(self.down) > assumed.down_at_once:
-                self.lapsed.update(assumed.properties)
         self.note(node, "crashed")
 
     def exit(self, node: NodeId, reason: str) -> None:

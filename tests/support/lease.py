@@ -69,7 +69,7 @@ def outcome(layout: Topology, seed: int = 1) -> Outcome:
 
 
 def _was_guaranteed(violation: Violated, cluster: Cluster) -> bool:
-    return not violation.broken_assumption or violation.property not in cluster.fault_model.lapsed
+    return not violation.broken_assumption or violation.property not in cluster.guarantees.list_unguaranteed()
 
 
 def longest_gap_s(cluster: Cluster) -> float:

@@ -49,7 +49,7 @@ from protocols.api import Assumptions, ProtocolSpec, fields_of_kind
 from protocols.lease.base import PPM
 from protocols.testing import group_of
 from sim.faults.process import has_disk
-from sim.monitors.bounds import find_common_assumptions, strictest_assumptions
+from sim.monitors.assumptions import find_common_assumptions, strictest_assumptions
 from sim.rng.streams import Seed, Stream
 from sim.syntax.quantities import duration
 from sim.workloads.registry import keeps_log

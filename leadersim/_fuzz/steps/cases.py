@@ -15,7 +15,7 @@ from leadersim._steps.verdict import judged
 from protocols import registry
 from protocols.testing import group_of
 from sim.engine.collector import quiet_collector
-from sim.monitors.bounds import PPB_PER_PPM, strictest_assumptions
+from sim.monitors.assumptions import PPB_PER_PPM, strictest_assumptions
 from sim.rng.streams import Seed
 from sim.steps.execution import Execution, Setup
 from sim.steps.file import write_step_file

@@ -9,7 +9,7 @@ import pytest
 from protocols import registry
 from protocols.api import SECOND
 from protocols.lease.base import shorten_for_drift
-from sim.monitors.bounds import strictest_assumptions
+from sim.monitors.assumptions import strictest_assumptions
 
 PROTOCOLS = (
     "lock-server",

@@ -21,7 +21,7 @@ from protocols.zookeeper.recipes import (
     Sequential,
 )
 from protocols.zookeeper.spec import SPEC
-from sim.monitors.bounds import strictest_assumptions
+from sim.monitors.assumptions import strictest_assumptions
 from tests.support.zookeeper import Desk
 
 ALL = [*BY_NAME.values()]

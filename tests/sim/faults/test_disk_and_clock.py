@@ -117,8 +117,8 @@ def test_lying_disk_breaks_the_assumption_from_its_first_lie() -> None:
         disk=SLOW,
     )
 
-    assert at(cluster, 2999).fault_model.broken_assumptions() == ("", "")
-    assert at(cluster, 4000).fault_model.broken_assumptions() == ("n1's disk lied about its fsyncs", "")
+    assert at(cluster, 2999).guarantees.describe_broken() == ""
+    assert at(cluster, 4000).guarantees.describe_broken() == "n1's disk lied about its fsyncs"
     assert {record.broken_assumption != "" for record in of(cluster, Violated)} == {True}
 
 

@@ -42,7 +42,7 @@ def test_a_late_answer_lets_a_zookeeper_client_lead_too_long(
     )
 
     assert sum(cluster.leading_term(node) is not None for node in cluster.contenders) == leaders
-    assert ("exclusive_leadership" in cluster.fault_model.lapsed) == lapsed
+    assert ("exclusive_leadership" in cluster.guarantees.list_unguaranteed()) == lapsed
     assert [bool(violation.broken_assumption) for violation in of(cluster, Violated)] == [lapsed] * (
         leaders - 1
     )
@@ -56,7 +56,7 @@ def test_kubernetes_guarantees_one_leader_until_one_releases_while_it_leads(isol
     cluster = at(world(faults, protocol=protocol, duration="40s"), 35_000)
 
     assert of(cluster, Followed)[0].reason == ("renewal failed" if isolated else "cancelled")
-    assert cluster.fault_model.is_guaranteed("exclusive_leadership") != isolated
+    assert cluster.guarantees.is_guaranteed("exclusive_leadership") != isolated
 
 
 def test_a_guarantee_without_a_condition_cannot_be_taken_back() -> None:
@@ -64,7 +64,7 @@ def test_a_guarantee_without_a_condition_cannot_be_taken_back() -> None:
     for listener in cluster.trace.listeners["condition_broken"]:
         listener("n1", "log_matching", "gave up")
 
-    assert cluster.fault_model.is_guaranteed("log_matching")
+    assert cluster.guarantees.is_guaranteed("log_matching")
 
 
 @pytest.mark.parametrize(("name", "size"), [("zookeeper", "servers"), ("zookeeper-ensemble", "nodes")])

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-import sim.monitors.bounds
+import sim.monitors.assumptions
 from analysis.result import Result
 from leadersim import run
 from leadersim._run.loading import from_dict
@@ -19,7 +19,6 @@ from protocols import registry
 from protocols.api import MS, SECOND, Assumptions, ProtocolSpec
 from sim.cluster.cluster import Cluster
 from sim.cluster.topology import Topology
-from sim.monitors.bounds import Bound
 from sim.run import build
 from sim.trace.records import BoundMeasured, Violated
 from tests.support.answers import finding_of
@@ -40,8 +39,10 @@ def lock(*faults: dict[str, Any], **parts: Any) -> Cluster:
 
 
 def judged(cluster: Cluster, time_ms: float) -> tuple[str, str]:
-    """Return the judgement on a violation that would be found just before that time."""
-    return at(cluster, time_ms).fault_model.broken_assumptions()
+    """Return the broken assumption of a violation just before that time, and the remark in its evidence."""
+    violation = at(cluster, time_ms).guarantees.judge("fencing", (), "")
+    assert violation is not None
+    return violation.broken_assumption, violation.evidence.removesuffix(")")
 
 
 @pytest.mark.parametrize(
@@ -147,10 +148,13 @@ def test_a_bound_is_broken_or_exceeded_according_to_its_two_limits(
     assumed: Any, must_tolerate: Any, measured: int, broken: bool, outside: bool
 ) -> None:
     """Every case of two limits and a value."""
-    bound = Bound("pause", assumed, must_tolerate)
+    pause = {"at": "1s", "pause": "n1", "for": f"{measured}ms"}
+    required = {"pause": f"{must_tolerate}ms"} if must_tolerate else {}
+    cluster = assuming(Assumptions(pause_ns=assumed and assumed * MS), pause, must_tolerate=required)
+    assumption, remark = judged(cluster, 2000)
 
-    assert bound.is_broken(measured) == broken
-    assert bound.is_outside(measured) == outside
+    assert bool(assumption or remark) == broken
+    assert bool(assumption) == outside
 
 
 def assuming(assumptions: Assumptions, *faults: dict[str, Any], **parts: Any) -> Cluster:
@@ -256,7 +260,7 @@ def test_bounds_are_in_the_result() -> None:
 
 
 def test_examples_in_the_docstrings() -> None:
-    assert doctest.testmod(sim.monitors.bounds).failed == 0
+    assert doctest.testmod(sim.monitors.assumptions).failed == 0
 
 
 @pytest.mark.parametrize("stable_storage", [True, False])
@@ -299,4 +303,4 @@ def test_a_violation_is_recorded_even_beyond_the_assumptions_of_its_property(
     (violation,) = (record for record in cluster.trace.events if type(record) is Violated)
     assert violation.property == "exclusive_leadership"
     assert bool(violation.broken_assumption) == is_excused
-    assert cluster.fault_model.broken_assumptions("log_matching") == ("", "")
+    assert cluster.guarantees.describe_broken() == ""

@@ -224,4 +224,4 @@ def test_removed_servers_depose_leaders_unless_voters_ignore_them(sticky: bool) 
     cluster = at(world([removal], protocol=raft), 9900)
 
     leaders = [led.node for led in of(cluster, Led) if led.at_ns > 4 * SECOND]
-    assert (len(leaders) < 3) == sticky == cluster.fault_model.is_guaranteed("convergence")
+    assert (len(leaders) < 3) == sticky == cluster.guarantees.is_guaranteed("convergence")
