@@ -124,6 +124,10 @@ class Bounds:
                     text = self._describe(bound, measured, where)
                     yield Broken(text, bound.name, measured, is_specific=bool(bound.properties))
 
+    def measure_worst(self, key: str) -> int:
+        """Return the worst value so far, among all nodes of the protocol, of what this key limits."""
+        return self._measure(Bound(key, None, None, tuple(self._world.roles)))[0]
+
     def _measure(self, bound: Bound) -> Measured:
         if bound.name == "delay":
             return self._delay

@@ -30,7 +30,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
-from sim.invariants.registry import OF_LIVENESS
+from sim.invariants.registry import OF_LIVENESS, OF_OWN_WRITES
 from sim.monitors.assumptions import Broken
 from sim.monitors.bounds import Bounds
 from sim.monitors.conditions import Conditions
@@ -42,7 +42,7 @@ if TYPE_CHECKING:
     from sim.engine.world import World
     from sim.scenario import Scenario
 
-_DESPITE_LOST_STATE = OF_CONSENSUS | {"exclusive_leadership", "linearizability"}
+_DESPITE_LOST_STATE = OF_CONSENSUS | {"exclusive_leadership", "linearizability", *OF_OWN_WRITES}
 """What `must_tolerate.lost_state` demands. Properties of the mechanism, as of votes on disk, cannot hold."""
 
 
@@ -64,7 +64,7 @@ class Guarantees:
         )
         self.bounds = Bounds(world, self.conditions.assumptions, self._required)
         self.lost_state = LostState(world)
-        self._program = ProgramAssumptions(world, scenario.faults)
+        self._program = ProgramAssumptions(world, scenario.faults, self.bounds)
 
     def judge(self, property: str, nodes: tuple[str, ...], evidence: str) -> Violated | None:
         """Return the record of what an invariant has just found, or None if that is no violation."""

@@ -14,16 +14,18 @@ As for models, a fault excuses all that follows it. That can hide a bug, but nev
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from sim.accuracy import NOTABLE_DRIFT_PPB
 from sim.faults import Fault
-from sim.faults.network import Heal, ResetConnections
+from sim.faults.disk_and_clock import ClockFault
+from sim.faults.network import Degrade, Heal, ResetConnections
 from sim.faults.process import Restart
 from sim.faults.requests import Lose
 from sim.invariants.registry import OF_OWN_WRITES
 from sim.monitors.assumptions import Broken
+from sim.monitors.bounds import Bounds
 from sim.trace.records import Crashed, FaultStarted, Led, Started
 
 if TYPE_CHECKING:
@@ -33,6 +35,8 @@ OF_TERMS = ("election_safety", "monotone_term")
 """The properties that peers with terms promise under every fault."""
 _OF_THE_LOCK = ("exclusive_leadership", "election_safety", "token_order", "fencing", *OF_OWN_WRITES)
 """The properties that depend on the lock, so that a fault which costs the lock can violate them."""
+_OF_LATENCY = {"latency", "extra_latency"}
+"""What a degradation changes if it sets only `latency`."""
 _KINDS = {
     "restart": "the restart of a server",
     "clock": "a wrong clock",
@@ -45,8 +49,8 @@ _KINDS = {
 class ProgramAssumptions:
     """What a service promises in one run. That depends on what its leaders have passed to `leading`."""
 
-    def __init__(self, world: World, faults: Sequence[Fault]) -> None:
-        self._world, self._faults = world, faults
+    def __init__(self, world: World, faults: Sequence[Fault], bounds: Bounds) -> None:
+        self._world, self._faults, self._bounds = world, faults, bounds
         self.has_terms = False  # whether the copies are peers, and a leader has stated its term
         self._is_exclusive = False  # whether such peers also promise one leader at a time
         if world.protocol.peers is not None:
@@ -71,19 +75,47 @@ class ProgramAssumptions:
 
     def list_broken(self, property: str, nodes: tuple[str, ...]) -> list[Broken]:
         """Return the broken assumptions of a property that these nodes violate now."""
-        reason = self._find_reason(property, nodes)
-        return [Broken(reason)] if reason else []
-
-    def _find_reason(self, property: str, nodes: tuple[str, ...]) -> str:
-        """Return why a property that these nodes violate now is not promised, or "" if it is."""
         world = self._world
         if property == "progress" and _has_half_open_connection(world):
-            return "a connection is half-open, and TCP may take hours to notice that"
+            return [Broken("a connection is half-open, and TCP may take hours to notice that")]
         if self.has_terms and property in (*OF_TERMS, "token_order", "fencing"):
-            lost_state = _find_lost_state(world)
-            if lost_state or property in OF_TERMS or (property == "token_order" and self.allows_overlap):
-                return lost_state
-        return _find_untolerated(world, self._faults, property, nodes) if property in _OF_THE_LOCK else ""
+            if loss := _find_lost_state(world):
+                return [Broken(loss, "lost_state")]
+            if property in OF_TERMS or (property == "token_order" and self.allows_overlap):
+                return []
+        if property not in _OF_THE_LOCK:
+            return []
+        tolerated = tolerated_by(
+            world, () if property in OF_OWN_WRITES else nodes
+        )  # no deadline stops a write
+        return list(dict.fromkeys(self._list_untolerated(tolerated)))
+
+    def _list_untolerated(self, tolerated: set[str]) -> Iterator[Broken]:
+        happened = _list_faults_so_far(self._world, self._faults)
+        for kind, noun in _KINDS.items():
+            text = f"{self._world.protocol.name} does not promise to tolerate {noun}"
+            for kinds, fault in happened:
+                if kind in kinds - tolerated:
+                    yield Broken(text, *self._measure(fault))
+
+    def _measure(self, fault: Fault | None) -> tuple[str, int]:
+        """Return the key of `must_tolerate` that can cover a fault, and the value that it has to cover."""
+        worst = self._bounds.measure_worst
+        match fault:
+            case ClockFault() if fault.clock.step is not None:
+                return "clock_error", worst("clock_error")
+            case ClockFault() | None:
+                return "clock_rate", worst("clock_rate")
+            case Fault(category="pause"):
+                return "pause", worst("pause")
+            case Fault(loses_state=True):
+                return "lost_state", 0
+            case Degrade() if fault.degrade.latency and fault.degrade.changes().keys() <= _OF_LATENCY:
+                from sim.rng.sampling import quantiles  # late, since it imports numpy
+
+                # A delay is measured on arrival. With a latency of 8 s, a lock of 4 s expires before that.
+                return "delay", max(worst("delay"), *quantiles(fault.degrade.latency, [0.99]))
+        return "", 0
 
 
 def _may_be_late(world: World, faults: Sequence[Fault], node: str) -> bool:
@@ -98,7 +130,7 @@ def _may_be_late(world: World, faults: Sequence[Fault], node: str) -> bool:
             starts = (each for each in world.trace.events if type(each) is Started and each.node == node)
             is_recent = world.now - record.at_ns <= max(world.protocol.times_ns)
             was_running = max(each.at_ns for each in starts) <= record.at_ns
-            return was_running and (is_recent or bool(_list_kinds_so_far(world, faults)))
+            return was_running and (is_recent or bool(_list_faults_so_far(world, faults)))
     return True
 
 
@@ -118,22 +150,16 @@ def _find_lost_state(world: World) -> str:
     return ""
 
 
-def _find_untolerated(world: World, faults: Sequence[Fault], property: str, nodes: tuple[str, ...]) -> str:
-    """Return a clause about a fault so far under which the lock is not promised to hold, or ""."""
-    tolerated = tolerated_by(world, () if property in OF_OWN_WRITES else nodes)  # no deadline stops a write
-    untolerated = _list_kinds_so_far(world, faults) - tolerated
-    words = (text for kind, text in _KINDS.items() if kind in untolerated)
-    return next((f"{world.protocol.name} does not promise to tolerate {text}" for text in words), "")
-
-
-def _list_kinds_so_far(world: World, faults: Sequence[Fault]) -> set[str]:
-    """Return the keys of `_KINDS` that have happened. The crash of a contender is none of them."""
-    happened: set[str] = set()
+def _list_faults_so_far(world: World, faults: Sequence[Fault]) -> list[tuple[set[str], Fault | None]]:
+    """Return each fault that amounts to keys of `_KINDS`, after those keys. None stands for clock drift."""
+    happened: list[tuple[set[str], Fault | None]] = []
     if any(world.nodes[name].clock.worst_ppb > NOTABLE_DRIFT_PPB for name in world.roles):
-        happened.add("clock")
+        happened.append(({"clock"}, None))
     for record in world.trace.events:
         if type(record) is FaultStarted and not record.missed:
-            happened |= _kinds_of(faults[record.fault], record, world)
+            fault = faults[record.fault]
+            if kinds := _kinds_of(fault, record, world):  # the crash of a contender has none
+                happened.append((kinds, fault))
     return happened
 
 
