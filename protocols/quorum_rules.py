@@ -239,7 +239,7 @@ class QuorumRules:
         )
 
     def must_recover(self, view: ClusterView) -> bool:
-        """Return whether the protocol promises a leader if the cluster stays in this state.
+        """Return whether the protocol guarantees a leader if the cluster stays in this state.
 
         Args:
             view: The state of the cluster. It has no `primaries`, since choosing one is part of the recovery.

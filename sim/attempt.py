@@ -39,7 +39,7 @@ class Attempt:
 
     run: Run
     error: str = ""  # the exception that ended it
-    lapsed: frozenset[str] = frozenset()  # properties whose own assumptions were broken
+    unguaranteed: frozenset[str] = frozenset()  # properties whose own assumptions were broken
     broken_assumption: str = ""  # how the run left the protocol's fault model, if it did
     ignored: tuple[str, ...] = ()  # properties whose violations did not end it
     event_counts: Counter[tuple[str, str]] = field(default_factory=Counter)  # by kind of event, and class
@@ -116,9 +116,9 @@ def _attempt(
         if isinstance(raised, EndlessLoop):
             cluster.limits.count_as(round(KNOWN_S * run_limits.EVENTS_PER_SECOND))
         cluster.record_totals("exception")
-    lapsed = cluster.guarantees.list_unguaranteed()
+    unguaranteed = cluster.guarantees.list_unguaranteed()
     broken = cluster.guarantees.describe_broken()
-    return Attempt(extract_run(cluster), error, lapsed, broken, ignore, event_counts, is_livelock)
+    return Attempt(extract_run(cluster), error, unguaranteed, broken, ignore, event_counts, is_livelock)
 
 
 def _count_events(cluster: Cluster, listen: Iterable[str]) -> Counter[tuple[str, str]]:

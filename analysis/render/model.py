@@ -50,8 +50,8 @@ class Conclusion:
         """Return the conclusion with a last sentence if the runs met a known limit of the model."""
         if all(finding.code != MODEL_LIMIT for finding in findings):
             return self
-        caveat = "Mind the warning on a known limit of the model."
-        return replace(self, text=f"{self.text} {caveat}".strip())
+        remark = "Mind the warning on a known limit of the model."
+        return replace(self, text=f"{self.text} {remark}".strip())
 
 
 @dataclass(frozen=True, slots=True)

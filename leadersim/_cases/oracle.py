@@ -105,7 +105,7 @@ def first_finding(outcome: Attempt) -> CaseFinding | None:
         ):
             return CaseFinding(record.property, record.evidence, record.at_ns)
     # After an exception, the history lacks the operations that were still pending.
-    if outcome.error or linearizability.PROPERTY in (*outcome.lapsed, *outcome.ignored):
+    if outcome.error or linearizability.PROPERTY in (*outcome.unguaranteed, *outcome.ignored):
         return None
     # Test cases have only built-in workloads, whose histories are undecided only if no read returned.
     decision = linearizability.check(outcome.run.details)

@@ -25,7 +25,7 @@ class Blame(StrEnum):
 
 
 def blame_for(case: Case, diagnosis: Diagnosis) -> Blame | None:
-    """Return what is responsible for a failure, or None if no protocol promises to prevent it."""
+    """Return what is responsible for a failure, or None if no protocol guarantees its absence."""
     signature = diagnosis.signature
     if signature.beyond_assumptions:
         return Blame.ASSUMPTION

@@ -93,7 +93,7 @@ class FailureSignature:
             if isinstance(decision, linearizability.Undecided):
                 return False
         violated = {record.property for record in outcome.run.records if type(record) is Violated}
-        return self.name not in violated | outcome.lapsed and first_finding(outcome) is None
+        return self.name not in violated | outcome.unguaranteed and first_finding(outcome) is None
 
     def occurs_at(self, case: Case) -> int | None:
         """Run a test case, and return when this failure occurs, in nanoseconds; None if it does not."""
@@ -162,11 +162,11 @@ def signature_of_exception(scenario: Scenario, error: Exception) -> FailureSigna
     return FailureSignature(EXCEPTION, loops=isinstance(error, BusyLoop), extended=extended)
 
 
-def _is_waived(property: str, scenario: Scenario | None) -> bool:
+def _is_unguaranteed(property: str, scenario: Scenario | None) -> bool:
     """Return whether the settings give up this guarantee, so that only an expectation has it checked."""
     if scenario is None:
         return False
-    return property in scenario.protocol.spec.find_waived(scenario.protocol.parameters)
+    return property in scenario.protocol.spec.find_unguaranteed(scenario.protocol.parameters)
 
 
 def finding_to_explain(result: Result) -> Finding | None:
@@ -209,7 +209,7 @@ def signature_of(result: Result, finding: Finding) -> FailureSignature:
     # The violation of `stale_write` has evidence and a time, which the count of stale writes lacks.
     name = "stale_write" if metric == "stale_writes" else metric.removeprefix(VIOLATION_PREFIX)
     violations = [violation for violation in verdict.violations if violation.property == name]
-    if violations and not _is_waived(name, result.scenario):
+    if violations and not _is_unguaranteed(name, result.scenario):
         return FailureSignature(
             name, beyond_assumptions=all(violation.broken_assumption for violation in violations)
         )

@@ -402,7 +402,7 @@ def likely_mitigations(incident: Result, scenario: Scenario) -> Iterator[Mitigat
 
 
 def _wider_margins(scenario: Scenario, drift_ppm: int) -> Iterator[Mitigation]:
-    """Yield the lowest value of each ratio with which the protocol promises to tolerate a clock drift.
+    """Yield the lowest value of each ratio with which the protocol tolerates a clock drift.
 
     Protocols state this margin in different ways, so their assumptions decide, in steps of 1 %.
     """

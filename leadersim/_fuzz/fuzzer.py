@@ -126,7 +126,7 @@ def fuzz(
             leaders nor a lost commit. Few protocols tolerate that, and no shipped one does.
         out: A file to which a counterexample is written, besides the corpus. Further failures of a
             service are written beside it, with a number in their names, and so is one test case for each kind
-            of violation that breaks no promise.
+            of violation that does not count.
         jobs: The number of processes that run test cases.
         scheduler: The address or scheduler file of a Dask cluster to use instead of local processes.
 

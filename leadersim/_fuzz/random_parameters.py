@@ -158,7 +158,7 @@ class ParameterSampler:
 
     def _lost_guarantees(self, parameters: Any) -> int:
         """Return the number of guarantees that the protocol gives up with these settings."""
-        return len(self.spec.find_waived(parameters))
+        return len(self.spec.find_unguaranteed(parameters))
 
     def _find_most_guarantees(self, current: Any) -> Any:
         """Return the settings, with one changed if the protocol then guarantees more."""
@@ -189,7 +189,7 @@ class ParameterSampler:
         for assumed in self.spec.assumptions_for(parameters):
             if assumed != Assumptions(properties=assumed.properties):
                 bounded.update(assumed.properties)
-        return len(bounded - self.spec.find_waived(parameters))
+        return len(bounded - self.spec.find_unguaranteed(parameters))
 
     def _switched(self, current: Any) -> Iterator[Any]:
         """Yield the settings with one flag or choice changed."""

@@ -75,8 +75,8 @@ class FuzzResult(Judged, Displayed):
             `property`, the `scenario` that shows it, its `findings`, the number of test `cases`, and the
             `file` or None. The first is also the `counterexample`, and `findings` has one for each.
         coverage: For a service, the number of distinct `requests`, of the faults at them that were `planned`
-            and `tried`, and of `random` scenarios. `unpromised` counts the test cases with violations that
-            break no promise, `examples` has a scenario for each of its keys, and `exceptions` counts the
+            and `tried`, and of `random` scenarios. `unguaranteed` counts the test cases with violations that
+            do not count, `examples` has a scenario for each of its keys, and `exceptions` counts the
             cases with other exceptions than programming errors. None for a model.
 
     Example:
@@ -203,9 +203,9 @@ class FuzzResult(Judged, Displayed):
             }
             for each in self.failures
         ]
-        unpromised = [
+        unguaranteed = [
             {"property": key[0], "reason": key[1], "cases": cases, "scenario": coverage.examples[key]}
-            for key, cases in coverage.unpromised.items()
+            for key, cases in coverage.unguaranteed.items()
         ]
         counts = {
             name: getattr(coverage, name)
@@ -213,7 +213,7 @@ class FuzzResult(Judged, Displayed):
         }
         return {
             "failures": failures,
-            "coverage": counts | {"unpromised": unpromised, "exceptions": dict(coverage.exceptions)},
+            "coverage": counts | {"unguaranteed": unguaranteed, "exceptions": dict(coverage.exceptions)},
             "findings": [finding.as_dict() for finding in self._findings],
         }
 
@@ -233,11 +233,11 @@ class FuzzResult(Judged, Displayed):
     def _saved(self, path: Path | str | None) -> FuzzResult:
         """Write the counterexamples, and return the result with their files. Only `path` is overwritten.
 
-        Cases that break no promise are written only beside a `path`, so that a search which passes leaves no
+        Cases that do not count are written only beside a `path`, so that a search which passes leaves no
         files that nobody asked for.
         """
         if path and self.coverage:
-            beside = Path(path).with_stem(f"{Path(path).stem}-unpromised")
+            beside = Path(path).with_stem(f"{Path(path).stem}-unguaranteed")
             for key, scenario in self.coverage.examples.items():
                 self.coverage.files[key] = _free_path(beside, scenario)
                 write_text(self.coverage.files[key], to_yaml(scenario))
@@ -271,7 +271,8 @@ class FuzzResult(Judged, Displayed):
             unsaved = [] if self.file else [self._shown_scenario()]
             blocks = [*sections, *unsaved, *apart, *self._skipped()]
             findings = ()  # the sections show them
-            text = f"{self.protocol} broke a promise; found {format_count(len(sections), 'counterexample')}."
+            count = format_count(len(sections), "counterexample")
+            text = f"{self.protocol} violated a guarantee; found {count}."
             conclusion, steps = Conclusion("fail", LABELS["fail"], text), self._next_steps()
             has_raised = any("exception" in each.fields for each in self.failures[0].findings)
             if self.stats.cases and not (self.stats.elections or has_raised):
@@ -295,7 +296,9 @@ class FuzzResult(Judged, Displayed):
             if self.coverage is not None:
                 yield covered(self.coverage)
         checked = sorted(self.stats.checked - set(self.target.ignore))
-        if checked and self.counterexample is None and self.coverage is None:  # a service lists its promises
+        if (
+            checked and self.counterexample is None and self.coverage is None
+        ):  # a service lists its guarantees
             yield Paragraph(f"Checked: {join_words(checked)}.", minor=True)
         if self.target.ignore:
             yield Paragraph(f"Ignored: {join_words(self.target.ignore)}.", minor=True)

@@ -195,7 +195,7 @@ class CaseOutcome:
         elections: The number of leaders elected in it.
         skip_reason: Why it, or a part of it, was not judged. This is reported for the user's files.
         is_incomplete: Whether the part that was not judged could have shown a bug.
-        is_excused: Whether that may be due to a fix: it exceeded the assumptions, or a fault hit no node.
+        may_be_fixed: Whether that may be due to a fix: it exceeded the assumptions, or a fault hit no node.
         is_cut_short: Whether the time ran out. A `finding` is then unconfirmed.
         work: The cost of generating and running it, in the unit of `WORK`.
         may_be_stuck: As in `Execution`.
@@ -207,7 +207,7 @@ class CaseOutcome:
     elections: int = 0
     skip_reason: str = ""
     is_incomplete: bool = False
-    is_excused: bool = False
+    may_be_fixed: bool = False
     is_cut_short: bool = False
     work: int = 0
     end: RunEnded | None = None
@@ -300,13 +300,13 @@ def _run(target: FuzzTarget, trial: Trial) -> CaseOutcome:
     elections = sum(isinstance(record, (Led, ServiceLed)) for record in attempt.run.records)
     if attempt.broken_assumption:
         return CaseOutcome(
-            trial, finding, elections, attempt.broken_assumption, is_incomplete=True, is_excused=True
+            trial, finding, elections, attempt.broken_assumption, is_incomplete=True, may_be_fixed=True
         )
     if trial.source and (unchecked := _unchecked(trial, attempt)):
         return CaseOutcome(trial, finding, elections, unchecked, is_incomplete=True)
     if trial.source and (missed := [fault for fault in Facts(attempt.run).listed_faults if fault.is_missed]):
         reason = f"this fault hit no node: {missed[0].name}"
-        return CaseOutcome(trial, finding, elections, reason, is_incomplete=True, is_excused=True)
+        return CaseOutcome(trial, finding, elections, reason, is_incomplete=True, may_be_fixed=True)
     if false_alarm:
         return CaseOutcome(trial, finding, elections, f"only its liveness check, which {false_alarm}")
     end = attempt.run.records[-1]
@@ -462,7 +462,7 @@ class FuzzSearch:
         """Note how much of a file was judged. Files count towards no limit but that of time."""
         is_steps = has_steps(outcome.trial.case)
         # A fix makes some steps impossible, or narrows the assumptions.
-        is_fixed = (is_steps or outcome.is_excused) and path in self.corpus.counterexamples()
+        is_fixed = (is_steps or outcome.may_be_fixed) and path in self.corpus.counterexamples()
         if is_fixed or not outcome.is_incomplete:
             self._finished.add(path)
         if outcome.skip_reason and outcome.finding is None:

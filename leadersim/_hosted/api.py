@@ -97,9 +97,9 @@ def service(
     `my_service:SPEC` as the protocol.
 
     Without `servers`, or with only those in `writes`, the copies are peers that elect among themselves. Their
-    host names are n1, n2 and so on. Peers that call `leading(token=...)` promise one leader in each term, as
-    Raft does: no two nodes ever lead with the same token, under any fault. They promise one leader at a time
-    only if they also state `until` or `tolerates`.
+    host names are n1, n2 and so on. Peers that call `leading(token=...)` guarantee one leader in each term,
+    as Raft does: no two nodes ever lead with the same token, under any fault. They guarantee one leader at a
+    time only if they also state `until` or `tolerates`.
 
     Args:
         main: The entry point: a module-level function or coroutine function. It should call `leading`. Each
@@ -117,15 +117,15 @@ def service(
         lease: The seconds after which the lock or session of a silent holder expires. It scales the faults of
             `fuzz`, and the time that a recovery may take. `fuzz` uses a longer one if it measures that.
             For peers, it is the longest election timeout.
-        tolerates: The faults under which the service promises at most one leader, besides crashes of its
+        tolerates: The faults under which the service guarantees at most one leader, besides crashes of its
             own copies: "reset" of a connection, "partition", "pause", and "restart" of a server. By default
             "reset", unless a server is PostgreSQL, and "restart", if all servers keep their locks (etcd,
             Kubernetes and ZooKeeper). Servers in `writes` do not count. A program that calls
-            `leading(until=...)` also promises "partition" and "pause", and "reset" unless it takes an
+            `leading(until=...)` also tolerates "partition" and "pause", and "reset" unless it takes an
             advisory lock. A restart includes a reset and a partition.
             After any other fault, two leaders are beyond the assumptions of the service.
-        storage: How peers keep their term and vote. "synced" promises one leader in each term even after
-            power failures, which needs `os.fsync`. "unsynced" promises it until a machine loses power, and
+        storage: How peers keep their term and vote. "synced" guarantees one leader in each term even after
+            power failures, which needs `os.fsync`. "unsynced" guarantees it until a machine loses power, and
             "none", for a program that keeps them only in memory, until a copy restarts.
 
     Returns:
@@ -163,7 +163,7 @@ def service(
     peers = None
     if set(placement.programs) <= set(listed):
         peers = Peers(storage, states_tolerates=tolerates is not None, takes_nodes="nodes" in _defaults(main))
-    _check_promises(lease, tolerated)
+    _check_guarantees(lease, tolerated)
     _check_storage(storage, peers)
     if fork_server.inside:
         from leadersim._hosted import isolation
@@ -223,7 +223,7 @@ def _check_importable(functions: Iterable[Main]) -> None:
             raise UserError(f"{function.__qualname__}: {reason}")
 
 
-def _check_promises(lease: float, tolerated: tuple[str, ...]) -> None:
+def _check_guarantees(lease: float, tolerated: tuple[str, ...]) -> None:
     if not isinstance(lease, int | float) or not 0.001 <= lease <= 3600:
         raise UserError(f"lease: found {lease!r}, expected a number of seconds from 0.001 to 3600")
     for name in tolerated:
@@ -336,7 +336,7 @@ def leading(
         until: Returns the deadline at which the leadership ends on the node's clock: seconds as
             `time.monotonic()` or `time.time()` counts them, or a datetime (UTC if naive).
         token: Returns the fencing token, a positive int that is higher for each new leader. For peers, that
-            is the term; see `service` for what they then promise.
+            is the term; see `service` for what they then guarantee.
 
     Raises:
         UserError: The caller is not a service in a simulation. The run also ends with this error if a

@@ -55,12 +55,12 @@ class Origins:
             self._owes_reply = self._speaks_http
         read_ns = checker.world.now
 
-        def excuse_silence(_: object) -> None:
+        def accept_silence(_: object) -> None:
             # Executing takes no time, so this request has no reply, or blocks on purpose as BLPOP does.
             if self._replied_ns < read_ns and not self._owes_reply:
                 checker.end_wait(origin)
 
-        checker.world.kernel.call_at(read_ns + 1, excuse_silence)
+        checker.world.kernel.call_at(read_ns + 1, accept_silence)
 
     def on_replied(self, now_ns: int) -> None:
         """Note that the server has written to the connection."""

@@ -68,7 +68,7 @@ class RecordedRequest:
             a server.
         line: The source line that sent it.
         stack: The file and line of each call that led to it.
-        tolerated: The kinds of fault under which the sender promised at most one leader.
+        tolerated: The kinds of fault under which the sender guaranteed at most one leader.
     """
 
     node: str

@@ -71,7 +71,7 @@ def assume(parameters: RingParameters) -> Iterator[Assumptions]:
     has_time = parameters.failure_timeout > parameters.nodes * parameters.hop_timeout
     if not (parameters.fault_tolerant and has_time):
         yield Assumptions(
-            properties=("convergence",), waived_because="an election may never pass the crashed members"
+            properties=("convergence",), unguaranteed_because="an election may never pass the crashed members"
         )
 
 

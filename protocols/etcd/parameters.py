@@ -250,14 +250,14 @@ def assume(parameters: EtcdParameters) -> Iterator[Assumptions]:
     else:
         yield Assumptions(properties=exclusive, pause_ns=0, roles=("contender",))
         yield Assumptions(
-            properties=exclusive, waived_because="a client may lead after its lease has expired"
+            properties=exclusive, unguaranteed_because="a client may lead after its lease has expired"
         )
     yield from assume_for_service(parameters)
     yield from assume_for_lessor(parameters)
 
 
 def assume_for_lessor(parameters: EtcdParameters) -> Iterator[Assumptions]:
-    """Yield the guarantee that lapses if a renewal overtakes a checkpoint; see `Lessor._renew`."""
+    """Yield the guarantee that ends if a renewal overtakes a checkpoint; see `Lessor._renew`."""
     if parameters.lease_checkpoint_interval:
         yield Assumptions(properties=("session_lifetime",))
 

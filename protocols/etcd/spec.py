@@ -34,7 +34,9 @@ from protocols.raft import server_role
 
 
 def _assume_for_naive(parameters: EtcdParameters) -> Iterator[Assumptions]:
-    yield Assumptions(properties=("token_order",), waived_because="this recipe does not order its leaders")
+    yield Assumptions(
+        properties=("token_order",), unguaranteed_because="this recipe does not order its leaders"
+    )
     yield from assume_for_lessor(parameters)
 
 

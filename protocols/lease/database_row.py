@@ -210,7 +210,8 @@ def assume(parameters: DatabaseRowParameters) -> Iterator[Assumptions]:
     patience_ns = shorten_for_drift(parameters.request_timeout, parameters.rate_bound)
     if parameters.replicas and parameters.synchronous and parameters.replication_delay >= patience_ns:
         yield Assumptions(
-            properties=("convergence", "stability"), waived_because="requests time out before they commit"
+            properties=("convergence", "stability"),
+            unguaranteed_because="requests time out before they commit",
         )
 
 

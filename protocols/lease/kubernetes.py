@@ -311,7 +311,9 @@ def assume(parameters: KubernetesParameters) -> Iterator[Assumptions]:
     if parameters.is_leader == "callbacks" and parameters.acting < parameters.waiting:
         yield Assumptions(properties=exclusive)
     else:
-        yield Assumptions(properties=exclusive, waived_because="a leader may act after its Lease has expired")
+        yield Assumptions(
+            properties=exclusive, unguaranteed_because="a leader may act after its Lease has expired"
+        )
 
 
 # Messages -----------------------------------------------------------------------------------------

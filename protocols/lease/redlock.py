@@ -227,7 +227,7 @@ def assume(parameters: RedlockParameters) -> Iterator[Assumptions]:
     if parameters.forgets and not parameters.unsafe:
         yield Assumptions(properties=("exclusive_leadership",))
     if not parameters.release_failed:
-        yield Assumptions(properties=("convergence",), waived_because="clients keep partial locks")
+        yield Assumptions(properties=("convergence",), unguaranteed_because="clients keep partial locks")
     elif parameters.quorum > parameters.servers // 2 + 1:
         yield Assumptions(properties=("convergence",), down_at_once=parameters.servers - parameters.quorum)
 

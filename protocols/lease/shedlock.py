@@ -349,7 +349,7 @@ SPEC = ProtocolSpec(
     # Overlapping runs are measured as split brain.
     assumptions=Assumptions(
         properties=("convergence", "lasting_split", "stability"),
-        waived_because="nobody leads between two runs",
+        unguaranteed_because="nobody leads between two runs",
     ),
     rules=rules,
     notices=notices,

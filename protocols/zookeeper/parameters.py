@@ -305,7 +305,7 @@ def notices(parameters: ZooKeeperParameters) -> Iterator[str]:
 
 
 def assume_for_ensemble(parameters: EnsembleParameters, servers: int) -> Iterator[Assumptions]:
-    """Yield a waiver unless the ensemble is guaranteed to elect a leader.
+    """Yield why the ensemble may never elect a leader, if that is so.
 
     A follower that connects too early must have time to retry. A server that has a quorum needs a gap of
     `finalize_wait` between the votes that all the others resend, even if their clocks run 25 % fast.
@@ -313,7 +313,9 @@ def assume_for_ensemble(parameters: EnsembleParameters, servers: int) -> Iterato
     falls_silent = parameters.notification_max > 1.25 * (servers - 1) * parameters.finalize_wait
     tries_again = parameters.connect_retry < parameters.init_limit * parameters.tick_time
     if not (tries_again and falls_silent):
-        yield Assumptions(properties=("convergence", "stability"), waived_because="an election may never end")
+        yield Assumptions(
+            properties=("convergence", "stability"), unguaranteed_because="an election may never end"
+        )
 
 
 def assume(parameters: ZooKeeperParameters) -> Iterator[Assumptions]:
@@ -337,15 +339,17 @@ def _assume_for_clients(parameters: ZooKeeperParameters) -> Iterator[Assumptions
         yield Assumptions(properties=both, pause_ns=0)
     else:
         yield Assumptions(properties=both, pause_ns=0, roles=("contender",))
-        yield Assumptions(properties=both, waived_because="a server without a quorum may outlast a session")
+        yield Assumptions(
+            properties=both, unguaranteed_because="a server without a quorum may outlast a session"
+        )
     if parameters.recipe == "kazoo":
         reason = "a leader continues until its function returns, even if the session is lost"
-        yield Assumptions(properties=(*exclusive, "lasting_split"), waived_because=reason)
+        yield Assumptions(properties=(*exclusive, "lasting_split"), unguaranteed_because=reason)
         return
     yield Assumptions(properties=exclusive, clock_rate_ppm=100_000)
     if parameters.recipe == "herd":
         reason = "events keep a leader connected even if its own packets reach no server"
-        yield Assumptions(properties=exclusive, waived_because=reason)
+        yield Assumptions(properties=exclusive, unguaranteed_because=reason)
 
 
 def derive_timers(parameters: ZooKeeperParameters, timeout_ns: int) -> Timers:

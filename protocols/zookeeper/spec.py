@@ -98,7 +98,7 @@ NAIVE_CREATE = replace(
     ),
     assumptions=Assumptions(
         properties=("exclusive_leadership", "token_order"),
-        waived_because="every client that sees the deletion leads",
+        unguaranteed_because="every client that sees the deletion leads",
     ),
     rules=lambda parameters, environment: [
         BrokenRule.unsafe("this recipe lets several nodes lead at once"),

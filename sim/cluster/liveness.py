@@ -130,7 +130,7 @@ class LivenessPhase:
         world.stop("stop_when")
 
     def _can_recover(self) -> bool:
-        """Return whether the protocol promises a leader without the nodes that are not healed.
+        """Return whether the protocol guarantees a leader without the nodes that are not healed.
 
         All others count as running, even if they have ended by themselves. Every set of voters that a server
         may still be using must have its majority.
@@ -211,7 +211,7 @@ class LivenessPhase:
     def _check_catch_up(self) -> None:
         """Report members that lack an entry committed by the middle of `within`."""
         world, due = self._world, self._due
-        if not self._leaders() and "convergence" in world.protocol.find_waived(world.parameters):
+        if not self._leaders() and "convergence" in world.protocol.find_unguaranteed(world.parameters):
             return  # members catch up only from a leader, and these settings guarantee none
         living = [node for node in world.servers if node not in self._unavailable]
         members = self._members.get(self._committer, living)

@@ -193,7 +193,7 @@ class World(Protocol):
         """Whether the protocol relies on what a disk has reported as durable."""
 
     def lose_state(self, nodes: tuple[str, ...], event: str) -> None:
-        """Record that stored state is gone, which excuses the violations that follow; see `StateLost`."""
+        """Record that stored state is gone, which breaks an assumption of the protocol; see `StateLost`."""
 
     def delete_locks(self, fault: int, owners: tuple[str, ...], prefix: str, only_holder: bool) -> None:
         """Ask the servers to delete the locks of some contenders, for that entry of `faults:`."""

@@ -91,7 +91,7 @@ def find_applicable(spec: ProtocolSpec, parameters: object) -> tuple[type[Invari
         UserError: The protocol names a guarantee that is not a known property.
     """
     guarantees = spec.guarantees_for(parameters)
-    unknown = {*guarantees, *spec.find_waived(parameters)} - PROPERTIES.keys()
+    unknown = {*guarantees, *spec.find_unguaranteed(parameters)} - PROPERTIES.keys()
     if unknown:
         names = ", ".join(sorted(unknown))
         raise UserError(

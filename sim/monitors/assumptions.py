@@ -46,10 +46,10 @@ def combine(assumptions: Sequence[Assumptions]) -> Assumptions:
 
 def strictest_assumptions(spec: ProtocolSpec, parameters: object) -> Assumptions:
     """Return the fault model within which all guarantees of a protocol hold."""
-    waived = spec.find_waived(parameters)
+    unguaranteed = spec.find_unguaranteed(parameters)
     stated = spec.assumptions_for(parameters)
     return combine(
-        [assumed for assumed in stated if not assumed.properties or set(assumed.properties) - waived]
+        [assumed for assumed in stated if not assumed.properties or set(assumed.properties) - unguaranteed]
     )
 
 

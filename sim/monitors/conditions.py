@@ -40,8 +40,8 @@ class Conditions:
         if broken_rules:
             self._break((), f"the parameters break a rule: {broken_rules[0]}")
         for assumed in self.assumptions:
-            if assumed.waived_because:
-                self._break(assumed.properties, f"with these settings, {assumed.waived_because}")
+            if assumed.unguaranteed_because:
+                self._break(assumed.properties, f"with these settings, {assumed.unguaranteed_because}")
 
     def watch(self, listen: Listen, nodes: Container[str], leads: Callable[[str], bool]) -> None:
         """Subscribe to the events of a run, in which the protocol has these nodes."""

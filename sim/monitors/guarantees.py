@@ -73,7 +73,7 @@ class Guarantees:
         found = self._list_broken(property, nodes)  # rule 2
         broken = self._drop_tolerated(found, property)
         if broken and property in OF_CONSENSUS and not any(each.is_specific for each in broken):  # rule 3
-            evidence += f" (not excused by the broken assumption: {_describe(broken)})"
+            evidence += f" (counts despite the broken assumption: {_describe(broken)})"
             found, broken = [], []
         if not broken and self._world.protocol.is_service:  # rule 4
             found += self._program.list_broken(property, nodes)

@@ -1,15 +1,15 @@
 """Finds the faults of a run that a user's program assumes not to happen.
 
 A hosted program has no declared bounds on pauses and delays, as a model has. Instead, it names the kinds of
-fault under which it has at most one leader (`ProtocolSpec.tolerates`). A program that states a deadline has
-promised that under partitions and pauses too. Progress and the absence of programming errors are promised
+fault under which it has at most one leader (`ProtocolSpec.tolerates`). A program that states a deadline
+guarantees that under partitions and pauses too. Progress and the absence of programming errors are guaranteed
 under all faults.
 
-Peers that state their terms promise one leader in each term instead, which rests on no timing. Only state
-that they have declared they may lose excuses a violation. Their leaders of different terms may overlap, as in
-Raft, unless they also state a deadline or `tolerates`.
+Peers that state their terms guarantee one leader in each term instead, which rests on no timing. Only state
+that they have declared they may lose breaks an assumption. Their leaders of different terms may overlap, as
+in Raft, unless they also state a deadline or `tolerates`.
 
-As for models, a fault excuses all that follows it. That can hide a bug, but never blames a correct program.
+As for models, no violation counts after such a fault. That can hide a bug, but blames no correct program.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from sim.engine.world import World
 
 OF_TERMS = ("election_safety", "monotone_term")
-"""The properties that peers with terms promise under every fault."""
+"""The properties that peers with terms guarantee under every fault."""
 _OF_THE_LOCK = ("exclusive_leadership", "election_safety", "token_order", "fencing", *OF_OWN_WRITES)
 """The properties that depend on the lock, so that a fault which costs the lock can violate them."""
 _OF_LATENCY = {"latency", "extra_latency"}
@@ -47,12 +47,12 @@ _KINDS = {
 
 
 class ProgramAssumptions:
-    """What a service promises in one run. That depends on what its leaders have passed to `leading`."""
+    """What a service guarantees in one run. That depends on what its leaders have passed to `leading`."""
 
     def __init__(self, world: World, faults: Sequence[Fault], bounds: Bounds) -> None:
         self._world, self._faults, self._bounds = world, faults, bounds
         self.has_terms = False  # whether the copies are peers, and a leader has stated its term
-        self._is_exclusive = False  # whether such peers also promise one leader at a time
+        self._is_exclusive = False  # whether such peers also guarantee one leader at a time
         if world.protocol.peers is not None:
             self._is_exclusive = world.protocol.peers.states_tolerates
             world.trace.listen("led", self._on_led)
@@ -93,7 +93,7 @@ class ProgramAssumptions:
     def _list_untolerated(self, tolerated: set[str]) -> Iterator[Broken]:
         happened = _list_faults_so_far(self._world, self._faults)
         for kind, noun in _KINDS.items():
-            text = f"{self._world.protocol.name} does not promise to tolerate {noun}"
+            text = f"{self._world.protocol.name} does not tolerate {noun}"
             for kinds, fault in happened:
                 if kind in kinds - tolerated:
                     yield Broken(text, *self._measure(fault))
@@ -135,7 +135,7 @@ def _may_be_late(world: World, faults: Sequence[Fault], node: str) -> bool:
 
 
 def _find_lost_state(world: World) -> str:
-    """Return how a peer has lost state that the service does not promise to keep, or "" if none has."""
+    """Return how a peer has lost state that the service does not claim to keep, or "" if none has."""
     assert world.protocol.peers is not None
     name, storage = world.protocol.name, world.protocol.peers.storage
     ended: dict[str, Crashed] = {}

@@ -40,14 +40,14 @@ def recover(execution: Execution, watch_events: float = inf) -> None:
             saves a search work, and never turns a success into a failure.
 
     Raises:
-        Impossible: The protocol promises no leader with the nodes that are running.
+        Impossible: No leader is guaranteed with the nodes that are running.
         Undecided: It takes too many events, or the failure need not be a bug.
     """
     world, first = execution.world, len(execution.steps)
     nodes = [node for node in execution.machines if node in world.processes]
     execution.voters.forget_replaced()
     if not must_recover(execution, set(nodes)):
-        raise Impossible("the protocol promises no leader with these settings and the nodes that are running")
+        raise Impossible("no leader is guaranteed with these settings and the nodes that are running")
     machines = execution.machines.values()
     if any(machine.tcp.programs for machine in machines) and not all(each.has_power for each in machines):
         raise Impossible("a machine has no power, and steps do not simulate the timeouts of TCP")
@@ -74,7 +74,7 @@ def recover(execution: Execution, watch_events: float = inf) -> None:
 
 
 def must_recover(execution: Execution, nodes: Set[NodeId]) -> bool:
-    """Return whether the protocol promises a leader if only these nodes are running."""
+    """Return whether the protocol guarantees a leader if only these nodes are running."""
     setup, group = execution.setup, execution.world.group
     ppm = find_common_assumptions(setup.spec, setup.parameters).clock_rate_ppm or DRIFT_MAX_PPM
     if not counts_in_steps(execution.world.conditions, "convergence") or setup.drifts_more_than(ppm):

@@ -195,7 +195,7 @@ class ConfigurationChecker(AnomalyChecker):
         self._publishers: dict[int, tuple[NodeId, int]] = {}
         self._newest_at = dict.fromkeys(name_subscribers(parameters), (0, world.now))  # (number, arrival)
         self._interval_ns, self._work_ns = parameters.interval, parameters.work
-        steady_delay_ns = parameters.interval // 2  # a whole interval would also excuse a lost push
+        steady_delay_ns = parameters.interval // 2  # a whole interval would also hide a lost push
         self._deliveries = {
             name: Deliveries(world, name, parameters.interval, steady_delay_ns) for name in self._newest_at
         }

@@ -64,7 +64,7 @@ class ReadChecker:
         self._has_read = False
         self._has_stale_read = False
         self._obstacle = ""
-        # What an external store returns is not the protocol's to guarantee, or to waive.
+        # What an external store returns is not the protocol's to guarantee.
         self._reads_from_protocol = not world.group.resources
         world.trace.listen("command_began", self._on_began)
         world.trace.listen("command_succeeded", self._on_succeeded)
@@ -121,7 +121,7 @@ class ReadChecker:
 
     def _finish(self) -> None:
         world = self._world
-        is_waived = "linearizability" in world.protocol.find_waived(world.parameters)
+        is_unguaranteed = "linearizability" in world.protocol.find_unguaranteed(world.parameters)
         if self._has_read:
-            may_be_stale = is_waived and self._reads_from_protocol
+            may_be_stale = is_unguaranteed and self._reads_from_protocol
             world.trace.add_observation(ReadsChecked(world.now, may_be_stale, self._obstacle))

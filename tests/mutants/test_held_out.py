@@ -277,7 +277,7 @@ SCENARIOS: dict[str, dict[str, Any]] = {
 
 
 def violations(protocol: str, blocks: dict[str, Any]) -> set[tuple[str, str]]:
-    """Run a scenario, and return each violated property with the broken assumption that excuses it."""
+    """Run a scenario, and return each violated property with the assumption that was broken before."""
     cluster = build(world_of(protocol, **blocks), 1)
     cluster.run()
     return {

@@ -127,8 +127,8 @@ def test_only_the_primary_of_two_databases_grants_a_lease() -> None:
     assert rules.is_partitioned(cut_off, "x") is True
 
 
-def test_a_primary_with_a_standby_promises_to_recover_only_if_both_run() -> None:
+def test_a_primary_with_a_standby_guarantees_to_recover_only_if_both_run() -> None:
     rules = rules_of("lease", replicas=1)
-    promised = [rules.must_recover(view("x", "ab", down)) for down in ("", "a", "b", "x")]
+    guaranteed = [rules.must_recover(view("x", "ab", down)) for down in ("", "a", "b", "x")]
 
-    assert promised == [True, False, False, False]
+    assert guaranteed == [True, False, False, False]

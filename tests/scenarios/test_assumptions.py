@@ -124,13 +124,13 @@ def test_a_fenced_zookeeper_passes_under_a_pause() -> None:
     assert result.verdict.status == "pass"
 
 
-def test_liveness_is_not_demanded_where_it_is_waived() -> None:
+def test_liveness_is_not_demanded_where_it_is_not_guaranteed() -> None:
     result = run("{duration: 60s, protocol: shedlock, liveness: {heal_at: 30s, within: 1s}}", MUST_TOLERATE)
 
     assert result.metrics["detail.violations.convergence"] is None
 
 
-def test_drift_is_named_even_if_the_settings_waive_the_guarantee() -> None:
+def test_drift_is_named_even_if_the_settings_give_no_guarantee() -> None:
     result = run("""
         duration: 50s
         protocol: zookeeper

@@ -37,7 +37,7 @@ class Outcome:
     """What a run has shown."""
 
     overlap_s: float
-    violated: frozenset[str]  # without the properties whose guarantee had lapsed
+    violated: frozenset[str]  # without the properties whose own assumptions were broken
     first_leader_s: float | None
     leader_at_end: bool
     gap_s: float  # the longest time without a leader between two

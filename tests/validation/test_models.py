@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from validation.conformance.combinations import LIBRARIES, Combination, Library
-from validation.conformance.known import KNOWN, waived, with_experiments
+from validation.conformance.known import KNOWN, may_differ, with_experiments
 from validation.conformance.outcomes import (
     MODEL_SEEDS,
     SEEDS,
@@ -33,12 +33,12 @@ def test_known_differences_name_combinations_that_exist() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("combination", [each for each in COMBINATIONS if waived(each)], ids=str)
+@pytest.mark.parametrize("combination", [each for each in COMBINATIONS if may_differ(each)], ids=str)
 def test_a_known_difference_exists_and_has_an_experiment(combination: Combination) -> None:
     """The next test shows that it is gone in the experiment."""
     found = differences(recorded(combination), list(outcomes(combination, range(20))))
 
-    assert set(found) == waived(combination)
+    assert set(found) == may_differ(combination)
     assert KNOWN[str(combination)].experiment
 
 
@@ -51,5 +51,5 @@ def test_the_model_agrees_with_the_library(combination: Combination, seeds: int)
 
     found = differences(real, list(outcomes(combination, range(seeds))))
 
-    assert set(found) <= waived(combination)
+    assert set(found) <= may_differ(combination)
     assert not misses_split_brain(combination, real)

@@ -8,7 +8,7 @@ import click
 
 from sim.errors import UserError
 from validation.conformance.combinations import LIBRARIES
-from validation.conformance.known import waived, with_experiments
+from validation.conformance.known import may_differ, with_experiments
 from validation.conformance.outcomes import (
     COUNTS,
     MODEL_SEEDS,
@@ -52,7 +52,7 @@ def main(names: tuple[str, ...], run: str, fault: str, model_seeds: int) -> None
             if misses_split_brain(combination, real):
                 differing.append("never has split brain")
             pairs = "".join(f"{a:>9} / {b:<6}" for a, b in zip(cells(real), cells(model), strict=True))
-            is_new = not set(differing) <= waived(combination)
+            is_new = not set(differing) <= may_differ(combination)
             failed |= is_new
             verdict = f"  {'DIFFERS' if is_new else 'known'}: {', '.join(differing)}" if differing else ""
             click.echo(f"{combination.fault:26}{pairs}{combination.changes}{verdict}")

@@ -33,7 +33,7 @@ KNOWN = {
 """The differences, by the name of their combination."""
 
 
-def waived(combination: Combination) -> set[str]:
+def may_differ(combination: Combination) -> set[str]:
     """Return the measures in which the model may differ. In an experiment there are none."""
     known = KNOWN.get(str(combination))
     return set(known.measures) if known else set()

@@ -28,7 +28,7 @@ CLASSIC = {"B03": "bully", "B06": "ring"}
 
 WHY_NOT: dict[str, str] = {
     "B06": "harmless; probes without an owner cost messages",
-    "E04": "harmless where one leader is promised: the client ends its session before its key goes",
+    "E04": "harmless where one leader is guaranteed: the client ends its session before its key goes",
     "E09": "harmless once leaders last; the lock of a dead client is held until then",
     "E11": "harmless; the client begins another session",
     "E13": "unreachable; nothing compacts the store",

@@ -42,7 +42,7 @@ class ElectionFaults:
         rng: The source of all choices.
         nodes: The names of the peers.
         timeout_ns: About one election timeout.
-        storage: How the peers keep their state. No fault is drawn that would excuse two leaders.
+        storage: How the peers keep their state. No fault is drawn after which two leaders would not count.
     """
 
     rng: Stream

@@ -53,22 +53,22 @@ def covered(coverage: Coverage) -> Paragraph:
 
 
 def describe_pass(coverage: Coverage, checked: Collection[str]) -> str:
-    """Return the promises that no test case broke, and those that the service does not make."""
-    promises = ["progress after the faults", "no programming error"]
+    """Return the guarantees that no test case violated, and those that the service does not give."""
+    guarantees = ["progress after the faults", "no programming error"]
     limits = []
     if coverage.peers and coverage.has_terms:
-        promises.append(f"one leader in each term {_TERMS_HOLD[coverage.peers.storage]}")
+        guarantees.append(f"one leader in each term {_TERMS_HOLD[coverage.peers.storage]}")
     elif coverage.peers:
         limits.append("Terms were not checked, since the peers state none with `leading(token=...)`.")
     if "exclusive_leadership" in checked:
         faults = join_words(["a crash", *(f"a {kind}" for kind in coverage.tolerated)])
-        promises.append(f"one leader at a time despite {faults}")
+        guarantees.append(f"one leader at a time despite {faults}")
     else:
         limits.append("Leaders of different terms may overlap.")
     if coverage.peers is None:
         limits.append("Only the calls that it made were tested, and no server stayed down.")
-    *others, last = promises
-    return " ".join([f"No test case broke a promise: {', '.join(others)}, and {last}.", *limits])
+    *others, last = guarantees
+    return " ".join([f"No test case violated a guarantee: {', '.join(others)}, and {last}.", *limits])
 
 
 def failure_sections(failures: Sequence[Failure], coverage: Coverage) -> Iterator[Section]:
@@ -116,7 +116,7 @@ def _describe_events(events: Sequence[Event]) -> Iterator[tuple[int, str]]:
 
 
 def _advice(failure: Failure, coverage: Coverage) -> str:
-    """Return which declaration makes peers promise what they have broken, or ""."""
+    """Return which declaration makes peers guarantee what they have violated, or ""."""
     if coverage.peers is None:
         return ""
     has_restarts = any(type(event) is Started for event in failure.events)
@@ -125,10 +125,10 @@ def _advice(failure: Failure, coverage: Coverage) -> str:
     if failure.cause.property == "exclusive_leadership":
         if not coverage.has_terms:
             return (
-                "Peers without a token promise one leader at a time. If yours promise only one in each term, "
-                "as Raft does, state the term with `leading(token=...)`."
+                "Peers without a token guarantee one leader at a time. If yours guarantee only one in each "
+                "term, as Raft does, state the term with `leading(token=...)`."
             )
-        return "With `until` or `tolerates`, peers promise one leader at a time, which Raft does not."
+        return "With `until` or `tolerates`, peers guarantee one leader at a time, which Raft does not."
     if failure.cause.property not in (*OF_TERMS, "token_order"):
         return ""
     if any("power_off" in fault for fault in failure.scenario["faults"]):
@@ -174,18 +174,18 @@ def _in_full(failure: Failure, coverage: Coverage) -> Iterator[Block]:
 
 
 def not_failures(coverage: Coverage) -> Iterator[Section]:
-    """Yield what happened without breaking a promise."""
+    """Yield what happened without violating a guarantee."""
     rows = []
-    for (property, reason), cases in coverage.unpromised.most_common():
+    for (property, reason), cases in coverage.unguaranteed.most_common():
         text = f"{property} was violated, but {reason or 'no lock can stop a write that is on its way'}."
         if file := coverage.files.get((property, reason)):
             text += f" One such case is {file}."
         rows.append([f"{cases:,}", text])
     blocks: list[Block] = []
     if rows:
-        advice = '`service(tolerates=[...])` can promise "reset", "partition", "pause" and "restart".'
+        advice = '`service(tolerates=[...])` can list "reset", "partition", "pause" and "restart".'
         if coverage.has_terms:
-            advice = "The arguments `storage` and `tolerates` of `service` say what is promised."
+            advice = "The arguments `storage` and `tolerates` of `service` say what is guaranteed."
         if is_command_line() and not coverage.files:
             advice += " With --out FILE, a case of each kind is saved beside FILE, for `run` and `explain`."
         blocks += [Table([Column("cases", "number"), Column()], rows), Paragraph(advice, minor=True)]
@@ -193,4 +193,4 @@ def not_failures(coverage: Coverage) -> Iterator[Section]:
         names = [f"{name} ({cases:,})" for name, cases in coverage.exceptions.most_common()]
         blocks.append(Paragraph(f"Exceptions, with their numbers of test cases: {join_words(names)}."))
     if blocks:
-        yield Section("Seen, but no broken promise", blocks)
+        yield Section("Seen, but not counted", blocks)

@@ -207,13 +207,13 @@ class Coverage:
         lease_s: The lease by which the faults were scaled, in seconds.
         is_lease_measured: Whether that is the longest wait for a leader, and not the declared lease.
         peers: What the service declares if its copies elect among themselves, and otherwise None.
-        has_terms: Whether they are peers that state their terms, and so promise one leader in each.
-        tolerated: The kinds of fault under which the service has promised at most one leader.
+        has_terms: Whether they are peers that state their terms, and so guarantee one leader in each.
+        tolerated: The kinds of fault under which the service has guaranteed at most one leader.
         requests: The number of distinct requests, or None if the search ended before it had recorded them.
         planned: The number of faults at these requests.
         tried: How many of them were run and judged.
         random: The number of random scenarios that were run and judged.
-        unpromised: The number of test cases by a violated property and the reason why it was not promised.
+        unguaranteed: The number of test cases by a violated property and the reason why it did not count.
         examples: The first of these test cases, by the same keys, as a mapping for `leadersim.run`.
         files: The files to which the `examples` were written, by the same keys.
         exceptions: The number of test cases by the class of an exception that is no programming error.
@@ -228,7 +228,7 @@ class Coverage:
     planned: int = 0
     tried: int = 0
     random: int = 0
-    unpromised: Counter[tuple[str, str]] = field(default_factory=Counter)
+    unguaranteed: Counter[tuple[str, str]] = field(default_factory=Counter)
     examples: dict[tuple[str, str], dict[str, Any]] = field(default_factory=dict)
     files: dict[tuple[str, str], Path] = field(default_factory=dict)
     exceptions: Counter[str] = field(default_factory=Counter)
@@ -295,8 +295,8 @@ class ServiceSearch:
         if crashed and not crashed[0].causes():
             recorded = crashed[0].requests
         # A deadline may be stated only after the first requests.
-        promises = [each.tolerated for each in recorded if each.role]
-        coverage.tolerated = promises[-1] if promises else spec.tolerates
+        guarantees = [each.tolerated for each in recorded if each.role]
+        coverage.tolerated = guarantees[-1] if guarantees else spec.tolerates
         coverage.requests, planned = cases.at_requests(recorded)
         # If the crash could not be judged, the requests of a takeover are unknown, so the search cannot pass.
         coverage.planned = len(planned) if crashed else len(planned) + 1
@@ -358,11 +358,11 @@ class ServiceSearch:
             self.coverage.has_terms = True
         if verdict.ok and self.corpus.is_cached(source):
             return True
-        excused = (
+        uncounted = (
             r for r in verdict.violations if r.property not in (*verdict.unexpected, *self.target.ignore)
         )
-        for key in dict.fromkeys((r.property, r.broken_assumption) for r in excused):
-            self.coverage.unpromised[key] += 1
+        for key in dict.fromkeys((r.property, r.broken_assumption) for r in uncounted):
+            self.coverage.unguaranteed[key] += 1
             self.coverage.examples.setdefault(key, ran.case)
         self.coverage.exceptions.update({r.exception: 1 for r in ran.of(ProcessRaised) if not r.fatal})
         for cause in ran.causes():

@@ -154,7 +154,7 @@ def test_a_run_has_recovered_if_some_client_is_served() -> None:
     assert (metrics["longest_outage"], metrics.at_least("longest_outage")) == (None, 80e-9)
 
 
-def test_unreachable_clients_excuse_the_recovery_bound() -> None:
+def test_unreachable_clients_suspend_the_recovery_bound() -> None:
     """No protocol replaces a leader that has its quorum."""
     metrics = measured(*isolate_fault(20, "a", "k"), clients="k")
 

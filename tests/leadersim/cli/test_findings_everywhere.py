@@ -38,7 +38,7 @@ def identities(findings: list[dict[str, Any]]) -> set[str]:
 @pytest.mark.slow
 @pytest.mark.parametrize("protocol", CASES)
 def test_no_command_drops_a_finding(protocol: str, tmp_path: Path) -> None:
-    """The findings include a caveat, harm, and notices of both severities."""
+    """The findings include a deviation, harm, and notices of both severities."""
     text, code = CASES[protocol]
     (tmp_path / "it.yaml").write_text(f"schema: 2\nprotocol: {protocol}\n{text}")
     (tmp_path / "pytest.ini").write_text("[pytest]\n")

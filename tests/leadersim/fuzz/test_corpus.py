@@ -234,7 +234,7 @@ def test_an_interruption_names_the_lines_that_were_running(
         ({"latency": "400ms"}, "only its liveness check, which fails even without faults"),
     ],
 )
-def test_liveness_that_the_protocol_does_not_promise_is_named_and_not_judged(
+def test_liveness_that_the_protocol_does_not_guarantee_is_named_and_not_judged(
     network: dict[str, str], notice: str, tmp_path: Path
 ) -> None:
     """Lost heartbeats cause elections, and no vote arrives within an election timeout of at most 300 ms."""

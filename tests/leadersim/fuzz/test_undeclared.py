@@ -54,7 +54,7 @@ class CleansUpHourly(PreVoteDeadlock):
 
 CLEANS_UP_HOURLY = with_process(raft.SPEC, CleansUpHourly)
 CONSTANTS = replace(lease.SPEC, parameters=Unrelated, roles=tuple(map(hard_code, lease.SPEC.roles)))
-PROMISES_NOTHING = replace(with_process(lease.SPEC, WithoutTerms), exclusive_leadership=False)
+GUARANTEES_NOTHING = replace(with_process(lease.SPEC, WithoutTerms), exclusive_leadership=False)
 TOLERATES_PAUSES = replace(lease.SPEC, assumptions=Assumptions())
 IMPATIENT = with_process(lease.SPEC, Impatient)
 
@@ -103,8 +103,8 @@ def test_time_passes_in_a_recovery_whose_nodes_retry_without_a_pause() -> None:
 
 
 def test_a_search_that_could_not_see_two_leaders_is_inconclusive() -> None:
-    assert leadersim.fuzz(PROMISES_NOTHING, cases=1).status == "inconclusive"
-    assert leadersim.fuzz(PROMISES_NOTHING, cases=1, ignore=["election_safety"])
+    assert leadersim.fuzz(GUARANTEES_NOTHING, cases=1).status == "inconclusive"
+    assert leadersim.fuzz(GUARANTEES_NOTHING, cases=1, ignore=["election_safety"])
 
 
 @pytest.mark.parametrize(("duration", "status"), [("100ms", "inconclusive"), ("2s", "pass")])

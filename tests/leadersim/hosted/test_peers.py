@@ -1,4 +1,4 @@
-"""Peers that state their terms promise one leader in each, and `fuzz` finds the classic bugs."""
+"""Peers that state their terms guarantee one leader in each, and `fuzz` finds the classic bugs."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def restart_of_voter(action: str) -> dict[str, Any]:
 
 
 @pytest.mark.slow
-def test_no_partition_or_clock_excuses_two_leaders_in_one_term() -> None:
+def test_two_leaders_in_one_term_count_despite_partitions_and_clocks() -> None:
     assert run("SPEC", APART, SLOW_VOTER, bug="double_vote").verdict.unexpected == ("election_safety",)
 
 
@@ -47,18 +47,20 @@ def test_leaders_of_different_terms_may_overlap(tcp: bool) -> None:
 
 
 @pytest.mark.parametrize(
-    ("name", "claim", "is_promised"),
+    ("name", "claim", "is_guaranteed"),
     [("SPEC", "deadline", True), ("EXCLUSIVE", "term", True), ("SPEC", "nothing", False)],
 )
-def test_other_peers_are_judged_like_the_clients_of_a_lock(name: str, claim: str, is_promised: bool) -> None:
+def test_other_peers_are_judged_like_the_clients_of_a_lock(
+    name: str, claim: str, is_guaranteed: bool
+) -> None:
     verdict = run(name, ISOLATION, claim=claim).verdict
 
     assert [each.property for each in verdict.violations] == ["exclusive_leadership"]
-    assert bool(verdict.unexpected) == is_promised
+    assert bool(verdict.unexpected) == is_guaranteed
 
 
 @pytest.mark.parametrize(
-    ("name", "bug", "action", "is_promised"),
+    ("name", "bug", "action", "is_guaranteed"),
     [
         ("SPEC", "no_fsync", "power_off", True),
         ("SPEC", "", "wipe", False),
@@ -67,16 +69,16 @@ def test_other_peers_are_judged_like_the_clients_of_a_lock(name: str, claim: str
         ("IN_MEMORY", "no_files", "crash", False),
     ],
 )
-def test_only_a_declared_loss_of_state_is_an_excuse(
-    name: str, bug: str, action: str, is_promised: bool
+def test_only_a_declared_loss_of_state_breaks_an_assumption(
+    name: str, bug: str, action: str, is_guaranteed: bool
 ) -> None:
     verdict = run(name, APART, SLOW_VOTER, restart_of_voter(action), bug=bug).verdict
 
     assert "election_safety" in {each.property for each in verdict.violations}
-    assert ("election_safety" in verdict.unexpected) == is_promised
+    assert ("election_safety" in verdict.unexpected) == is_guaranteed
 
 
-def test_peers_without_state_keep_their_promise_until_one_restarts() -> None:
+def test_peers_without_state_keep_their_guarantee_until_one_restarts() -> None:
     assert run("IN_MEMORY", APART, SLOW_VOTER, bug="double_vote").verdict.unexpected == ("election_safety",)
 
 
@@ -98,7 +100,7 @@ def test_a_rank_is_no_term() -> None:
     restart = {"at": "2s", "crash": ["n1", "n2"], "restart_after": "1ms"}
     verdict = run("SPEC", slow, restart, {"at": "2s", "crash": "n3"}, claim="rank").verdict
 
-    assert verdict.unexpected == ("token_order",), "the slow clocks are no excuse"
+    assert verdict.unexpected == ("token_order",), "it counts despite the slow clocks"
 
 
 def test_a_lower_token_long_after_a_higher_one_is_no_late_election() -> None:
@@ -109,7 +111,7 @@ def test_a_lower_token_long_after_a_higher_one_is_no_late_election() -> None:
     assert [each.property for each in verdict.violations] == ["token_order"]
 
 
-def test_lost_state_does_not_excuse_two_leaders_at_a_time() -> None:
+def test_two_leaders_at_a_time_count_despite_lost_state() -> None:
     restart = {"at": "100ms", "crash": "n1", "restart_after": "1ms"}
 
     assert run("IN_MEMORY", restart, ISOLATION, claim="deadline").verdict.unexpected == (
@@ -170,4 +172,4 @@ def test_the_default_search_passes_a_correct_election() -> None:
 
     assert result
     assert result.coverage is not None
-    assert not result.coverage.unpromised
+    assert not result.coverage.unguaranteed

@@ -1,4 +1,4 @@
-"""Faults at single requests, the check of progress, and what a service promises."""
+"""Faults at single requests, the check of progress, and what a service guarantees."""
 
 from __future__ import annotations
 
@@ -90,7 +90,7 @@ def test_each_copy_must_lead_after_the_one_before_was_killed(name: str, stuck: i
     assert run.verdict.ok == (not stuck)
 
 
-def test_a_wait_on_a_half_open_connection_is_excused() -> None:
+def test_a_wait_on_a_half_open_connection_does_not_count() -> None:
     fault = {"at": "1s", "power_off": "s1", "restart_after": "1s"}
     liveness = {"heal_at": "3s", "within": "6s", "each_must_lead": True}
     run = leadersim.run(scenario("WAITING", fault, nodes=1, liveness=liveness))
@@ -99,7 +99,7 @@ def test_a_wait_on_a_half_open_connection_is_excused() -> None:
     assert run.verdict.ok is True
 
 
-def test_a_half_open_connection_that_only_redis_keeps_excuses_nothing() -> None:
+def test_a_half_open_connection_that_only_redis_keeps_breaks_no_assumption() -> None:
     fault = {"at": "1s", "power_off": "n1", "restart_after": "1s"}
     liveness = {"heal_at": "3s", "within": "6s", "each_must_lead": True}
     run = leadersim.run(scenario("CONNECTED", fault, liveness=liveness))
@@ -111,36 +111,36 @@ PAUSE = {"when": {"event": "leader_elected"}, "pause": "that node", "for": "5s"}
 RESTART = {"at": "300ms", "crash": "s1", "restart_after": "1ms"}
 
 
-@pytest.mark.parametrize(("name", "is_promised"), [("WITHOUT_DEADLINE", False), ("BOASTFUL", True)])
-def test_two_leaders_after_a_pause_fail_only_if_the_service_promises_one(
-    name: str, is_promised: bool
+@pytest.mark.parametrize(("name", "is_guaranteed"), [("WITHOUT_DEADLINE", False), ("BOASTFUL", True)])
+def test_two_leaders_after_a_pause_fail_only_if_the_service_guarantees_one(
+    name: str, is_guaranteed: bool
 ) -> None:
     run = leadersim.run(scenario(name, PAUSE))
 
     assert {each.property for each in run.violations} == {"exclusive_leadership"}
-    assert run.verdict.ok != is_promised
+    assert run.verdict.ok != is_guaranteed
 
 
-@pytest.mark.parametrize(("name", "is_promised"), [("ADVISORY", False), ("NOT_ADVISORY", True)])
-def test_a_deadline_promises_to_outlast_a_reset_unless_the_lock_is_advisory(
-    name: str, is_promised: bool
+@pytest.mark.parametrize(("name", "is_guaranteed"), [("ADVISORY", False), ("NOT_ADVISORY", True)])
+def test_a_deadline_guarantees_to_outlast_a_reset_unless_the_lock_is_advisory(
+    name: str, is_guaranteed: bool
 ) -> None:
     run = leadersim.run(scenario(name, {"at": "1s", "reset_connections": "n1"}))
 
     assert {each.property for each in run.violations} == {"exclusive_leadership"}
-    assert run.verdict.ok != is_promised
+    assert run.verdict.ok != is_guaranteed
 
 
-@pytest.mark.parametrize(("name", "is_promised"), [("CORRECT", False), ("FORGETFUL", True)])
-def test_redis_is_not_assumed_to_keep_a_lock_through_a_restart(name: str, is_promised: bool) -> None:
-    """With the deadline, the service has promised the partition that a restart includes."""
+@pytest.mark.parametrize(("name", "is_guaranteed"), [("CORRECT", False), ("FORGETFUL", True)])
+def test_redis_is_not_assumed_to_keep_a_lock_through_a_restart(name: str, is_guaranteed: bool) -> None:
+    """With the deadline, the service tolerates the partition that a restart includes."""
     run = leadersim.run(scenario(name, RESTART))
 
     assert {each.property for each in run.violations} == {"exclusive_leadership"}
-    assert run.verdict.ok != is_promised
+    assert run.verdict.ok != is_guaranteed
 
 
-def test_the_default_promises_follow_from_the_servers_of_the_election() -> None:
+def test_the_default_guarantees_follow_from_the_servers_of_the_election() -> None:
     def tolerated(*names: str, writes: tuple[str, ...] = ()) -> set[str]:
         return set(
             service(planted.correct, {name: getattr(servers, name) for name in names}, writes).tolerates
@@ -156,8 +156,8 @@ def test_the_default_promises_follow_from_the_servers_of_the_election() -> None:
 
 
 @pytest.mark.parametrize(
-    "promise", [{"lease": 0}, {"lease": "10s"}, {"tolerates": ["fire"]}, {"tolerates": "reset"}]
+    "guarantee", [{"lease": 0}, {"lease": "10s"}, {"tolerates": ["fire"]}, {"tolerates": "reset"}]
 )
-def test_a_wrong_promise_is_rejected(promise: dict[str, Any]) -> None:
-    with pytest.raises(UserError, match=next(iter(promise))):
-        service(planted.correct, planted.REDIS, **promise)
+def test_a_wrong_guarantee_is_rejected(guarantee: dict[str, Any]) -> None:
+    with pytest.raises(UserError, match=next(iter(guarantee))):
+        service(planted.correct, planted.REDIS, **guarantee)

@@ -144,8 +144,8 @@ def test_what_no_lease_prevents_is_listed_apart(tmp_path: Path) -> None:
     assert result.coverage is not None
     assert result.coverage.random
     assert result.ok
-    assert {property for property, _ in result.coverage.unpromised} == {"exclusive_leadership"}
-    assert result.coverage.files.keys() == result.coverage.unpromised.keys()
+    assert {property for property, _ in result.coverage.unguaranteed} == {"exclusive_leadership"}
+    assert result.coverage.files.keys() == result.coverage.unguaranteed.keys()
     for key, file in result.coverage.files.items():
         replayed = leadersim.run(leadersim.load(file, trusted=[result.protocol]))
         assert key in {(each.property, each.broken_assumption) for each in replayed.violations}

@@ -112,10 +112,10 @@ def test_a_snapshot_has_the_size_of_its_state() -> None:
     assert InstallSnapshot(1, 1, 1, state).size_bytes == 64 + 35
 
 
-def test_a_steady_leader_is_promised_unless_removed_servers_can_depose_it() -> None:
+def test_a_steady_leader_is_guaranteed_unless_removed_servers_can_depose_it() -> None:
     """Removed servers keep campaigning, and only sticky voters ignore them (Raft §6)."""
     fixed, open_, sticky = (
-        SPEC.find_waived(RaftParameters(membership=membership, voter_stickiness=sticks))
+        SPEC.find_unguaranteed(RaftParameters(membership=membership, voter_stickiness=sticks))
         for membership, sticks in (("fixed", False), ("single", False), ("single", True))
     )
 

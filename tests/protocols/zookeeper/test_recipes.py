@@ -172,13 +172,13 @@ def test_a_leader_gives_up_before_its_session_ends_whatever_the_clocks_do() -> N
     sequential, herd = (
         ZooKeeperParameters(session_timeout=40_000 * MS, recipe=recipe) for recipe in ("sequential", "herd")
     )
-    promise = strictest_assumptions(SPEC, sequential)
+    assumed = strictest_assumptions(SPEC, sequential)
 
-    assert promise.clock_rate_ppm is not None
-    off = promise.clock_rate_ppm / 1_000_000
+    assert assumed.clock_rate_ppm is not None
+    off = assumed.clock_rate_ppm / 1_000_000
     left = 1 / (1 + off) - (2 / 3) / (1 - off)
     assert left == pytest.approx(1 / 6, abs=0.01)
-    assert "exclusive_leadership" in SPEC.find_waived(herd)
+    assert "exclusive_leadership" in SPEC.find_unguaranteed(herd)
 
 
 def test_curator_does_not_lead_with_the_node_of_another_session() -> None:

@@ -274,7 +274,7 @@ def test_no_leader_is_asked_for_without_a_majority_of_the_voters() -> None:
 @pytest.mark.parametrize(
     ("quorum", "status"), [(2, "pass"), pytest.param(3, "inconclusive", marks=pytest.mark.slow)]
 )
-def test_sentinel_promises_a_failover_only_if_its_quorum_can_be_met(quorum: int, status: str) -> None:
+def test_sentinel_guarantees_a_failover_only_if_its_quorum_can_be_met(quorum: int, status: str) -> None:
     """The master and one of three sentinels stay down."""
     sentinel = {"name": "redis-sentinel", "down_after_milliseconds": "1s", "sentinels": 3, "quorum": quorum}
     sentinel["failover_timeout"] = "30s"  # a run without a master waits ten times as long

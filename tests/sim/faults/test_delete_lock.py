@@ -134,7 +134,7 @@ def test_a_deletion_survives_a_restart_of_the_servers_and_counts_once(protocol: 
         ("etcd", [{"at": "9900ms", "crash": "majority without the leader"}, DELETE]),
     ],
 )
-def test_a_fault_that_deleted_nothing_is_reported_and_excuses_nothing(
+def test_a_fault_that_deleted_nothing_is_reported_and_breaks_no_assumption(
     protocol: str, faults: list[dict[str, Any]]
 ) -> None:
     result = run(protocol, *faults)

@@ -201,7 +201,7 @@ def test_a_new_leader_with_a_lower_token_is_not_stale(fenced: bool) -> None:
 @pytest.mark.parametrize(
     "harmless", [{"delete_lock": "a follower"}, {"wipe": "a server", "restart_after": "1s"}]
 )
-def test_a_loss_does_not_excuse_what_it_cannot_cause(harmless: dict[str, str]) -> None:
+def test_what_a_loss_cannot_cause_still_counts(harmless: dict[str, str]) -> None:
     """A leader of etcd 3.4 whose disk hangs revokes live leases."""
     protocol = {"name": "etcd", "preset": "etcd-3.4", "ttl": "10s", "servers": 5}
     faults: list[dict[str, Any]] = [

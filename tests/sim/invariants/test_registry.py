@@ -38,7 +38,7 @@ def test_opt_in_invariants_apply_only_to_protocols_that_guarantee_them() -> None
 def test_an_unknown_guarantee_is_refused() -> None:
     """A misspelt guarantee would silently go unchecked."""
     misspelt = replace(
-        SPEC, assumptions=Assumptions(properties=("exclusive_leader",), waived_because="it is")
+        SPEC, assumptions=Assumptions(properties=("exclusive_leader",), unguaranteed_because="it is")
     )
 
     with pytest.raises(UserError, match="toy guarantees unknown properties: exclusive_leader;"):

@@ -15,15 +15,15 @@ from tests.support.faults import at, of, world
 
 def guarantees_a_leader(name: str, **settings: Any) -> bool:
     spec = registry.get(name)
-    return "convergence" not in spec.find_waived(replace(spec.parameters(), **settings))
+    return "convergence" not in spec.find_unguaranteed(replace(spec.parameters(), **settings))
 
 
 @pytest.mark.parametrize(
-    ("latency", "tolerated", "leaders", "lapsed"),
+    ("latency", "tolerated", "leaders", "unguaranteed"),
     [("9s", "1s", 1, False), ("28s", "1s", 2, True), ("28s", "30s", 2, False)],
 )
 def test_a_late_answer_lets_a_zookeeper_client_lead_too_long(
-    latency: str, tolerated: str, leaders: int, lapsed: bool
+    latency: str, tolerated: str, leaders: int, unguaranteed: bool
 ) -> None:
     """The last ping arrives by 42 s, so the session ends by 105 s. The client waits 40 s from the answer.
 
@@ -42,8 +42,8 @@ def test_a_late_answer_lets_a_zookeeper_client_lead_too_long(
     )
 
     assert sum(cluster.leading_term(node) is not None for node in cluster.contenders) == leaders
-    assert ("exclusive_leadership" in cluster.guarantees.list_unguaranteed()) == lapsed
-    assert [bool(violation.broken_assumption) for violation in of(cluster, Violated)] == [lapsed] * (
+    assert ("exclusive_leadership" in cluster.guarantees.list_unguaranteed()) == unguaranteed
+    assert [bool(violation.broken_assumption) for violation in of(cluster, Violated)] == [unguaranteed] * (
         leaders - 1
     )
 

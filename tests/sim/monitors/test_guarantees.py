@@ -70,7 +70,7 @@ def test_two_leaders_in_one_term_count_whatever_assumption_is_broken() -> None:
 
     assert "exceeded by 1.3s" in beyond.broken_assumption
     assert other.broken_assumption == ""
-    assert "not excused by the broken assumption: pause: n1 was paused" in other.evidence
+    assert "counts despite the broken assumption: pause: n1 was paused" in other.evidence
 
 
 def test_pause_counts_while_it_lasts() -> None:
@@ -289,9 +289,9 @@ def test_without_stable_storage_a_node_is_down_until_it_knows_a_leader(
     assert bool(broken) is is_beyond
 
 
-@pytest.mark.parametrize(("pause", "is_excused"), [("100ms", False), ("300ms", True)])
+@pytest.mark.parametrize(("pause", "is_beyond"), [("100ms", False), ("300ms", True)])
 def test_a_violation_is_recorded_even_beyond_the_assumptions_of_its_property(
-    pause: str, is_excused: bool
+    pause: str, is_beyond: bool
 ) -> None:
     """Raft does not guarantee exclusive leadership; this variant does, as long as pauses are short."""
     raft = registry.get("raft")
@@ -302,5 +302,5 @@ def test_a_violation_is_recorded_even_beyond_the_assumptions_of_its_property(
 
     (violation,) = (record for record in cluster.trace.events if type(record) is Violated)
     assert violation.property == "exclusive_leadership"
-    assert bool(violation.broken_assumption) == is_excused
+    assert bool(violation.broken_assumption) == is_beyond
     assert cluster.guarantees.describe_broken() == ""

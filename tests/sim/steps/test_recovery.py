@@ -114,7 +114,7 @@ def test_the_deadline_allows_for_a_timer_that_is_no_setting() -> None:
         (do("power_off", "s1"), "zookeeper", None),
     ],
 )
-def test_it_is_impossible_where_no_leader_is_promised(
+def test_it_is_impossible_where_no_leader_is_guaranteed(
     steps: list[dict[str, Any]], protocol: str, drift: object
 ) -> None:
     assert list(recover_after(steps, protocol, drift).impossible) == [len(steps) + 1]

@@ -175,7 +175,7 @@ def test_a_refusal_after_a_quiet_time_is_service_while_an_admission_is_on_its_wa
 
 
 def test_a_fast_clock_admits_too_much() -> None:
-    """It has 24 windows in 20 s. The position of the windows may excuse one of them."""
+    """It has 24 windows in 20 s. The position of the windows may account for one of them."""
     metrics = simulate("rate-limiter", change_clock(rate="+20%")).metrics
 
     assert metrics["detail.anomalies.admitted_over_limit"] == pytest.approx(35, abs=5)

@@ -123,7 +123,7 @@ def played(steps: list[Step], fsync: str = "0s") -> tuple[list[Contender], list[
 @settings(max_examples=150, deadline=None)
 @given(STEPS, st.sampled_from(["0s", "20ms"]))
 def test_leaders_are_admitted_in_the_order_of_their_leaderships(steps: list[Step], fsync: str) -> None:
-    """No stale write, and no excuse for it."""
+    """No stale write, whatever was broken."""
     assert played(steps, fsync)[1] == []
 
 

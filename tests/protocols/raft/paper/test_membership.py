@@ -218,7 +218,7 @@ def test_nothing_is_left_of_an_order_that_would_leave_nobody() -> None:
 
 @pytest.mark.parametrize("sticky", [False, True])
 def test_removed_servers_depose_leaders_unless_voters_ignore_them(sticky: bool) -> None:
-    """§6: they hear no heartbeats and campaign on. So only with stickiness is a lasting leader promised."""
+    """§6: they hear no heartbeats and campaign on. So only with stickiness is a lasting leader guaranteed."""
     raft = {"name": "raft", "membership": "joint", "voter_stickiness": sticky}
     removal = {"at": "3s", "members": {"remove": ["n1", "n2", "n3"]}}
     cluster = at(world([removal], protocol=raft), 9900)

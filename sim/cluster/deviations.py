@@ -83,7 +83,7 @@ class _Disturbance:
     idle_until_ns: float = 0  # when the servers whose disks it slows down next wrote
 
 
-def add_caveats(cluster: Cluster) -> list[Record]:
+def add_deviations(cluster: Cluster) -> list[Record]:
     """Return the records of a run, with the `deviations`, `notes` and `idle_faults` in its `RunEnded`."""
     records = cluster.trace.events
     if not records or type(records[-1]) is not RunEnded:  # an exception has ended it
