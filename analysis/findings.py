@@ -1,7 +1,6 @@
-"""Derive the findings of one run from its facts and metrics. The catalogue puts them into words.
+"""Put into words what a run recorded, and why a check is not ok. Findings decide nothing.
 
-`analysis.verdict` judges a run by these findings. `analysis.summary.findings` counts them over many runs, and
-adds those that only all runs together can show.
+`analysis.summary.findings` counts them over many runs, and adds those that only all runs together can show.
 """
 
 from __future__ import annotations
@@ -10,21 +9,20 @@ from collections.abc import Iterator, Sequence
 from dataclasses import asdict
 from operator import attrgetter
 
+from analysis.checks import OUTCOMES, Check, verdict_of
 from analysis.formatting import format_seconds, format_value
 from analysis.grouping import group_by
 from analysis.measures import linearizability
 from analysis.measures.assumptions import bounds
-from analysis.measures.availability import measure_downtime_ns
 from analysis.measures.columns import Row
-from analysis.measures.election_time import TIMES
-from analysis.measures.expectations import ConditionOutcome
 from analysis.measures.facts import Facts
-from analysis.measures.metrics import Metrics, anomaly_metric
+from analysis.measures.metrics import Metrics, anomaly_metric, format_metric
 from analysis.measures.outage_reasons import OutageReason
+from analysis.render import Severity
 from analysis.render.finding import CODE_OF_ANOMALY, MODEL_LIMIT, Finding, violation_code
 from protocols.api import SECOND
 from sim.accuracy import NOTABLE_DRIFT_PPB
-from sim.trace.expectation import PERCENTILES, VIOLATION_PREFIX
+from sim.trace.expectation import VIOLATION_PREFIX, split_percentile
 from sim.trace.records import (
     LOST_COMMIT,
     AnomalyDetected,
@@ -33,7 +31,6 @@ from sim.trace.records import (
     FaultStarted,
     Logged,
     MetDeviation,
-    Overloaded,
     Paused,
     ProcessRaised,
     ProcessWaiting,
@@ -45,28 +42,54 @@ from sim.trace.records import (
 
 ANOMALY_CODES = {anomaly_metric(anomaly): code for anomaly, code in CODE_OF_ANOMALY.items()}
 """The metrics that count anomalies, the most severe first, each with the code of its finding."""
-_WITHOUT_BACKLOG = ("crash", "restart", "clock", "admin")
-"""The categories of faults that neither slow a node down nor hold its messages back."""
 _STUCK = ("convergence", "progress", "lasting_split")
 """The liveness properties that a hosted program violates by waiting forever."""
 LOGGED_ERRORS_MAX = LOSSES_MAX = 3
 _BOUNDS = {"clock_rate": "clock drift", "clock_error": "clock error", "delay": "message delay"}
 
 
-def findings_of(
-    metrics: Metrics, preconditions: Sequence[ConditionOutcome], expectations: Sequence[ConditionOutcome]
-) -> Iterator[Finding]:
-    """Yield the findings of a run. Of those with the same verdict, the first is the run's main reason."""
-    findings = list(_find_all(metrics, preconditions, expectations))
-    yield from findings
-    if any(finding.verdict != "pass" for finding in findings):  # healthy programs log errors too
-        yield from _find_logged_errors(metrics.facts)
-        yield from _find_lost_state(metrics.facts)
+def findings_of(metrics: Metrics, checks: Sequence[Check]) -> list[Finding]:
+    """Return the findings of a run, apart from those that `explain_check` adds."""
+    findings = list(_find_all(metrics))
+    has_trouble = verdict_of(checks) != "pass" or any(each.severity is Severity.ERROR for each in findings)
+    if has_trouble:  # healthy programs log errors too
+        findings += [*_find_logged_errors(metrics.facts), *_find_lost_state(metrics.facts)]
+    return findings
 
 
-def _find_all(
-    metrics: Metrics, preconditions: Sequence[ConditionOutcome], expectations: Sequence[ConditionOutcome]
-) -> Iterator[Finding]:
+def explain_check(check: Check, findings: Sequence[Finding], total: int = 1) -> Finding:
+    """Return why a check of `total` runs is not ok. That is one of their `findings`, if any says it."""
+    for finding in findings:
+        is_of_metric = not check.reason and finding.metric == check.name
+        if is_of_metric or (finding.code, finding.fields) == (check.reason, check.fields):
+            return finding
+    fields = check.fields
+    if fields is None:
+        fields = {"name": check.name, "expected": check.limit, "measured": format_observation(check)}
+    if total > 1 and check.seed is not None:
+        fields = {**fields, "runs": check.runs, "total": total}
+    return Finding(check.reason or "expectation-failed", fields, check.seed)
+
+
+def find_main_reason(checks: Sequence[Check], findings: Sequence[Finding], total: int = 1) -> Finding | None:
+    """Return the finding with which a verdict is shown, or None if all checks are ok."""
+    harms = {check.name for check in checks if check.outcome == "failed" and check.kind == "harm"}
+    for finding in findings:  # they begin with the gravest harm
+        if finding.metric in harms:
+            return finding
+    worst = min(checks, key=lambda check: OUTCOMES.index(check.outcome))
+    return None if worst.outcome == "ok" else explain_check(worst, findings, total)
+
+
+def format_observation(check: Check) -> str | None:
+    """Return the observed value of a check in the notation of a scenario, or None if it has none."""
+    if check.observed is None:
+        return None
+    text = format_metric(split_percentile(check.name)[0], check.observed)
+    return f"> {text}" if check.is_lower_bound else text
+
+
+def _find_all(metrics: Metrics) -> Iterator[Finding]:
     facts = metrics.facts
     yield from _violations(metrics)
     yield from _exceptions(facts)
@@ -75,17 +98,8 @@ def _find_all(
     yield from _find_repeated_terms(metrics)
     yield from _split_brain(metrics)
     yield from _find_exceeded_assumptions(facts)
-    if overload := _find_overload(facts):  # it also explains why a cluster does not recover
-        yield Finding("workload-overloaded", {"node": overload.node, "since": overload.since_ns / SECOND})
-    else:
+    if facts.overload is None:  # an overload explains why a cluster does not recover
         yield from _recovery(metrics)
-    yield from _find_untested(metrics)
-    for outcome in preconditions:
-        if not outcome.ok:
-            yield Finding(outcome.doubt or "precondition-failed", _fields_of(outcome))
-    for outcome in expectations:
-        if not outcome.ok:
-            yield report_unmet(outcome)
     if any(change.new and change.new.node == change.old.node for change in facts.leader_changes):
         yield Finding("same-leader-again")
     # The worst case of drift has a note of its own.
@@ -94,7 +108,7 @@ def _find_all(
         yield Finding("adverse-settings", {"settings": list(facts.start.adverse_settings)})
     if facts.start.drift_bound_ppb:
         yield Finding("worst-case-drift" if _has_cut_off_leader(facts) else "drift-untested")
-    yield from _caveats(facts)
+    yield from _find_limits(facts)
 
 
 def _may_be_due_to_settings(metrics: Metrics) -> bool:
@@ -121,7 +135,8 @@ def _violations(metrics: Metrics) -> Iterator[Finding]:
         if code == "simulation-failed":
             yield Finding(code, {"message": violation.evidence}, metric=metric)
         elif code == "stale-write":
-            yield Finding(code, {"count": metrics["stale_writes"] or 1}, metric="stale_writes")
+            if not metrics["stale_writes"]:  # otherwise it is among the anomalies
+                yield Finding(code, {"count": 1}, metric=metric)
         elif code and code not in ("uncaught-exception", "lost-commit"):  # those have their own functions
             fields = {
                 "property": name,
@@ -225,7 +240,7 @@ def _split_brain(metrics: Metrics) -> Iterator[Finding]:
     if not incidents:
         return
     fields = {"duration": metrics["split_brain_time"], "incidents": len(incidents)}
-    if start.fenced and start.resources:
+    if start.has_fenced_store:
         fields = {"rejected": metrics["detail.writes.refused"], **fields}
         yield Finding("fenced-split-brain", fields, metric="split_brain_incidents")
     else:
@@ -243,7 +258,7 @@ def _find_exceeded_assumptions(facts: Facts) -> Iterator[Finding]:
         change.fault for change in facts.leader_changes if (change.old.node, change.old.term) in writers
     ]
     faults += [incident.fault for incident in facts.split_brain]
-    if not faults or (facts.start.fenced and facts.start.resources):
+    if not faults or facts.start.has_fenced_store:
         return
     is_relevant = {
         "pause": any(fault is None or _has_paused(facts, fault) for fault in faults),
@@ -281,20 +296,6 @@ def bound_fields(protocol: str, row: Row) -> dict[str, str]:
 # Recovery -------------------------------------------------------------------------------------------
 
 
-def _find_overload(facts: Facts) -> Overloaded | None:
-    """Return the first overload that came with downtime. A backlog that a fault has built up is a result."""
-    delaying = [span for span in facts.faults if span.start.category not in _WITHOUT_BACKLOG]
-    for overload in facts.of(Overloaded):
-        since_ns, until_ns = overload.since_ns, overload.at_ns
-        # What a fault has held back may still be on its way when the fault ends.
-        recent_ns = since_ns - facts.start.client_timeout_ns
-        if any(span.from_ns <= until_ns and span.to_ns >= recent_ns for span in delaying):
-            continue
-        if measure_downtime_ns(facts.timeline, max(since_ns, facts.availability.from_ns), until_ns):
-            return overload
-    return None
-
-
 def _recovery(metrics: Metrics) -> Iterator[Finding]:
     facts, is_down = metrics.facts, metrics["not_recovered"]
     if metrics["recovery_timeouts"]:
@@ -304,9 +305,9 @@ def _recovery(metrics: Metrics) -> Iterator[Finding]:
     was_late = first_ns is not None and first_ns > facts.start.duration_ns
     if facts.start.warm_up_ns and first_ns is not None and first_ns > 0:
         yield Finding("warm-up-too-short", {"duration": first_ns / SECOND})
-    if was_late or (is_down and first_ns is None):
-        yield Finding("no-leader", metric="not_recovered" if is_down else "", detail=_describe_waits(facts))
-        if facts.leaderships and not was_late:
+    if is_down and first_ns is None:
+        yield Finding("no-leader", metric="not_recovered", detail=_describe_waits(facts))
+        if facts.leaderships:
             yield Finding("leader-never-served")
     elif is_down:
         fields = {"duration": facts.availability.downtime_ns / SECOND}
@@ -347,48 +348,7 @@ def _describe_waits(facts: Facts) -> str:
     return places and f"Where the program waits at the end of the run with seed {facts.start.seed}:\n{places}"
 
 
-# What the scenario asks for -------------------------------------------------------------------------
-
-
-def _find_untested(metrics: Metrics) -> Iterator[Finding]:
-    """Yield the faults and the checks that did not take place."""
-    facts = metrics.facts
-    if all(violation.property != "exception" for violation in facts.of(Violated)):  # or it got no further
-        for fault in facts.listed_faults:
-            if fault.is_missed:
-                yield Finding("fault-missed", {"fault": fault.name})
-    names = {fault.fault: fault.name for fault in facts.listed_faults}
-    for index, reason in facts.end.idle_faults:
-        yield Finding("fault-without-effect", {"fault": names[index], "reason": reason})
-    for late in _find_cut_short(facts):
-        yield Finding("fault-cut-short", {"fault": names[late.fault], "duration": late.waited_ns / SECOND})
-    yield from _find_unchecked(metrics)
-
-
-def _find_cut_short(facts: Facts) -> Iterator[FaultStarted]:
-    """Yield the faults that spent over a tenth of their time waiting, since their repair did not wait."""
-    repairs_ns = {span.from_ns for span in facts.faults if span.is_repair}
-    for span in facts.faults:
-        fault = span.start
-        ends_ns = {span.to_ns, *(hit.to_ns for hit in facts.interruptions_by(fault))}
-        due_ns = fault.at_ns - fault.waited_ns
-        if any(10 * fault.waited_ns > end_ns - due_ns for end_ns in repairs_ns & ends_ns):
-            yield fault
-
-
-def _find_unchecked(metrics: Metrics) -> Iterator[Finding]:
-    facts = metrics.facts
-    if facts.run.level == "off":
-        yield Finding("invariants-not-checked")
-    for reads in facts.of(ReadsChecked):
-        if reads.obstacle:
-            yield Finding("reads-not-checked", {"reason": reads.obstacle})
-    for name, lack in facts.end.unobserved:
-        yield Finding("guarantee-not-checked", {"property": name, "needed": lack})
-    if facts.end.skipped:
-        yield Finding("liveness-not-checked", {"properties": ", ".join(facts.end.skipped)})
-    if count := metrics["detail.at_end.pending_writes"]:
-        yield Finding("stale-writes-pending", {"count": count})
+# The limits of the figures --------------------------------------------------------------------------
 
 
 def _has_cut_off_leader(facts: Facts) -> bool:
@@ -405,7 +365,7 @@ def _has_cut_off_leader(facts: Facts) -> bool:
     return bool(facts.split_brain)
 
 
-def _caveats(facts: Facts) -> Iterator[Finding]:
+def _find_limits(facts: Facts) -> Iterator[Finding]:
     """Yield what limits the figures: known deviations, faults that did little, and harm that goes unseen."""
     yield from map(model_limit, facts.end.deviations)
     for note in facts.end.notes:
@@ -422,24 +382,3 @@ def model_limit(deviation: MetDeviation) -> Finding:
     """Return the warning of one of `RunEnded.deviations`."""
     fields = {"name": deviation.name, "notice": deviation.warning, "hides": deviation.hides}
     return Finding(MODEL_LIMIT, fields)
-
-
-def report_unmet(outcome: ConditionOutcome) -> Finding:
-    """Return the finding for an expectation that does not hold, or that cannot be decided."""
-    condition, fields = outcome.condition, _fields_of(outcome)
-    needed = PERCENTILES[condition.percentile or "max"][1]
-    if outcome.ok is False:
-        return Finding("expectation-failed", fields)
-    if outcome.doubt:
-        return Finding(outcome.doubt, fields)
-    if outcome.reason:
-        return Finding("history-undecided", {"reason": outcome.reason})
-    if outcome.at_least is None and needed > 1:
-        return Finding("too-few-runs", fields | {"needed": needed})
-    if outcome.at_least is None and condition.metric in TIMES:
-        return Finding("nothing-to-time", fields)
-    return Finding("expectation-undecided", fields)
-
-
-def _fields_of(outcome: ConditionOutcome) -> dict[str, object]:
-    return {"name": outcome.condition.name, "expected": outcome.condition.text, "measured": outcome.text}

@@ -247,7 +247,8 @@ class ScenarioFile(pytest.File):
     """One scenario file. A mistake in it is a collection error that gives the file, line and column."""
 
     def collect(self) -> Iterator[pytest.Item]:
-        """Yield an item for each seed, or one for all of them if `expect:` names a percentile."""
+        """Yield an item for each seed, or one for all of them if a check depends on them all."""
+        from analysis.checks import demands_harm
         from sim.errors import UserError
         from sim.trace.expectation import default_runs
         from sim.untrusted.file_kinds import FileKind, kind_of
@@ -261,7 +262,9 @@ class ScenarioFile(pytest.File):
         except UserError as error:
             raise self.CollectError(str(error)) from None
         seeds = _requested_seeds(self.config)
-        if percentiles := [condition.percentile for condition in scenario.expect if condition.percentile]:
+        percentiles = [condition.percentile for condition in scenario.expect if condition.percentile]
+        depends_on_chance = any(map(demands_harm, scenario.expect)) or any(f.rate for f in scenario.faults)
+        if percentiles or (depends_on_chance and len(seeds or ()) > 1):
             seeds = seeds or range(default_runs(percentiles))
             sweep = partial(leadersim.sweep, source, seeds=seeds, jobs=1)
             yield FileItem.from_parent(self, name=f"seeds{seeds[0]}..{seeds[-1]}", run=sweep)
@@ -357,7 +360,7 @@ class _Reporter:
         from sim.escaping import defuse_ci_commands, escape
 
         if self._has_reported:
-            label, finding = LABELS[result.verdict.status], result.summary.deciding
+            label, finding = LABELS[result.verdict.status], result.summary._main_finding
             return defuse_ci_commands(escape(f"{label} with seed {result.seed}: {finding}"))
         self._has_reported = True
         return render_report(result._answer())

@@ -8,7 +8,12 @@ from typing import TypeVar, cast
 
 from analysis.grouping import group_by
 from analysis.measures import linearizability
-from analysis.measures.availability import Availability, find_first_leader_ns, measure_availability
+from analysis.measures.availability import (
+    Availability,
+    find_first_leader_ns,
+    measure_availability,
+    measure_downtime_ns,
+)
 from analysis.measures.election_time import LeaderChange, find_leader_changes
 from analysis.measures.fault_history import FaultHistory, FaultSpan, ListedFault, fault_spans, list_faults
 from analysis.measures.interruptions import Interruption
@@ -17,10 +22,21 @@ from analysis.measures.outages import Outage, find_outages
 from analysis.measures.split_brain import SplitBrain, find_split_brain, is_split
 from analysis.measures.timeline import Timeline, build_timeline
 from protocols.api import MS
-from sim.trace.records import AnomalyTotal, FaultStarted, Record, Resumed, RunEnded, WriteJudged, get_start
+from sim.trace.records import (
+    AnomalyTotal,
+    FaultStarted,
+    Overloaded,
+    Record,
+    Resumed,
+    RunEnded,
+    WriteJudged,
+    get_start,
+)
 from sim.trace.run_data import Run
 
 _Kind = TypeVar("_Kind")
+_WITHOUT_BACKLOG = ("crash", "restart", "clock", "admin")
+"""The categories of faults that neither slow a node down nor hold its messages back."""
 
 
 class Facts:
@@ -194,3 +210,30 @@ class Facts:
     def stale_writes(self) -> list[WriteJudged]:
         """The writes that a store accepted from an old leader after an operation of a successor."""
         return [write for write in self.of(WriteJudged) if write.is_stale]
+
+    @cached_property
+    def cut_short_ns(self) -> dict[int, int]:
+        """How long faults waited for a leader, by index, if a repair then made them over a tenth shorter."""
+        repairs_ns = {span.from_ns for span in self.faults if span.is_repair}
+        waits_ns = {}
+        for span in self.faults:
+            fault = span.start
+            ends_ns = {span.to_ns, *(hit.to_ns for hit in self.interruptions_by(fault))}
+            due_ns = fault.at_ns - fault.waited_ns
+            if any(10 * fault.waited_ns > end_ns - due_ns for end_ns in repairs_ns & ends_ns):
+                waits_ns[fault.fault] = fault.waited_ns
+        return waits_ns
+
+    @cached_property
+    def overload(self) -> Overloaded | None:
+        """The first overload that came with downtime. A backlog that a fault has built up is a result."""
+        delaying = [span for span in self.faults if span.start.category not in _WITHOUT_BACKLOG]
+        for overload in self.of(Overloaded):
+            since_ns, until_ns = overload.since_ns, overload.at_ns
+            # What a fault has held back may still be on its way when the fault ends.
+            recent_ns = since_ns - self.start.client_timeout_ns
+            if any(span.from_ns <= until_ns and span.to_ns >= recent_ns for span in delaying):
+                continue
+            if measure_downtime_ns(self.timeline, max(since_ns, self.availability.from_ns), until_ns):
+                return overload
+        return None

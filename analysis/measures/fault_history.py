@@ -105,11 +105,6 @@ class ListedFault:
     hits: int
     last_ns: int | None
 
-    @property
-    def is_missed(self) -> bool:
-        """Whether it should have hit a node, but never did. A random fault need not do so in every run."""
-        return not self.hits and not self.random
-
 
 def list_faults(start: RunStarted, occurrences: Sequence[FaultStarted]) -> Iterator[ListedFault]:
     """Yield each entry of the scenario's `faults:`, and then any other fault that occurred."""

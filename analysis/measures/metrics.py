@@ -53,13 +53,16 @@ class Metric(MetricInfo):
     """The unit and description of a metric, and the function that computes it."""
 
     compute: Callable[[Facts], Measurement]
-    censored: bool = False  # whether the function may return a censored `Observed`
+    censored: bool = False  # whether the runs table has a column for its lower bound
     label: str = ""  # its name among the main results, or "" if it is not one
-    is_growing: Callable[[Facts], bool] | None = None
+    keeps_value: bool = False  # whether a censored value is still reported as the value
 
 
 METRICS: dict[str, Metric] = {}
 """All metrics by name, as registered by `metric`."""
+ANOMALY_PREFIX = "detail.anomalies"
+OVERLAPS = "detail.anomalies.two_in_critical_section"
+MISSED_FAULTS = "detail.missed_faults"
 
 
 def metric(
@@ -69,7 +72,8 @@ def metric(
     doc: str = "",
     censored: bool = False,
     label: str = "",
-    is_growing: Callable[[Facts], bool] | None = None,
+    keeps_value: bool = False,
+    harm: str = "",
 ) -> Callable[[_Compute], _Compute]:
     """Return a decorator that registers a function of `Facts` as a metric.
 
@@ -77,9 +81,11 @@ def metric(
         name: The name in `expect:` and in tables.
         unit: The unit of the value that the function returns.
         doc: The description for users. The default is the first paragraph of the function's docstring.
-        censored: Whether the function may return a censored `Observed`. The runs table has a column for it.
+        censored: Whether the runs table has a column for the lower bound in a censored `Observed`.
         label: A name under which the main table of a run, of many runs and of a comparison shows it.
-        is_growing: Tells whether the value was still growing when a run ended, and so is only a lower bound.
+        keeps_value: Whether a censored value is reported as the value too, as suits a total so far.
+        harm: The metric that counts the harm which this one measures, so that an entry of `expect:` on this
+            one replaces its check. A metric that names itself has the limit 0 in every run.
 
     Raises:
         ValueError: The unit is unknown, or a metric of that name already exists.
@@ -93,7 +99,7 @@ def metric(
         summary = (compute.__doc__ or "").partition("\n\n")[0]
         summary = " ".join(summary.split()).removesuffix(".")
         description = doc or summary[:1].lower() + summary[1:]
-        METRICS[name] = Metric(unit, description, compute, censored, label, is_growing)
+        METRICS[name] = Metric(unit, description, compute, censored, label, keeps_value, harm=harm)
         return compute
 
     return register
@@ -190,7 +196,8 @@ for _name, _leaders, _doc in (
     ("one_leader_share", "one", "there was an effective leader, or a released lock, and no split brain"),
     ("split_brain_share", "several", "there was split brain"),
 ):
-    metric(_name, unit="fraction", doc=f"fraction of the period of availability in which {_doc}")(
+    _harm = "split_brain_incidents" if _leaders == "several" else ""
+    metric(_name, unit="fraction", doc=f"fraction of the period of availability in which {_doc}", harm=_harm)(
         partial(_measure_leader_share, _leaders)
     )
 
@@ -206,7 +213,7 @@ def not_recovered(facts: Facts) -> Value:
     return int(is_down and not facts.was_stopped)
 
 
-@metric("recovery_timeouts", unit="count")
+@metric("recovery_timeouts", unit="count", harm="recovery_timeouts")
 def recovery_timeouts(facts: Facts) -> Value:
     """Times that no leader became effective within the recovery bound, although no fault prevented one."""
     return sum(1 for _ in find_recovery_timeouts(facts.start, facts.timeline, facts.faults))
@@ -229,46 +236,44 @@ def leader_changes(facts: Facts) -> Value:
 # Split brain, and its harm -----------------------------------------------------------------------
 
 
-@metric("split_brain_time", unit="seconds")
-def split_brain_time(facts: Facts) -> Value:
+@metric("split_brain_time", unit="seconds", censored=True, keeps_value=True, harm="split_brain_incidents")
+def split_brain_time(facts: Facts) -> Measurement:
     """Time in which two running nodes would pass their leadership check, and the older needed no quorum."""
-    return sum(incident.duration_ns for incident in facts.split_brain) / SECOND
+    time = sum(incident.duration_ns for incident in facts.split_brain) / SECOND
+    return Observed(time, censored=bool(ends_in_split_brain(facts)))
 
 
-@metric("split_brain_incidents", unit="count")
+@metric("split_brain_incidents", unit="count", harm="split_brain_incidents")
 def split_brain_incidents(facts: Facts) -> Value:
     """Intervals that make up split_brain_time; an instant, as on waking from a pause, is one of 1 ns."""
     return len(facts.split_brain)
 
 
-def _ends_with_stale_leader(facts: Facts) -> bool:
-    return bool(facts.timeline.stale_at_end)
-
-
-@metric("stale_leader_time", unit="seconds", is_growing=_ends_with_stale_leader)
-def stale_leader_time(facts: Facts) -> Value:
+@metric("stale_leader_time", unit="seconds", censored=True, keeps_value=True)
+def stale_leader_time(facts: Facts) -> Measurement:
     """Time in which a node, paused or not, still considered itself leader after a successor was elected."""
-    return total_ns(facts.timeline.stale_leader) / SECOND
+    return Observed(total_ns(facts.timeline.stale_leader) / SECOND, bool(facts.timeline.stale_at_end))
 
 
-@metric("stale_writes", unit="count")
+@metric("stale_writes", unit="count", harm="stale_writes")
 def stale_writes(facts: Facts) -> Value:
     """Writes that a store accepted from a replaced leader after its successor had written or read there."""
     return len(facts.stale_writes) if facts.start.resources else None
 
 
-@metric("stale_reads", unit="count")
-def stale_reads(facts: Facts) -> Value:
+@metric("stale_reads", unit="count", harm="stale_reads")
+def stale_reads(facts: Facts) -> Measurement:
     """Reads that returned a value which had been overwritten before they began.
 
     The value is None if no read returned, or if none was found stale but not all could be judged.
     """
     count = sum(anomaly.anomaly == "stale_reads" for anomaly in facts.of(AnomalyDetected))
-    has_judged_all = any(not reads.obstacle for reads in facts.of(ReadsChecked))
-    return count if count or has_judged_all else None
+    if not count and any(reads.obstacle for reads in facts.of(ReadsChecked)):
+        return Observed(0, censored=True)
+    return count if count or facts.of(ReadsChecked) else None
 
 
-@metric("lost_writes", unit="count")
+@metric("lost_writes", unit="count", harm="lost_writes")
 def lost_writes(facts: Facts) -> Value:
     """Acknowledged writes that were lost.
 
@@ -284,8 +289,8 @@ def lost_writes(facts: Facts) -> Value:
     return 0 if facts.run.tally.writes else None
 
 
-@metric("lost_write_period", unit="seconds")
-def lost_write_period(facts: Facts) -> Value:
+@metric("lost_write_period", unit="seconds", harm="lost_writes")
+def lost_write_period(facts: Facts) -> Measurement:
     """The longest period in which a primary with replicas confirmed writes that were then lost (RPO).
 
     It lasts from the first of these confirmations to the last, so it is 0 for a single lost write.
@@ -293,12 +298,12 @@ def lost_write_period(facts: Facts) -> Value:
     return _read_anomaly_total(LOST_WRITE_PERIOD, facts)
 
 
-@metric("same_term", unit="count")
+@metric("same_term", unit="count", harm="same_term")
 def same_term(facts: Facts) -> Value:
     """Terms with two leaders, simultaneous or not: a bug, unless state was lost."""
     # A lock that was created anew repeats its tokens, which matters only to a store that checks them.
     start = facts.start
-    is_only_token = start.servers != start.contenders and not (start.fenced and start.resources)
+    is_only_token = start.servers != start.contenders and not start.has_fenced_store
     claims = {(led.rank if is_only_token else led.term, led.node) for led in facts.of(Led)}
     leaders_by_term = Counter(term for term, _ in claims)
     return sum(count > 1 for count in leaders_by_term.values())
@@ -322,19 +327,14 @@ def messages_per_second(facts: Facts) -> Value:
 # Details: elections ------------------------------------------------------------------------------
 
 
-@metric("detail.missed_faults", unit="count")
+@metric(MISSED_FAULTS, unit="count")
 def missed_faults(facts: Facts) -> Value:
-    """Entries of `faults:` that never hit a node, such as `crash: leader` without a leader.
+    """Entries of `faults:` that hit no node, had no effect, or were cut short by waiting for a leader.
 
     Random faults do not count: a run in which one does not strike, or finds no target, is a valid sample.
     """
-    return sum(fault.is_missed for fault in facts.listed_faults)
-
-
-@metric("detail.at_end.paused_leaders", unit="count")
-def paused_leaders(facts: Facts) -> Value:
-    """Leaders that are still paused when the run ends, and could cause split brain when they resume."""
-    return None if facts.was_stopped else len(facts.timeline.paused_leaders)
+    in_vain = {*dict(facts.end.idle_faults), *facts.cut_short_ns}
+    return sum(not fault.hits or fault.fault in in_vain for fault in facts.listed_faults if not fault.random)
 
 
 @metric("detail.at_end.pending_writes", unit="count")
@@ -392,10 +392,10 @@ def stale_leaders(facts: Facts) -> Value:
     return len(facts.timeline.stale_leader)
 
 
-@metric("detail.stale_leaders.longest", unit="seconds", is_growing=_ends_with_stale_leader)
-def longest_stale_leader(facts: Facts) -> Value:
+@metric("detail.stale_leaders.longest", unit="seconds", keeps_value=True)
+def longest_stale_leader(facts: Facts) -> Measurement:
     """Duration of the longest of these intervals."""
-    return _measure_longest(facts.timeline.stale_leader)
+    return Observed(_measure_longest(facts.timeline.stale_leader), bool(facts.timeline.stale_at_end))
 
 
 def _measure_longest(intervals: Sequence[Interval]) -> float:
@@ -443,21 +443,20 @@ def anomaly_metric(anomaly: str) -> str:
     return HEADLINE_ANOMALIES.get(anomaly, f"detail.anomalies.{anomaly}")
 
 
-def _read_anomaly_total(anomaly: str, facts: Facts) -> Value:
+def _read_anomaly_total(anomaly: str, facts: Facts) -> Measurement:
     value = facts.anomaly_totals.get(anomaly)
-    return value / SECOND if value is not None and ANOMALIES[anomaly].unit == "seconds" else value
-
-
-def _ends_unserved(facts: Facts) -> bool:
-    return facts.timeline.moments[-1].served < 1
+    if value is None or ANOMALIES[anomaly].unit != "seconds":
+        return value
+    is_still_waiting = anomaly in _WAITS and facts.timeline.moments[-1].served < 1
+    return Observed(value / SECOND, is_still_waiting)
 
 
 _WAITS = ("hand_over.mean", "hand_over.max", "staleness.mean", "staleness.max", "late_start.max")
 
 for _name, _info in ANOMALIES.items():
     if _name not in HEADLINE_ANOMALIES:
-        _is_growing = _ends_unserved if _name in _WAITS else None
-        metric(anomaly_metric(_name), unit=_info.unit, doc=_info.doc, is_growing=_is_growing)(
+        _harm = OVERLAPS if anomaly_metric(_name) == OVERLAPS else ""
+        metric(anomaly_metric(_name), unit=_info.unit, doc=_info.doc, keeps_value=True, harm=_harm)(
             partial(_read_anomaly_total, _name)
         )
 
@@ -472,22 +471,19 @@ def _drop_warm_up(intervals: Sequence[Interval]) -> list[Interval]:
 def _declare_gaps(name: str, doc: str, get_gaps: Callable[[Facts], Sequence[Interval]]) -> None:
     """Declare the metrics `name`, `name.longest` and `name.total`."""
 
-    def is_growing(facts: Facts) -> bool:
-        return facts.timeline.ends_in(get_gaps(facts))
-
     @metric(name, unit="count", doc=f"intervals in which {doc}")
     def count(facts: Facts) -> Value:
         return len(get_gaps(facts))
 
-    @metric(f"{name}.longest", unit="seconds", is_growing=is_growing)
-    def longest(facts: Facts) -> Value:
+    @metric(f"{name}.longest", unit="seconds", keeps_value=True)
+    def longest(facts: Facts) -> Measurement:
         """Duration of the longest of these intervals."""
-        return _measure_longest(get_gaps(facts))
+        return Observed(_measure_longest(get_gaps(facts)), facts.timeline.ends_in(get_gaps(facts)))
 
-    @metric(f"{name}.total", unit="seconds", is_growing=is_growing)
-    def total(facts: Facts) -> Value:
+    @metric(f"{name}.total", unit="seconds", keeps_value=True)
+    def total(facts: Facts) -> Measurement:
         """Total duration of these intervals."""
-        return total_ns(get_gaps(facts)) / SECOND
+        return Observed(total_ns(get_gaps(facts)) / SECOND, facts.timeline.ends_in(get_gaps(facts)))
 
 
 _declare_gaps(
@@ -502,22 +498,18 @@ _declare_gaps(
 )
 
 
-def _ends_in_gap(facts: Facts) -> bool:
-    return facts.timeline.ends_in(facts.timeline.gaps)
-
-
-@metric("detail.gaps.with_majority", unit="seconds", is_growing=_ends_in_gap)
-def gaps_with_majority(facts: Facts) -> Value:
+@metric("detail.gaps.with_majority", unit="seconds", keeps_value=True)
+def gaps_with_majority(facts: Facts) -> Measurement:
     """Time without an effective leader in which one could be elected."""
-    return sum(facts.timeline.electable_ns(*gap) for gap in _drop_warm_up(facts.timeline.gaps)) / SECOND
+    time_ns = sum(facts.timeline.electable_ns(*gap) for gap in _drop_warm_up(facts.timeline.gaps))
+    return Observed(time_ns / SECOND, facts.timeline.ends_in(facts.timeline.gaps))
 
 
-@metric("detail.gaps.no_majority", unit="seconds", is_growing=_ends_in_gap)
-def gaps_without_majority(facts: Facts) -> Value:
+@metric("detail.gaps.no_majority", unit="seconds", keeps_value=True)
+def gaps_without_majority(facts: Facts) -> Measurement:
     """Time without an effective leader in which none could be elected."""
-    return (
-        sum(overlap_ns(facts.timeline.blocked, *gap) for gap in _drop_warm_up(facts.timeline.gaps)) / SECOND
-    )
+    time_ns = sum(overlap_ns(facts.timeline.blocked, *gap) for gap in _drop_warm_up(facts.timeline.gaps))
+    return Observed(time_ns / SECOND, facts.timeline.ends_in(facts.timeline.gaps))
 
 
 # Details: clients --------------------------------------------------------------------------------
@@ -638,16 +630,25 @@ class Metrics(Mapping[str, Value]):
 
     def __init__(self, run: Run) -> None:
         self.facts = Facts(run)
-        self._measured: dict[str, Measurement] = {}
+        self._observed: dict[str, Observed | None] = {}
 
     def __getitem__(self, name: str) -> Value:
-        if name not in self._measured:
+        observed = self.observe(name)
+        if observed is None or (observed.censored and not METRICS[name].keeps_value):
+            return None
+        return observed.value
+
+    def observe(self, name: str) -> Observed | None:
+        """Return a metric as its `value` and whether that is `censored`, or None if it was not measured.
+
+        Args:
+            name: The name of a metric.
+        """
+        if name not in self._observed:
             declared = METRICS.get(name)
-            self._measured[name] = declared.compute(self.facts) if declared else self._count_violations(name)
-        measured = self._measured[name]
-        if isinstance(measured, Observed):
-            return None if measured.censored else measured.value
-        return measured
+            value = declared.compute(self.facts) if declared else self._count_violations(name)
+            self._observed[name] = value if value is None or isinstance(value, Observed) else Observed(value)
+        return self._observed[name]
 
     def __iter__(self) -> Iterator[str]:
         yield from METRICS
@@ -657,7 +658,7 @@ class Metrics(Mapping[str, Value]):
         return sum(1 for _ in self)
 
     def at_least(self, name: str) -> float | None:
-        """Return a lower bound for a duration that is None because the run ended without a new leader.
+        """Return a lower bound for a duration that had not ended when the run did.
 
         Args:
             name: The name of a metric.
@@ -671,8 +672,8 @@ class Metrics(Mapping[str, Value]):
             >>> metrics["failover_time"], metrics.at_least("failover_time")
             (None, 5.0)
         """
-        measured = self._measured[name] if name in METRICS and self[name] is None else None
-        return measured.value if isinstance(measured, Observed) else None
+        observed = self.observe(name)
+        return observed.value if observed is not None and observed.censored else None
 
     def _count_violations(self, name: str) -> Value:
         """Return the value of `detail.violations.<property>`."""
@@ -695,18 +696,6 @@ def _is_property(name: str) -> bool:
     from sim.invariants import PROPERTIES  # imported late: nothing else here needs the checkers
 
     return name in PROPERTIES
-
-
-UNFINISHED = {"split_brain_time": "detail.at_end.split_brain"}
-"""The metrics that keep their value when it is only a lower bound, each with the metric that says so."""
-
-
-def is_unfinished(metrics: Metrics, name: str) -> bool:
-    """Return whether the value of a metric would have grown if the run had gone on."""
-    if name in UNFINISHED:
-        return bool(metrics[UNFINISHED[name]])
-    is_growing = METRICS[name].is_growing if name in METRICS else None
-    return is_growing is not None and is_growing(metrics.facts)
 
 
 def list_headlines() -> list[str]:

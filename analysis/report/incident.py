@@ -10,6 +10,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from operator import attrgetter
 
+from analysis.checks import check_zero
 from analysis.findings import ANOMALY_CODES
 from analysis.formatting import (
     capitalise,
@@ -20,7 +21,6 @@ from analysis.formatting import (
     format_seconds,
     format_share,
 )
-from analysis.measures.expectations import counts_anomalies_of_nothing
 from analysis.measures.facts import Facts
 from analysis.measures.metrics import Metrics
 from analysis.measures.outages import Outage
@@ -58,11 +58,6 @@ _NOTES_ON_DOWNTIME = (
     "only-leadership-measured", "rare-requests",
 )  # fmt: skip
 _NOTES_ON_HARM = ("writes-not-replicated", "asynchronous-replication")
-_LEFT_OPEN_BY = {
-    "split_brain_time": ("ended-too-early",),
-    "stale_writes": ("ended-too-early", "stale-writes-pending", "nothing-written"),
-}
-"""The findings with which it proves nothing that a metric is 0."""
 _SIMULATION = (
     "This is a simulation, not a record of a real system. It shows one run; with other timing, the same "
     "faults can have another outcome."
@@ -233,10 +228,8 @@ def _harm(metrics: Metrics, findings: Sequence[Finding]) -> Iterator[Block]:
     codes = {finding.code for finding in findings}
     absent, unchecked = [], []
     for name, title in titles.items():
-        is_open = not codes.isdisjoint(("simulation-failed", *_LEFT_OPEN_BY.get(name, ())))
+        is_open = "simulation-failed" in codes or check_zero(metrics, name).outcome == "unknown"
         if name == "stale_writes" and metrics["same_term"]:  # a store cannot tell such leaders apart
-            is_open = True
-        if counts_anomalies_of_nothing(metrics, name):
             is_open = True
         if metrics[name] == 0 and not is_open:
             absent.append(title)

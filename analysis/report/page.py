@@ -106,7 +106,7 @@ def _describe_row(sweep: Sweep, summary: Summary, shows_run: bool) -> Iterator[B
     """Yield the worst run of one configuration of a comparison, and then the figures of all its runs."""
     answer = summary._answer()
     yield from answer.subject
-    if summary.deciding is not None and summary.deciding.seed is not None:
+    if summary._main_finding is not None and summary._main_finding.seed is not None:
         yield Paragraph(f"The run with the seed {summary.worst_seed} shows the reason for the verdict.")
     else:
         yield Paragraph(f"The run with the seed {summary.worst_seed} has the most downtime.")

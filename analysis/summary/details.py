@@ -2,20 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 
+from analysis.checks import Check
+from analysis.findings import format_observation
 from analysis.formatting import (
     format_duration,
     format_instant,
     format_value,
 )
 from analysis.measures.assumptions import bounds
-from analysis.measures.metrics import METRICS, Metrics, format_metric, is_unfinished
+from analysis.measures.election_time import TIMES
+from analysis.measures.metrics import METRICS, Metrics, format_metric
 from analysis.render import LABELS, Block, Column, Section, Table
 from analysis.summary.runs import Runs
 from analysis.verdict import Verdict
 from protocols.api import SECOND
-from sim.trace.expectation import DETAIL
+from sim.trace.expectation import DETAIL, split_percentile
 from sim.trace.records import Violated
 
 _VIOLATIONS_MAX = 40
@@ -23,12 +26,12 @@ _NUMBER = Column(kind="number")
 
 
 def of_one_run(metrics: Metrics, verdict: Verdict, with_definitions: bool = False) -> list[Block]:
-    """Return the violations, expectations, assumptions, metrics and random draws of a run."""
+    """Return the violations, checks, assumptions, metrics and random draws of a run."""
     run = metrics.facts.run
     measured = dict(_metrics(metrics))
     tables = {
         "Violated properties": _violations(metrics),
-        "Expectations": _expectations(verdict),
+        "Checks": _tabulate_checks(verdict.checks),
         "Assumptions of the protocol": _assumptions(metrics),
         "Metrics": _metrics_table(measured, False, with_definitions),
         "Detailed metrics": _metrics_table(measured, True, with_definitions),
@@ -52,18 +55,13 @@ def _violations(metrics: Metrics) -> Table:
     return Table([_NUMBER, Column(), Column()], rows)
 
 
-def _expectations(verdict: Verdict) -> Table:
-    columns = [Column(), Column("expected"), Column("measured", "number"), Column()]
-    rows = [
-        [
-            f"{section}: {outcome.condition.name}",
-            outcome.condition.text,
-            outcome.text or "not measured",
-            outcome.word,
-        ]
-        for section, outcomes in (("preconditions", verdict.preconditions), ("expect", verdict.expectations))
-        for outcome in outcomes
-    ]
+def _tabulate_checks(checks: Sequence[Check]) -> Table:
+    columns = [Column(), Column(), Column("limit"), Column("observed", "number"), Column("kind")]
+    rows = []
+    for check in checks:
+        is_spared = check.outcome == "ok" and split_percentile(check.name)[0] in TIMES
+        observed = format_observation(check) or ("no election" if is_spared else "-")
+        rows.append([check.outcome, check.name, check.limit, observed, check.kind])
     return Table(columns, rows)
 
 
@@ -81,8 +79,6 @@ def _metrics(metrics: Metrics) -> Iterator[tuple[str, str]]:
     for name, value in metrics.items():
         if (at_least := metrics.at_least(name)) is not None:
             yield name, f"> {format_metric(name, at_least)}"
-        elif is_unfinished(metrics, name):
-            yield name, f"> {format_metric(name, value)}"
         elif value is not None:
             yield name, format_metric(name, value)
 
@@ -95,8 +91,8 @@ def _metrics_table(measured: Mapping[str, str], details: bool, with_definitions:
     return Table([Column(), _NUMBER, Column()], defined)
 
 
-def of_many_runs(runs: Runs) -> list[Block]:
-    """Return the confidence intervals of the medians, and a line for each run."""
+def of_many_runs(runs: Runs, checks: Sequence[Check]) -> list[Block]:
+    """Return the checks, the confidence intervals of the medians, and a line for each run."""
     medians = []
     for row in runs.by_fault:
         if (median := row.median) and median.low is not None and median.high is not None:
@@ -114,6 +110,7 @@ def of_many_runs(runs: Runs) -> list[Block]:
     ]
     limits = [Column(title, "number") for title in ("median", "from", "to")]
     tables = {
+        "Checks, each in its worst run": _tabulate_checks(checks),
         "Medians and their 95% confidence intervals": Table([Column(), *limits], medians),
         "Each run": Table(
             [Column("seed", "number"), Column("verdict"), Column("longest outage", "number"), Column()],

@@ -11,7 +11,6 @@ from typing import Any
 from analysis.findings import bound_fields
 from analysis.grouping import group_by
 from analysis.measures import linearizability
-from analysis.measures.columns import Row
 from analysis.render import Finding
 from analysis.summary.rows import findings_in
 from analysis.summary.runs import Runs
@@ -23,8 +22,6 @@ _SUMMED = {"fenced-split-brain": "rejected", "uncaught-exception": "count", "pro
 """The fields that are totals over all runs. Any other field is that of the run with the finding's seed."""
 _RANKED_BY = {"job-overlap": "split_brain_time"}
 """The metric by which the worst run is chosen, for findings without a `duration` or a `count`."""
-_ONLY_AS_REASON = ("expectations-unknown", "liveness-not-checked")
-"""The findings that are left out unless they decide the verdict of their run."""
 
 
 # The findings of single runs, counted -----------------------------------------------------------------
@@ -44,8 +41,7 @@ def of_single_runs(runs: Runs) -> list[Finding]:
     # A bug in leadersim is more urgent than an exception in the user's code.
     for run in sorted(runs.rows("runs"), key=lambda run: run["verdict"] != "crashed"):
         for finding in findings_in(run):
-            if finding.code not in _ONLY_AS_REASON or finding.code == run["reason"]:
-                by_subject.setdefault(subject_of(finding), []).append(finding)
+            by_subject.setdefault(subject_of(finding), []).append(finding)
     found = [_count_over_runs(alike, runs) for alike in by_subject.values()]
     return [finding for finding in found if not _is_redundant(finding, found, runs)]
 
@@ -81,8 +77,6 @@ def _is_redundant(finding: Finding, found: Sequence[Finding], runs: Runs) -> boo
     """Return whether a finding adds nothing to what the rest of a summary shows."""
     if finding.code == "same-term":
         return any(other.metric == VIOLATION_PREFIX + "election_safety" for other in found)
-    if finding.code == "fault-without-effect":  # a random selector may have chosen better in other runs
-        return bool(finding.fields.get("runs", 1) <= runs.runs // 2)
     if finding.code == "drift-untested":
         return any(other.code == "worst-case-drift" for other in found)
     if finding.code == "failover-impossible":  # only the most common reason is shown
@@ -96,34 +90,15 @@ def _is_redundant(finding: Finding, found: Sequence[Finding], runs: Runs) -> boo
 
 def of_all_runs(runs: Runs) -> Iterator[Finding]:
     """Yield the findings that depend on how many runs have something, and the notes on the figures."""
-    if not runs.runs:
-        yield Finding("no-runs")
     if runs.values("period_s"):  # at least one run has finished
         faults = group_by(runs.rows("faults"), itemgetter("fault")).values()
         random = [rows for rows in faults if any(row["random"] for row in rows)]
-        yield from _find_untested_faults(runs, random, len(random) == len(faults))
-        yield from _unsuitable_duration(runs, 0 < len(random) == len(faults))
+        yield from _find_late_first_leader(runs, 0 < len(random) == len(faults))
         yield from _on_the_workload(runs, bool(faults))
 
 
-def _find_untested_faults(
-    runs: Runs, random: Sequence[Sequence[Row]], are_all_random: bool
-) -> Iterator[Finding]:
-    """Yield the random faults that hit no node in any run. `random` has the rows of each."""
-    if any(row["property"] == "exception" for row in runs.rows("violations")):
-        return  # the run did not get that far
-    for rows in random:
-        if runs.runs > 1 and not any(row["hits"] for row in rows):
-            yield _among(runs, rows, Finding("fault-missed", {"fault": rows[0]["name"]}, rows[0]["seed"]))
-    unstruck = [rows[0]["name"] for rows in random if not any(row["occurrences"] for row in rows)]
-    if are_all_random and 0 < len(unstruck) == len(random):
-        yield Finding("no-fault-struck")
-    elif runs.runs == 1:  # in several runs, they count as missed
-        yield from (Finding("fault-never-struck", {"fault": name}) for name in unstruck)
-
-
-def _unsuitable_duration(runs: Runs, are_all_random: bool) -> Iterator[Finding]:
-    """Yield whether the first leader came too late for the faults, or the runs ended too early."""
+def _find_late_first_leader(runs: Runs, are_all_random: bool) -> Iterator[Finding]:
+    """Yield whether the first leader came too late for the faults."""
     periods, early = runs.values("period_s"), runs.above_zero("detail.early_faults")
     # After a warm-up the wait for a leader is downtime, and the run has a finding of its own.
     skipped = {*_find_seeds_never_served(runs), *runs.above_zero("warm_up_s")}
@@ -136,10 +111,6 @@ def _unsuitable_duration(runs: Runs, are_all_random: bool) -> Iterator[Finding]:
         code = "first-leader-late" if len(late) > runs.runs // 20 else "first-leader-disturbed"
         worst = max(affected, key=affected.__getitem__)
         yield _among(runs, affected, Finding(code, {"duration": affected[worst]}, worst))
-    if seeds := list(runs.above_zero("detail.at_end.paused_leaders")):
-        # With random faults some runs end like this, however long they are.
-        code = "paused-at-end" if are_all_random and runs.runs > 1 else "ended-too-early"
-        yield _among(runs, seeds, Finding(code, seed=seeds[0]))
 
 
 def _find_seeds_never_served(runs: Runs) -> set[int]:
@@ -157,10 +128,6 @@ def _on_the_workload(runs: Runs, has_faults: bool) -> Iterator[Finding]:
     intervals = runs.values("detail.operations.interval").values()
     if intervals and has_faults and fmean(intervals) > runs.setting("timeout_s"):
         yield Finding("rare-requests", {"interval": fmean(intervals)})
-    kinds = "detail.writes.accepted", "detail.writes.refused", "stale_writes"
-    has_no_writes = all(runs.runs_with(kind) == 0 for kind in kinds)
-    if has_no_writes and not runs.values("lost_writes") and not _find_seeds_never_served(runs):
-        yield Finding("nothing-written")
     interval = runs.setting("health_check_s")
     if interval is None:  # there is no primary with replicas
         return
@@ -174,25 +141,8 @@ def _on_the_workload(runs: Runs, has_faults: bool) -> Iterator[Finding]:
         yield Finding("asynchronous-replication")
 
 
-def _has_unfenced_pause(runs: Runs) -> bool:
-    """Return whether a leader was replaced during a pause, after which the store would accept its writes."""
-    if runs.setting("fencing") != "unfenced" or not runs.runs_with("stale_leader_time"):
-        return False
-    if runs.runs_with("detail.at_end.paused_leaders"):  # it has yet to resume; see `ended-too-early`
-        return False
-    pauses = {row["fault"] for row in runs.rows("faults") if row["category"] == "pause"}
-    if any(row["fault"] in pauses for row in runs.rows("leader_changes")):
-        return True
-    return any(row["bound"] == "pause" and row["exceeded_by"] for row in runs.rows("assumptions"))
-
-
 def on_assumptions(runs: Runs, protocol: str, was_unsafe: bool) -> Iterator[Finding]:
-    """Yield, for each limit that the protocol assumes, how close the worst run came to it.
-
-    An unfenced store tolerates no pause, even if the protocol declares no such limit, as Raft does not.
-    """
-    if not was_unsafe and _has_unfenced_pause(runs):
-        yield Finding("spared-by-timing")
+    """Yield, for each limit that the protocol assumes, how close the worst run came to it."""
     rows = (row for row in runs.rows("assumptions") if row["assumed"] is not None and row["measured"])
     for group in group_by(rows, itemgetter("bound", "assumed", "property")).values():
         worst = max(group, key=lambda row: row["measured"])

@@ -3,34 +3,41 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Sequence
+from functools import cache, lru_cache
 
-from analysis.measures.clipping import measure_clipping
+from analysis.checks import Check, verdict_of
+from analysis.findings import explain_check, find_main_reason, findings_of
 from analysis.measures.columns import AT_LEAST, Row, Rows, table_rows
+from analysis.measures.doubts import measure_delay_s, measure_overrun_s
 from analysis.measures.metrics import METRICS, Metrics
 from analysis.measures.outage_reasons import OutageReason
-from analysis.render import Finding, Severity
-from analysis.verdict import Verdict
+from analysis.render import Finding
 from sim.errors import TraceError
+from sim.trace.expectation import VIOLATION_PREFIX, split_percentile
+from sim.trace.records import Violated
+
+_EXCEPTIONS = VIOLATION_PREFIX + "exception"
 
 
-def rows_of(metrics: Metrics, verdict: Verdict, names: Iterable[str], tables: Iterable[str]) -> Rows:
+def rows_of(metrics: Metrics, checks: Sequence[Check], names: Iterable[str], tables: Iterable[str]) -> Rows:
     """Return the row of `runs` with the metrics `names`, and the rows of other `tables`, for one run."""
     facts = metrics.facts
     start = facts.start
     fencing = "fenced" if start.fenced else "unfenced"
-    findings = [
-        [finding.code, finding.fields, finding.metric, finding.detail] for finding in verdict.findings
-    ]
+    own = [check for check in checks if not split_percentile(check.name)[1]]  # a percentile is of all runs
+    findings = findings_of(metrics, own)
+    main = find_main_reason(own, findings)
     run: Row = {
         "seed": start.seed,
         "digest": facts.run.digest,
-        "verdict": verdict.status,
-        "reason": next(iter(verdict.reasons), ""),
-        "unsafe": any(finding.severity is Severity.UNSAFE for finding in verdict.findings),
-        "violated": ", ".join(sorted({violation.property for violation in verdict.violations})),
+        "verdict": verdict_of(own),
+        "reason": main.code if main else "",
+        "unsafe": any(check.is_unsafe for check in checks),
+        "violated": ", ".join(sorted({violation.property for violation in facts.of(Violated)})),
         "error": "",
-        "findings": json.dumps(findings) if findings else "",
+        "findings": json.dumps([[each.code, each.fields, each.metric, each.detail] for each in findings]),
+        "checks": json.dumps(checks),
         "system": start.system or start.protocol,
         "fencing": fencing if start.resources else "",
         "has_workload": facts.has_workload,
@@ -45,7 +52,9 @@ def rows_of(metrics: Metrics, verdict: Verdict, names: Iterable[str], tables: It
         "duration_s": facts.duration_ns / 1e9,
         "warm_up_s": start.warm_up_ns / 1e9,
         "period_end_s": facts.availability.to_ns / 1e9,
-        **measure_clipping(facts)._asdict(),
+        "period_s": facts.availability.period_ns / 1e9,
+        "delay_s": measure_delay_s(facts),
+        "overrun_s": measure_overrun_s(facts),
     }
     parts = [part for outage in facts.outages for part in outage.parts]
     for reason in OutageReason:
@@ -54,38 +63,25 @@ def rows_of(metrics: Metrics, verdict: Verdict, names: Iterable[str], tables: It
         run[name] = metrics[name]
         if name in METRICS and METRICS[name].censored:
             run[name + AT_LEAST] = metrics.at_least(name)
-    rows = {"runs": [run]}
-    for table in tables:
-        rows[table] = (
-            list(_expectations(verdict, start.seed)) if table == "expectations" else table_rows(facts, table)
-        )
-    return rows
-
-
-def _expectations(verdict: Verdict, seed: int) -> Iterator[Row]:
-    for section, outcomes in (("preconditions", verdict.preconditions), ("expect", verdict.expectations)):
-        for outcome in outcomes:
-            yield {
-                "seed": seed,
-                "section": section,
-                "name": outcome.condition.name,
-                "expected": outcome.condition.text,
-                "outcome": outcome.word,
-                "measured": outcome.measured,
-                "at_least": outcome.at_least,
-                "reason": outcome.reason,
-            }
+    return {"runs": [run]} | {table: table_rows(facts, table) for table in tables}
 
 
 def findings_in(run: Row) -> list[Finding]:
-    """Return the findings in a row of `runs`, beginning with the one that decides its verdict.
+    """Return the findings in a row of `runs`.
 
     Raises:
         TraceError: The row comes from a damaged file.
     """
     seed = run["seed"]
     if run["error"]:
-        return [Finding("simulation-failed", {"message": run["error"].strip().rpartition("\n")[2]}, seed)]
+        return [
+            Finding(
+                "simulation-failed",
+                {"message": run["error"].strip().rpartition("\n")[2]},
+                seed,
+                metric=_EXCEPTIONS,
+            )
+        ]
     try:
         found = [
             Finding(code, dict(fields), seed, metric=str(metric), detail=str(detail))
@@ -96,3 +92,36 @@ def findings_in(run: Row) -> list[Finding]:
     except (LookupError, TypeError, ValueError, RecursionError) as error:
         raise TraceError(f"the findings of the run with seed {seed} are damaged: {error!r}") from error
     return found
+
+
+def checks_in(run: Row) -> list[Check]:
+    """Return the checks in a row of `runs`.
+
+    Raises:
+        TraceError: The row comes from a damaged file.
+    """
+    seed = run["seed"]
+    if run["error"]:
+        return [Check(_EXCEPTIONS, "harm", "failed", "0", 1, seed=seed)]
+    try:
+        return [check._replace(seed=seed) for check in _parse_checks(run["checks"])]
+    except (LookupError, TypeError, ValueError, RecursionError) as error:
+        raise TraceError(f"the checks of the run with seed {seed} are damaged") from error
+
+
+@lru_cache(maxsize=64)  # most runs of a sweep have the same
+def _parse_checks(text: str) -> list[Check]:
+    checks = _build_parser()(text)
+    if not checks:
+        raise ValueError("no checks")
+    for check in checks:
+        if check.outcome != "ok":
+            str(explain_check(check, ()))  # this raises an exception for an unknown code, or a missing field
+    return checks
+
+
+@cache
+def _build_parser() -> Callable[[str], list[Check]]:
+    from pydantic import TypeAdapter  # imported late, so that --help starts quickly
+
+    return TypeAdapter(list[Check]).validate_json

@@ -14,10 +14,10 @@ from analysis.findings import ANOMALY_CODES
 from analysis.measures.columns import AT_LEAST, Row, Rows, by_line, cause_of, times_of
 from analysis.measures.distribution import Distribution, Observed, largest
 from analysis.measures.election_time import TIMES
-from analysis.measures.metrics import METRICS, UNFINISHED
+from analysis.measures.metrics import METRICS
 from analysis.render.catalogue import catalogue
 
-TABLES = ("leader_changes", "outages", "faults", "violations", "exceptions", "assumptions", "expectations")
+TABLES = ("leader_changes", "outages", "faults", "violations", "exceptions", "assumptions")
 """The tables that a summary needs in addition to `runs`."""
 _REPAIRS = ("heal", "restart")
 _OUTAGES: dict[int | str, str] = {"none": "outage_without_fault", "unknown": "outage_of_unknown_cause"}
@@ -54,7 +54,7 @@ class Runs:
         for table, added in rows.items():
             self._rows[table] += added
         self._values.clear()
-        for cached in ("findings", "_overall", "by_fault"):
+        for cached in ("findings", "_remarks", "_checks", "by_fault"):
             vars(self).pop(cached, None)
         return self
 
@@ -67,15 +67,15 @@ class Runs:
         """Return the rows that the summary is computed from, as dicts with a `seed`.
 
         Args:
-            table: "runs", "leader_changes", "outages", "faults", "violations", "exceptions", "assumptions"
-                or "expectations".
+            table: "runs", "leader_changes", "outages", "faults", "violations", "exceptions" or
+                "assumptions".
         """
         return self._rows.get(table, ())
 
     def values(self, metric: str) -> dict[int, Any]:
         """Return the value of a metric in each run that measured it, by seed.
 
-        Censored values are left out, except those of `split_brain_time`. See `lower_bounds`.
+        Censored values are left out, except for totals such as `split_brain_time`. See `lower_bounds`.
 
         Args:
             metric: The name of a metric, or of another column of the table of runs.
@@ -93,8 +93,6 @@ class Runs:
         Args:
             metric: The name of a metric.
         """
-        if metric in UNFINISHED:
-            return {seed: self.values(metric)[seed] for seed in self.above_zero(UNFINISHED[metric])}
         return self.values(metric + AT_LEAST)
 
     def above_zero(self, metric: str) -> dict[int, Any]:
@@ -183,7 +181,10 @@ class Runs:
             metric: The name of a metric.
             name: "p50", "p90" (needs 30 runs), "p99" (needs 300 runs) or "max".
         """
-        return largest(self.times(metric) if metric in TIMES else [self.distribution(metric)], name)
+        return largest(self._lines_of(metric), name)
+
+    def _lines_of(self, metric: str) -> list[Distribution]:
+        return self.times(metric) if metric in TIMES else [self.distribution(metric)]
 
     def typical(self, metric: str) -> Observed | None:
         """Return the median of a time after the slowest of the frequent causes, or None if there is none.

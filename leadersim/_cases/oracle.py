@@ -20,14 +20,14 @@ from pathlib import Path
 from typing import Any
 
 from analysis.measures import linearizability
-from analysis.measures.metrics import LIVENESS
+from analysis.measures.metrics import LIVENESS, METRICS
 from analysis.render import Finding
 from leadersim._cases.editing import Case
 from leadersim._run.loading import from_dict
 from sim.attempt import EXCEPTION, Attempt, attempt, attempt_twice, not_deterministic
 from sim.cluster.cluster import Cluster
 from sim.engine.run_limits import EVENTS_MAX
-from sim.scenario.expectations import SAFETY, SAFETY_CONDITIONS
+from sim.scenario.expectations import SAFETY, expand_safety
 from sim.steps.observation import find_longest_timer
 from sim.syntax.quantities import duration, write_duration
 from sim.syntax.times import read_time_in
@@ -119,11 +119,12 @@ def only_guarantees(ignore: Iterable[str], violated: str = "") -> str | dict[str
 
     The property `violated` is checked even if a run would not check it otherwise.
     """
+    safety = expand_safety(METRICS)
     allowed = {VIOLATION_PREFIX + name: ">= 0" for name in ignore if name != EXCEPTION}
     metric = linearizability.METRIC if violated == linearizability.PROPERTY else VIOLATION_PREFIX + violated
-    if violated == linearizability.PROPERTY or metric in SAFETY_CONDITIONS:  # `safety` would not check it
-        return {**SAFETY_CONDITIONS, **allowed, metric: 0}
-    return {**SAFETY_CONDITIONS, **allowed} if allowed else SAFETY
+    if violated == linearizability.PROPERTY or metric in safety:  # `safety` would not check it
+        return {**safety, **allowed, metric: 0}
+    return {**safety, **allowed} if allowed else SAFETY
 
 
 def step_budget(case: Case) -> int:

@@ -34,6 +34,7 @@ from leadersim._explain.mitigations import (
     WEAK_SCENARIO,
     Mitigation,
     choose_stretch,
+    list_findings_without_allowances,
     mitigations,
     priced,
 )
@@ -348,7 +349,7 @@ def _is_advisable(signature: FailureSignature, tolerated: Collection[str], case:
     """Return whether a run has neither the failure nor anything else that speaks against its settings."""
     if not signature.is_absent(case):
         return False
-    findings = run(case, seed=case["seed"]).summary.findings
+    findings = list_findings_without_allowances(run(case, seed=case["seed"]))
     return not any(_speaks_against(finding) for finding in findings if finding.code not in tolerated)
 
 

@@ -8,8 +8,8 @@ from dataclasses import dataclass
 from math import inf
 from operator import attrgetter
 
+from analysis.checks import check_condition
 from analysis.measures import linearizability
-from analysis.measures.expectations import outcome_of
 from analysis.measures.metrics import Metrics
 from analysis.measures.outages import Outage
 from analysis.render import Finding
@@ -105,10 +105,10 @@ class FailureSignature:
             return _outage_at(Metrics(run).facts.outages, self.condition, *self.period_ns)
         if self.condition is not None:
             metrics = Metrics(run)
-            if self.needs_unfenced and metrics.facts.start.fenced and metrics.facts.start.resources:
+            if self.needs_unfenced and metrics.facts.start.has_fenced_store:
                 return None
-            outcome = outcome_of(self.condition, metrics[self.name], metrics.at_least(self.name))
-            return run.records[-1].at_ns if outcome.ok is False else None
+            check = check_condition(metrics, self.condition)
+            return run.records[-1].at_ns if check.outcome == "failed" else None
         times = (r.at_ns for r in run.records if type(r) is Violated and r.property == self.name)
         return next(times, None)
 
@@ -175,7 +175,7 @@ def finding_to_explain(result: Result) -> Finding | None:
     Findings that only say that the run tested too little have no cause to look for, and are passed over.
     """
     summary = result.summary
-    for finding in filter(None, (summary.deciding, *summary.findings)):
+    for finding in filter(None, (summary._main_finding, *summary.findings)):
         if finding.code == "fenced-split-brain" and result.metrics.facts.is_split_only_on_waking:
             continue  # it did no harm, unlike the outage before it
         if finding.is_serious and (finding.metric or finding.code in ("expectation-failed", "no-leader")):
@@ -196,9 +196,11 @@ def finding_to_explain(result: Result) -> Finding | None:
 
 def signature_of(result: Result, finding: Finding) -> FailureSignature:
     """Return the signature by which other runs are searched for a finding of `finding_to_explain`."""
-    verdict, metric = result.verdict, finding.metric
+    metric = finding.metric
     if finding.code == "expectation-failed":
-        unmet = next(outcome.condition for outcome in verdict.expectations if outcome.ok is False)
+        name, limit = finding.fields["name"], finding.fields["expected"]
+        stated = (each for each in result.expect or () if (each.name, each.text) == (name, limit))
+        unmet = next(stated, Condition(name, "==", 0, "0"))
         return FailureSignature(unmet.metric, unmet)
     if metric == "longest_outage":
         threshold = finding.fields["threshold"]
@@ -208,7 +210,7 @@ def signature_of(result: Result, finding: Finding) -> FailureSignature:
         return FailureSignature("availability", Condition("availability", ">", 0, "> 0%"))
     # The violation of `stale_write` has evidence and a time, which the count of stale writes lacks.
     name = "stale_write" if metric == "stale_writes" else metric.removeprefix(VIOLATION_PREFIX)
-    violations = [violation for violation in verdict.violations if violation.property == name]
+    violations = [violation for violation in result.violations if violation.property == name]
     if violations and not _is_unguaranteed(name, result.scenario):
         return FailureSignature(
             name, beyond_assumptions=all(violation.broken_assumption for violation in violations)

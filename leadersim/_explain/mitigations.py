@@ -13,7 +13,7 @@ from typing import Any
 
 from analysis.formatting import format_duration, format_seconds
 from analysis.measures.outage_reasons import OutageReason
-from analysis.render import Severity
+from analysis.render import Finding, Severity
 from analysis.render.downtime import NOTABLE
 from analysis.result import Result
 from leadersim._explain.injected import injected_faults
@@ -88,7 +88,6 @@ _FAR_LONGER = (12, 16, 32, 64)
 _TIMEOUTS_PER_RUN = 4
 """How often such a timeout must fit into the run. One that has no time to expire would pass untested."""
 WEAK_SCENARIO = (
-    "no-fault-struck",
     "fault-without-effect",
     "first-leader-late",
     "ended-too-early",
@@ -418,12 +417,18 @@ def _wider_margins(scenario: Scenario, drift_ppm: int) -> Iterator[Mitigation]:
                 break
 
 
+def list_findings_without_allowances(result: Result) -> list[Finding]:
+    """Return the findings that a run would have without `>= 0`, which hides what the run left unknown."""
+    limits = [condition for condition in result.expect or () if not condition.allows_any]
+    return replace(result, expect=limits).summary.findings
+
+
 def tolerated_findings(incident: Result, explained: str) -> frozenset[str]:
     """Return the codes of the findings that do not count against a mitigation, which cannot prevent them.
 
     `explained` is the metric of the finding that it has to prevent.
     """
-    found = incident.summary.findings
+    found = list_findings_without_allowances(incident)
     tolerated = {finding.code for finding in found if finding.severity is Severity.INCONCLUSIVE}
     tolerated |= {finding.code for finding in found if finding.code in (*WEAK_SCENARIO, *UNSAFE_SETTINGS)}
     if explained != "longest_outage":  # a write that is still on its way may be the very harm
@@ -431,7 +436,7 @@ def tolerated_findings(incident: Result, explained: str) -> frozenset[str]:
     if incident.metrics["not_recovered"]:  # the faults may have ended the cluster for good
         tolerated.add("not-recovered")
     if any(span.start.random for span in incident.metrics.facts.faults):  # some seeds are unlucky
-        tolerated.update(WEAK_SCENARIO)
+        tolerated.update([*WEAK_SCENARIO, "fault-missed"])
     if explained == "lost_writes" and incident.scenario and incident.scenario.protocol.spec.replication:
         # Synchronous replication saves the writes of a replaced primary, but that remains a primary.
         tolerated |= {finding.code for finding in found if finding.code == "split-brain"}

@@ -304,7 +304,9 @@ def _run(target: FuzzTarget, trial: Trial) -> CaseOutcome:
         )
     if trial.source and (unchecked := _unchecked(trial, attempt)):
         return CaseOutcome(trial, finding, elections, unchecked, is_incomplete=True)
-    if trial.source and (missed := [fault for fault in Facts(attempt.run).listed_faults if fault.is_missed]):
+    if trial.source and (
+        missed := [fault for fault in Facts(attempt.run).listed_faults if not (fault.hits or fault.random)]
+    ):
         reason = f"this fault hit no node: {missed[0].name}"
         return CaseOutcome(trial, finding, elections, reason, is_incomplete=True, may_be_fixed=True)
     if false_alarm:

@@ -14,3 +14,4 @@ preconditions: [detail.leaderships >= 3]
 expect:
   # All lead from the moment at which etcd has a leader of its own.
   split_brain_time: ">= 1s"
+  detail.violations.exclusive_leadership: ">= 1"

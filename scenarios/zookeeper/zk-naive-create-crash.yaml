@@ -12,3 +12,4 @@ preconditions: [leader_changes >= 1]
 expect:
   same_term: ">= 1"
   detail.violations: ">= 1"
+  split_brain_incidents: ">= 1"

@@ -2,18 +2,18 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import fields
 from typing import TYPE_CHECKING, Any
 
+from protocols.common.tcp import MAXIMUM_RTO
 from sim.trace.cluster_state import State
-from sim.trace.records import FaultEnded, FaultStarted, Followed, Led, Record, get_start
+from sim.trace.records import Followed, Led, Record, get_start
 from sim.workloads.client import RetryingClient
 
 if TYPE_CHECKING:
     from sim.engine.world import AwaitedDeliveries, World
-    from sim.faults import Fault
+    from sim.faults.nemesis import FaultEnd
 
 RECOVERY_TIMERS = 10
 """The default recovery bound, in multiples of the protocol's longest timer."""
@@ -25,40 +25,64 @@ class RunEnd:
     Until then the run continues without new faults, for at most `extension_ns`. This lets the last leader
     change and the last outage be measured in full. A random fault may strike just before the end, so the
     extension starts only when the random faults have ended, or after another `duration`.
+
+    Much harm is done when a fault ends. So the run also waits for the faults that end within the extension,
+    and for the writes of replaced leaders that TCP can still deliver:
+
+        5 s n1 paused   9 s n2 elected   20 s `duration`   35 s n1 resumes, and writes   36 s end
     """
 
     def __init__(
-        self, world: World, faults: Sequence[Fault], extension_ns: int, is_stalled: Callable[[str], bool]
+        self,
+        world: World,
+        list_fault_ends: Callable[[], list[FaultEnd]],
+        extension_ns: int,
+        is_stalled: Callable[[str], bool],
     ) -> None:
         self._world = world
-        self._faults = faults
+        self._list_fault_ends = list_fault_ends
         self._extension_ns = extension_ns
         self._is_stalled = is_stalled  # whether that leader has a write pending beyond the client timeout
         self._state = State(get_start(world.trace.events))
         self._seen = 0
-        self._random_faults: Counter[int] = Counter()  # the occurrences in progress, by index
         self._was_released = False  # whether a lock was held and released again during the extension
         self._latest_ns = world.scenario.duration_ns + extension_ns
 
-    def check(self, _: object) -> None:
+    def extend(self, _: object) -> None:
+        """At the scenario's duration, decide when the run may end at the earliest and at the latest."""
+        world, ends = self._world, self._list_fault_ends()
+        last_random_ns = max((end.at_ns for end in ends if end.is_random), default=world.now)
+        self._latest_ns = min(last_random_ns, 2 * world.now) + self._extension_ns
+        awaited_ns = [end.at_ns for end in ends if end.at_ns <= self._latest_ns]
+        if not awaited_ns:
+            self._check(None)
+            return
+        earliest_ns = max(awaited_ns) + world.scenario.client_timeout_ns
+        # A node that returns can depose the leader, and that failover needs its time too.
+        self._latest_ns = max(self._latest_ns, earliest_ns + self._extension_ns)
+        world.kernel.call_at(earliest_ns, self._check)
+
+    def _check(self, _: object) -> None:
         """End the run if it has settled or the wait is over. Otherwise check again later."""
         world, state = self._world, self._current_state()
         leaders = state.effective_leaders([node for node in state.leader_terms if self._is_stalled(node)])
-        if self._random_faults and world.now <= 2 * world.scenario.duration_ns:
-            self._latest_ns = world.now + world.scenario.client_timeout_ns + self._extension_ns
         # A client that is cut off stays so, and waiting for it would only prolong a split brain.
         clients = [client for client in state.running_clients if state.reaches_any(client, leaders)]
         overdue = self._list_overdue([*clients, *state.start.resources]) if leaders else []
         is_failing = bool(overdue) or any(map(self._is_failing, clients))
         # Even a healthy leader may have nothing to deliver for one interval.
         latest_ns = self._latest_ns + max((deliveries.interval_ns for deliveries in overdue), default=0)
-        if self._was_released or (leaders and not state.is_change_due() and not is_failing):
+        has_settled = self._was_released or (leaders and not state.is_change_due() and not is_failing)
+        if any(state.reaches_resource(write.node) for write in world.list_pending_writes()):
+            has_settled = False
+            latest_ns += MAXIMUM_RTO  # the longest time between two retransmissions
+        if has_settled:
             world.stop("duration")
         elif world.now >= latest_ns:
             world.stop("duration" if leaders else "no leader")
         else:
             next_ns = world.now + world.scenario.client_timeout_ns
-            world.kernel.call_at(min(latest_ns, next_ns), self.check)
+            world.kernel.call_at(min(latest_ns, next_ns), self._check)
 
     def _list_overdue(self, nodes: Sequence[str]) -> list[AwaitedDeliveries]:
         awaited = self._world.deliveries
@@ -75,10 +99,6 @@ class RunEnd:
                 self._was_released = self._is_late_release(record, self._state)
             if self._state.apply(record):
                 self._state.raise_fence()
-            if type(record) is FaultStarted and record.random and self._ends_by_itself(record):
-                self._random_faults[record.fault] += 1
-            elif type(record) is FaultEnded:
-                self._random_faults -= Counter([record.fault])
         self._seen = len(events)
         return self._state
 
@@ -88,9 +108,6 @@ class RunEnd:
             return False
         is_late = record.at_ns > self._world.scenario.duration_ns
         return is_late and record.node in state.effective_leaders() and not state.is_impaired(record.node)
-
-    def _ends_by_itself(self, record: FaultStarted) -> bool:
-        return not record.at_once and self._faults[record.fault].duration_ns is not None
 
 
 def longest_timer(parameters: Any) -> int:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Any, Protocol
 
 from protocols.api import Group, ProtocolSpec, ReplicatedLog, Role
@@ -14,6 +14,7 @@ from sim.engine.recorder import Trace
 from sim.rng.distributions import PerNode
 from sim.rng.streams import Seed
 from sim.trace.client_stats import OperationTally
+from sim.trace.records import WritePending
 
 
 class DiskSettings(Protocol):
@@ -138,6 +139,7 @@ class World(Protocol):
     torn_write_nodes: list[str]  # nodes on which a crash currently leaves a torn write
     finalizers: list[Callable[[], None]]  # called at the end of the run
     deliveries: dict[str, AwaitedDeliveries]  # by the node that waits for them
+    list_pending_writes: Callable[[], Iterable[WritePending]]  # those on their way that would arrive stale
     checks: dict[str, bool]  # whether each property that no invariant watches has been checked yet
 
     @property

@@ -87,7 +87,7 @@ class Guarantees:
         """Return whether violations of a property are recorded at all (rule 1)."""
         if property == "exclusive_leadership" and self._world.protocol.is_service:
             # Otherwise the service relies on its tokens. Its split brain is still measured.
-            return not (self._program.allows_overlap or (self._start.fenced and self._start.resources))
+            return not (self._program.allows_overlap or self._start.has_fenced_store)
         return property not in OF_LIVENESS or self.is_guaranteed(property)
 
     def is_guaranteed(self, property: str) -> bool:

@@ -1,6 +1,6 @@
 """Reads the `expect:` and `preconditions:` blocks: conditions on metrics, with values in the metric's unit.
 
-`read_expect` turns the block into `Condition` objects. `analysis.measures.expectations` checks them later.
+`read_expect` turns the block into `Condition` objects. `analysis.checks` checks them later.
 """
 
 from __future__ import annotations
@@ -37,19 +37,18 @@ _ANOMALY = f"{DETAIL}anomalies."
 SAFETY = "safety"
 """`expect: safety` requires only the protocol's own guarantees."""
 
-_NOT_GUARANTEED = (
-    "stale_writes", "lost_writes", "detail.violations.stale_write", "split_brain_incidents", "same_term",
-    "not_recovered", "recovery_timeouts", "detail.missed_faults", "detail.violations.assumptions_broken",
-    "stale_reads", "detail.anomalies.two_in_critical_section",
-)  # fmt: skip
-SAFETY_CONDITIONS = dict.fromkeys(_NOT_GUARANTEED, ">= 0")
-"""Allows all that fails a run without violating a guarantee, such as stale writes to an unfenced store."""
+
+def expand_safety(metrics: Mapping[str, MetricInfo]) -> dict[str, str]:
+    """Return the entries that `expect: safety` stands for: it allows all that violates no guarantee."""
+    harms = [name for name, metric in metrics.items() if metric.harm == name]
+    violations = [VIOLATION_PREFIX + "stale_write", VIOLATION_PREFIX + "assumptions_broken"]
+    return dict.fromkeys([*harms, *violations, "not_recovered", "detail.missed_faults"], ">= 0")
 
 
 def read_expect(written: object, context: Context) -> tuple[Condition, ...]:
     """Parse the `expect:` block of a scenario."""
     if written == SAFETY:
-        written = SAFETY_CONDITIONS
+        written = expand_safety(context.metrics)
     if not isinstance(written, Mapping):
         raise ValueError(
             f"found {describe(written)}, expected a mapping such as {{leader_changes: 1}}, or {SAFETY}"

@@ -14,13 +14,13 @@ from typing import Any, TypeVar
 from pydantic import TypeAdapter, ValidationError
 
 from protocols import registry as protocols
-from protocols.api import ProtocolSpec, Remark, find_main_timer, timer_fields
+from protocols.api import ProtocolSpec, find_main_timer, timer_fields
 from protocols.registry import BUILT_IN, SERVER_ELECTIONS
 from sim.errors import Problem, ScenarioError, UserError
 from sim.interface import Argument
 from sim.scenario.common_settings import FULL_PATHS, derives_timers, expand_path, translate_nodes
 from sim.scenario.components import find_protocol, list_keys
-from sim.scenario.expectations import key_by_metric, parse_conditions
+from sim.scenario.expectations import key_by_metric
 from sim.scenario.hardware import Clocks, Disk
 from sim.scenario.model import DEFAULT_NAME, NAME_MAX, Scenario
 from sim.syntax import yaml_document as documents
@@ -86,7 +86,7 @@ def build(
     if "name" not in document.values:
         document.values = {"name": _derive_name(document.name), **document.values}
     _expand_shorthand(document)
-    withdrawn = [] if protocol is None else _withdraw_allowances(document, protocol, metrics)
+    own_protocol = "" if protocol is None else _drop_expect_of_example(document, protocol)
     own_timers = _list_timers(document)
     dropped = () if protocol is None else _switch_protocol(document, protocol, trust)
     changed = [parse_path(argument) for argument in overrides]
@@ -103,9 +103,8 @@ def build(
         dropped = tuple(key for key in dropped if key not in own_timers)
     # An override may have set a dropped key again.
     scenario._dropped = tuple(key for key in dropped if key not in scenario._as_written()["protocol"])
-    for key in withdrawn:
-        if not any(condition.name == key for condition in scenario.expect):
-            context.notices.append(Remark(f"the scenario's `expect:` allows {key} only for its own protocol"))
+    if own_protocol:
+        context.notices.append(f"this example's `expect:` applies only to {own_protocol}, and is left out")
     scenario._notices = tuple(context.notices)
     scenario._source = document.name
     scenario._needs_trust = trust.used
@@ -224,21 +223,33 @@ def _find_nested_key(key: str, values: Mapping[str, object]) -> str:
 # Overrides --------------------------------------------------------------------------------------
 
 
-def _withdraw_allowances(document: Document, protocol: str, metrics: Mapping[str, MetricInfo]) -> list[str]:
-    """Remove the expectations that only allow harm, if they were written for another protocol.
+def _drop_expect_of_example(document: Document, protocol: str) -> str:
+    """Remove a shipped example's `expect:` if it is for another protocol. Return that protocol, or else "".
 
-    Otherwise a user's service would inherit the allowances of the example that it runs in. Return their keys.
+    A user's service must neither inherit the harm that an example allows, nor be held to its timings.
     """
-    block, expect = document.values.get("protocol"), document.values.get("expect")
-    if not isinstance(block, Mapping) or block.get("name") == protocol or not isinstance(expect, Mapping):
-        return []
-    withdrawn = []
-    for key, written in expect.items():
-        with suppress(ValueError):  # it has another form, or validation will report it
-            if all(condition.allows_any for condition in parse_conditions(f"{key} {written}", metrics)):
-                withdrawn.append(key)
-    document.values["expect"] = {key: value for key, value in expect.items() if key not in withdrawn}
-    return withdrawn
+    path, expect = FilePath(document.name), document.values.get("expect")
+    if not isinstance(expect, Mapping) or not _is_example(path):
+        return ""
+    # In Python, the document may be that of a loaded example to which the user has added limits.
+    example = read_document(path, Trust(path.parent, False))
+    _expand_shorthand(example)
+    match example.values:
+        case {"protocol": {"name": str(own)}, "expect": {**shipped}} if own != protocol:
+            document.values["expect"] = {
+                key: value for key, value in expect.items() if shipped.get(key) != value
+            }
+            return own
+    return ""
+
+
+def _is_example(path: FilePath) -> bool:
+    """Return whether the index of the examples lists a file. In a checkout, users put theirs beside them."""
+    shipped, path = folder().resolve(), path.resolve()
+    if not path.is_relative_to(shipped):
+        return False
+    link = f"]({path.relative_to(shipped).as_posix()})"
+    return link.encode() in read_file(shipped / "README.md", documents.SIZE_MAX)
 
 
 def _switch_protocol(document: Document, name: str, trust: Trust) -> tuple[str, ...]:

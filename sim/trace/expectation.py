@@ -1,6 +1,6 @@
 """An entry of `expect:` or `preconditions:`, as a comparison of a metric with a value.
 
-`sim.scenario.expectations` reads these from a scenario, and `analysis.measures.expectations` checks them.
+`sim.scenario.expectations` reads these from a scenario, and `analysis.checks` checks them.
 """
 
 from __future__ import annotations
@@ -8,7 +8,7 @@ from __future__ import annotations
 import math
 import operator
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Literal
 
 DETAIL = "detail."
@@ -38,6 +38,7 @@ class MetricInfo:
 
     unit: MetricUnit
     doc: str
+    harm: str = field(default="", kw_only=True)  # the metric that counts the harm which this one measures
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,6 +64,13 @@ class Condition:
     def holds(self, measured: float | None) -> bool | None:
         """Return whether `measured` satisfies this, or None if there was nothing to measure."""
         return None if measured is None else OPERATORS[self.operator](measured, self.value)
+
+    def is_decided_between(self, one: float, other: float) -> bool:
+        """Return whether this holds for all values between two, or for none of them."""
+        lowest, highest = sorted((one, other))
+        if self.operator in ("==", "!=") and lowest <= self.value <= highest:
+            return lowest == highest
+        return self.holds(lowest) == self.holds(highest)
 
     @property
     def demands_presence(self) -> bool:

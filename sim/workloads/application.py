@@ -9,7 +9,7 @@ the work or while the request is in the network, where TCP may keep it for the l
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from math import inf
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -17,6 +17,7 @@ from protocols.api import Handler, Host, NodeId, Outcome, Reply, Request
 from sim.errors import CannotBeFenced
 from sim.rng.distributions import Constant, Distribution
 from sim.rng.sampling import Sampler
+from sim.trace.records import WritePending
 from sim.workloads.connection_pool import ConnectionPool
 from sim.workloads.fencing import Claim, OwnerQuery, OwnerReply
 from sim.workloads.registry import RESOURCE
@@ -27,7 +28,7 @@ from sim.workloads.resource import (
     StoreReply,
     StoreWrite,
     list_in_flight,
-    report_pending_write,
+    would_be_stale,
 )
 from sim.workloads.timer_queue import TimerQueue
 
@@ -224,7 +225,7 @@ class Applications:
         listen("led", self._on_led)
         listen("followed", self._on_followed)
         listen("crashed", self._on_crashed)
-        world.finalizers.append(self._report_pending_writes)
+        world.list_pending_writes = self._list_pending_writes
 
     def _on_started(self, name: str, incarnation: int) -> None:
         if name in self._world.contenders:
@@ -261,7 +262,7 @@ class Applications:
     def _on_crashed(self, name: str) -> None:
         self._running.pop(name, None)
 
-    def _report_pending_writes(self) -> None:
+    def _list_pending_writes(self) -> Iterator[WritePending]:
         world = self._world
         for name in world.contenders:
             node = world.nodes[name]
@@ -273,5 +274,6 @@ class Applications:
             for (resource, _), write in writes.items():
                 image = world.nodes[resource].disk.image
                 assert isinstance(image, ResourceImage)
-                if image.is_changed_by(name, write):
-                    report_pending_write(world, resource, name, node.terms.rank(name, write.term))
+                pending = WritePending(world.now, resource, name, node.terms.rank(name, write.term))
+                if image.is_changed_by(name, write) and would_be_stale(world, pending):
+                    yield pending

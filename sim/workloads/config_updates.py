@@ -263,6 +263,7 @@ SPEC = WorkloadSpec(
     check=check,
     clients=name_subscribers,
     attach=_attach,
+    interval=lambda parameters: parameters.interval,
     anomalies=BUILT_IN["config-updates"],
     needs_constant_leader=True,
 )

@@ -303,6 +303,7 @@ SPEC = WorkloadSpec(
     clients=name_clients,
     resources=_name_resources,
     attach=_attach,
+    interval=lambda parameters: parameters.rate,
     anomalies=BUILT_IN["database-primary"],
     needs_constant_leader=True,
     notices=list_notices,

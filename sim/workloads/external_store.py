@@ -87,5 +87,6 @@ SPEC = WorkloadSpec(
     parameters=Parameters,
     check=check,
     attach=_attach,
+    interval=lambda parameters: parameters.rate,
     anomalies=BUILT_IN["external-store"],
 )

@@ -6,10 +6,11 @@ listed function does is unknown, so each call stands for one request to the reso
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import TYPE_CHECKING, ClassVar
 
 from protocols.api import NodeId, record
-from sim.trace.records import WriteJudged
+from sim.trace.records import WriteJudged, WritePending
 from sim.workloads.registry import RESOURCE, STALE_WRITES, ExtraNode, WorkloadSpec
 from sim.workloads.resource import (
     AnomalyChecker,
@@ -17,8 +18,8 @@ from sim.workloads.resource import (
     ResourceImage,
     StoreWrite,
     list_in_flight,
-    report_pending_write,
     report_write,
+    would_be_stale,
 )
 
 if TYPE_CHECKING:
@@ -57,6 +58,7 @@ class WriteChecker(AnomalyChecker):
         self._first_write_ns: dict[tuple[NodeId, int, str], int] = {}  # by process and line
         self._reported: set[tuple[str, tuple[NodeId, ...]]] = set()
         world.trace.listen("led", self._on_led)
+        world.list_pending_writes = self._list_pending_writes
 
     def _on_led(self, node: NodeId, term: int) -> None:
         self._led_at_ns.setdefault(self.world.nodes[node].terms.rank(node, term), self.world.now)
@@ -119,8 +121,8 @@ class WriteChecker(AnomalyChecker):
         if not self.fenced:
             self._report("exclusive_work", (other, node), evidence)
 
-    def close(self) -> None:
-        """Report the requests of old leaders that are still on their way. Any of them may be a write."""
+    def _list_pending_writes(self) -> Iterator[WritePending]:
+        """Yield the requests of old leaders that are still on their way. Any of them may be a write."""
         world = self.world
         for node in world.contenders:
             for server, payload in list_in_flight(world, node):
@@ -128,7 +130,9 @@ class WriteChecker(AnomalyChecker):
                     payload.action[0] if type(payload) is StoreWrite else getattr(payload, "origin", None)
                 )
                 if origin is not None and origin.term != NEVER_LED:
-                    report_pending_write(world, server, node, self._rank(origin))
+                    pending = WritePending(world.now, server, node, self._rank(origin))
+                    if would_be_stale(world, pending):
+                        yield pending
 
     def _judge(self, server: NodeId, origin: Origin, accepted: bool) -> None:
         world, node, term = self.world, origin.node, self._rank(origin)

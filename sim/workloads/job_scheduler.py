@@ -255,6 +255,7 @@ SPEC = WorkloadSpec(
     parameters=Parameters,
     check=check,
     attach=_attach,
+    interval=lambda parameters: parameters.interval,
     anomalies=BUILT_IN["job-scheduler"],
     needs_constant_leader=True,
 )

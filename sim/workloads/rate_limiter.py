@@ -259,6 +259,7 @@ SPEC = WorkloadSpec(
     check=check,
     clients=name_clients,
     attach=_attach,
+    interval=lambda parameters: min(parameters.rate, parameters.window),
     anomalies=BUILT_IN["rate-limiter"],
     needs_constant_leader=True,
     variant=lambda parameters, protocol: (

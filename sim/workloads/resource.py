@@ -217,12 +217,11 @@ def report_write(world: World, write: WriteJudged, fenced: bool) -> None:
         world.trace.detail(write)
 
 
-def report_pending_write(world: World, resource: NodeId, node: NodeId, term: int) -> None:
-    """At the end of a run, record a write that is still on its way, if it would arrive as a stale write."""
+def would_be_stale(world: World, write: WritePending) -> bool:
+    """Return whether a write that is still on its way would arrive as a stale write."""
     start = get_start(world.trace.events)
-    is_rejected = start.fenced and resource not in world.group.servers  # a hosted server may ignore tokens
-    if not is_rejected and world.nodes[node].terms.newest_rank > term:
-        world.trace.add_event(WritePending(world.now, resource, node, term))
+    is_rejected = start.fenced and write.resource not in world.group.servers  # a server may ignore tokens
+    return not is_rejected and world.nodes[write.node].terms.newest_rank > write.term
 
 
 class Resource:

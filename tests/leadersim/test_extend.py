@@ -16,6 +16,7 @@ from leadersim.faults import ActiveFault, Fault
 from sim.errors import ScenarioError, UserError
 from sim.trace.records import Crashed, FaultEnded, FaultStarted, Started
 from tests.support.paths import ROOT
+from tests.support.verdicts import list_reasons
 
 PAGE = ROOT / "docs" / "guides" / "extend.md"
 S = 1_000_000_000
@@ -209,7 +210,7 @@ def with_mislabelled(**keys: str) -> dict[str, object]:
 
 def test_the_category_of_a_custom_fault_is_no_evidence_for_a_limit_on_downtime() -> None:
     """Only requests would show what it did to clients."""
-    assert run(with_mislabelled()).verdict.reasons == ("needs-workload",)
+    assert list_reasons(run(with_mislabelled()).verdict) == ("needs-workload",)
 
 
 def test_a_cut_with_an_unknown_mode_is_refused() -> None:

@@ -8,6 +8,7 @@ import yaml
 import leadersim
 from leadersim import Result
 from tests.support.paths import ROOT
+from tests.support.verdicts import list_reasons
 
 CASES = ROOT / "tests" / "data" / "results" / "measures"
 RAFT = {
@@ -77,7 +78,7 @@ def test_cluster_whose_requests_keep_failing_has_not_recovered() -> None:
     verdict = leadersim.run(CASES / "outage-never-ends-passes.yaml").verdict
 
     assert verdict.status == "inconclusive"
-    assert verdict.reasons == ("not-recovered",)
+    assert list_reasons(verdict) == ("not-recovered",)
     assert verdict.findings[0].fields["duration"] == pytest.approx(5, abs=0.5)
 
 
@@ -85,8 +86,8 @@ def test_client_behind_a_lasting_partition_is_only_named() -> None:
     summary = run(DATABASE, "faults: [{at: 5s, isolate: c1}]").summary
 
     assert summary.status == "pass"
-    assert summary.deciding is not None
-    assert summary.deciding.code == "clients-cut-off"
+    assert summary._main_finding is not None
+    assert summary._main_finding.code == "clients-cut-off"
 
 
 def test_quorum_that_has_returned_is_no_reason_for_the_end() -> None:
@@ -124,7 +125,7 @@ def test_rest_of_the_last_outage_counts_against_a_limit_on_downtime(limit: str, 
 
 
 def test_fault_that_delays_the_first_leader_leaves_the_availability_undecided() -> None:
-    assert leadersim.run(CASES / "late-first-leader-meets-gate.yaml").verdict.reasons == (
+    assert list_reasons(leadersim.run(CASES / "late-first-leader-meets-gate.yaml").verdict) == (
         "startup-not-counted",
     )
 
@@ -144,12 +145,14 @@ def test_leader_that_never_resumes_leaves_split_brain_undecided() -> None:
     lease = "protocol: {name: lock-server, ttl: 3s}"
     result = run(lease, "faults: [{at: 5s, pause: leader, for: 1h}]", "expect: {split_brain_incidents: 0}")
 
-    assert result.verdict.reasons == ("leader-still-paused", "ended-too-early")
+    assert list_reasons(result.verdict) == ("leader-still-paused", "ended-too-early")
 
 
 @pytest.mark.slow
 def test_fault_that_the_model_ignores_is_inconclusive() -> None:
-    assert leadersim.run(CASES / "patroni-disk-meets-gate.yaml").verdict.reasons == ("harm-not-simulated",)
+    assert list_reasons(leadersim.run(CASES / "patroni-disk-meets-gate.yaml").verdict) == (
+        "harm-not-simulated",
+    )
 
 
 @pytest.mark.parametrize(("workload", "status"), [("", "inconclusive"), (DATABASE, "fail")])

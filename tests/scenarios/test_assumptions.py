@@ -15,6 +15,7 @@ from sim.engine.run_limits import EVENTS_MAX
 from sim.trace.records import Violated
 from tests.support.answers import finding_of
 from tests.support.scenarios import scenario_file
+from tests.support.verdicts import list_reasons
 
 SLOW_READ_LEASE = """
 duration: 16s
@@ -49,7 +50,7 @@ def list_codes(result: Result) -> list[str]:
 def test_stale_reads_fail_a_run_beyond_the_assumptions_which_are_named() -> None:
     result = run(SLOW_READ_LEASE)
 
-    assert result.verdict.reasons == ("stale-read",)
+    assert list_reasons(result.verdict) == ("stale-read",)
     assert {violation.property for violation in result.violations} >= {"read_lease", "linearizability"}
     assert result.metrics["detail.violations"] == 0
     assert finding_of(result.summary, "reads-not-guaranteed").fields["measured"] == "50%"
@@ -102,7 +103,7 @@ def test_reads_that_are_declared_as_possibly_stale_are_counted_and_pass() -> Non
 @pytest.mark.parametrize("text", [SLOW_READ_LEASE, SLOW_SESSION], ids=["raft", "zookeeper"])
 def test_must_tolerate_widens_the_bound_of_a_single_property(text: str) -> None:
     assert run(text, "expect=safety").verdict.status == "unsafe_as_expected"
-    assert run(text, "expect=safety", MUST_TOLERATE).verdict.reasons == ("invariant-violated",)
+    assert list_reasons(run(text, "expect=safety", MUST_TOLERATE).verdict) == ("invariant-violated",)
 
 
 def test_must_tolerate_creates_no_guarantee() -> None:

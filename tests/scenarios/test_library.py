@@ -20,6 +20,7 @@ from sim.scenario import find
 from tests.support.answers import too_wide
 from tests.support.paths import ROOT
 from tests.support.scenarios import TEST_SCENARIOS, all_scenarios
+from tests.support.verdicts import list_expected, list_reasons
 
 FOLDER = ROOT / "scenarios"
 FILES = {f"{path.parent.name}/{path.name}": path for path in all_scenarios()}
@@ -49,8 +50,8 @@ def test_scenario_passes_with_its_own_seed(name: str) -> None:
     assert scenario.description.endswith(".")
     assert scenario.preconditions or name.startswith("comparison/")
     assert not re.search("^seed: [0-9]+$", FILES[name].read_text("utf-8"), re.MULTILINE), "say why this seed"
-    assert result.verdict.reasons == ()
-    assert result.verdict.expectations or name.startswith("comparison/")  # these check none
+    assert list_reasons(result.verdict) == ()
+    assert list_expected(result.verdict) or name.startswith("comparison/")  # these check none
     assert_passed_means_safe(result)
     if FILES[name].is_relative_to(FOLDER):
         assert_screen_fits(result)
@@ -80,7 +81,7 @@ def test_scenario_keeps_its_guarantees_with_other_seeds_and_passes_with_most(nam
     is held only to the guarantees.
     """
     scenario = load(FILES[name])
-    reasons = {seed: run(scenario, seed=seed).verdict.reasons for seed in SEEDS}
+    reasons = {seed: list_reasons(run(scenario, seed=seed).verdict) for seed in SEEDS}
     failed = {seed: codes for seed, codes in reasons.items() if codes}
 
     assert all(BROKEN_GUARANTEE.isdisjoint(codes) for codes in failed.values()), failed

@@ -15,6 +15,7 @@ from leadersim.examples import lease
 from leadersim.faults import ActiveFault, Fault, Targets
 from protocols.api import SECOND
 from sim.trace.records import FaultStarted, Led, LockDeleted, Served
+from tests.support.verdicts import list_expected, list_reasons
 
 
 def run(protocol: str, keys: str, seed: int = 1) -> Result:
@@ -42,7 +43,7 @@ def test_split_brain_on_waking_is_had_by_the_protocols_that_then_begin_a_write(p
 def test_an_instant_is_shown_as_on_waking(service_time: str) -> None:
     result = run("zookeeper", f"{PAUSE}, nodes: {{service_time: {service_time}}}")
 
-    assert result.verdict.reasons == ("split-brain",)
+    assert list_reasons(result.verdict) == ("split-brain",)
     assert "on waking, unfenced" in str(result)
 
 
@@ -125,7 +126,7 @@ def test_a_waiting_partition_does_not_begin_after_its_heal(side: str) -> None:
     partition = f"{{at: 1.1s, partition: [{side}, others]}}"
     faults = f"{{at: 1s, crash: leader, for: 1s}}, {partition}, {{at: 2s, heal: true}}"
 
-    assert run("raft", f"faults: [{faults}]").verdict.reasons == ("fault-missed",)
+    assert list_reasons(run("raft", f"faults: [{faults}]").verdict) == ("fault-missed",)
 
 
 @pytest.mark.parametrize(
@@ -144,7 +145,7 @@ def test_a_wait_neither_shortens_nor_merges_faults_unnoticed(faults: str, reason
     result = run("lease", f"duration: 35s, faults: [{{at: 1s, crash: leader}}, {faults}]")
 
     assert result.metrics.facts.listed_faults[1].hits == 1
-    assert result.verdict.reasons == reasons
+    assert list_reasons(result.verdict) == reasons
 
 
 def test_a_fault_waits_for_the_only_server() -> None:
@@ -280,8 +281,8 @@ def test_a_wait_that_never_ends_is_a_lower_bound(
     workload: str, wait: str, limit: str, holds: bool | None
 ) -> None:
     keys = f"workload: {workload}, faults: [{{at: 1s, crash: contenders}}]"
-    (outcome,) = run(
-        "lease", f"{keys}, expect: {{detail.anomalies.{wait}.max: {limit}}}"
-    ).verdict.expectations
+    (outcome,) = list_expected(
+        run("lease", f"{keys}, expect: {{detail.anomalies.{wait}.max: {limit}}}").verdict
+    )
 
     assert outcome.ok is holds

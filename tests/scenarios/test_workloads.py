@@ -10,6 +10,7 @@ from analysis.measures.metrics import ANOMALIES, anomaly_metric
 from leadersim import explain, run, sweep
 from protocols import registry
 from sim.workloads import registry as workloads
+from tests.support.verdicts import list_expected, list_reasons
 
 QUICK: dict[str, dict[str, Any]] = {
     "consul-cluster": {"raft_multiplier": 1},
@@ -136,7 +137,7 @@ def test_two_holders_of_an_unfenced_lock_fail_the_run_even_without_a_stale_write
     )
 
     assert result.metrics["stale_writes"] == 0
-    assert result.verdict.reasons == ("critical-sections-overlap",)
+    assert list_reasons(result.verdict) == ("critical-sections-overlap",)
 
 
 @pytest.mark.slow
@@ -229,7 +230,7 @@ def test_a_limit_is_met_if_nothing_unseen_could_break_it(
     expect = {f"detail.anomalies.{anomaly}": limit}
     verdict = run({"duration": "5s", "protocol": "lease", "expect": expect, **parts}).verdict
 
-    assert [outcome.ok for outcome in verdict.expectations] == [True]
+    assert [outcome.ok for outcome in list_expected(verdict)] == [True]
 
 
 @pytest.mark.parametrize(

@@ -6,10 +6,10 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 from typing import Any
 
+from analysis.checks import check_run
 from analysis.summary.rows import rows_of
 from analysis.summary.runs import TABLES
 from analysis.summary.summary import SUMMARY_METRICS, Summary
-from analysis.verdict import judge
 from leadersim import Result
 from sim.trace.records import (
     Record,
@@ -42,7 +42,5 @@ def summary_of(
     summary = Summary("toy", "raft" if varied else name, varied, expect)
     for seed in range(runs):
         one = ten_seconds(*happened(seed), seed=seed, **start)
-        summary.add(
-            rows_of(one.metrics, judge(one.metrics, (), expect, among_many=True), SUMMARY_METRICS, TABLES)
-        )
+        summary.add(rows_of(one.metrics, check_run(one.metrics, (), expect), SUMMARY_METRICS, TABLES))
     return summary

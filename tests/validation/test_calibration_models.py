@@ -18,6 +18,7 @@ from sim.run import build
 from sim.trace.records import FaultStarted
 from tests.mutants.raft import MUTANTS
 from tests.support.scenarios import scenario_file
+from tests.support.verdicts import list_expected
 from validation.calibration import models
 from validation.calibration.experiments import Experiment, Series, Settings, calibrate, overrides
 from validation.calibration.measured import CONSUL, KEYS, OWN, UNSEEN, Group, Hit, column, hit_of, read
@@ -384,7 +385,7 @@ def test_a_leader_that_acknowledges_before_it_commits_is_found_out() -> None:
     verdict = run(alone_with_client, seed=1).verdict
     assert verdict.status == "fail"
     assert "detail.operations.ok" in [
-        each.condition.name for each in verdict.expectations if each.ok is False
+        each.condition.name for each in list_expected(verdict) if each.ok is False
     ]
 
 

@@ -12,7 +12,7 @@ from tools.pictures.svg import HERE, render
 def draw() -> str:
     """Simulate fencing.yaml, and return the animation as SVG."""
     run = leadersim.run(HERE / "fencing.yaml", trace="summary")
-    if not all(each.ok for each in (*run.verdict.preconditions, *run.verdict.expectations)):
+    if any(check.outcome != "ok" for check in run.verdict.checks if check.kind != "harm"):
         raise RuntimeError(f"the run no longer shows what the captions say:\n{run}")
     old, new = run.leaderships.itertuples()
     (partition,) = strikes(run.records)

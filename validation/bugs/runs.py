@@ -12,7 +12,6 @@ import yaml
 
 import leadersim
 from analysis.render.lanes.text import picture
-from analysis.verdict import UNTESTED
 from leadersim._run.loading import from_dict
 from validation.bugs.catalogue import Bug
 from validation.bugs.symptoms import History
@@ -49,7 +48,7 @@ def _run(bug: Bug, protocol: dict[str, Any]) -> Seeds:
     scenario, seeds = from_dict(bug.scenario | {"protocol": protocol}), Seeds([], [])
     for seed in range(bug.seeds):
         result = leadersim.run(scenario, seed=seed)
-        if any(reason not in UNTESTED for reason in result.verdict.reasons):
+        if not result.ok:
             seeds.failed.append(seed)
         if bug.symptom(History.of(result.records)):
             seeds.with_symptom.append(seed)

@@ -15,9 +15,9 @@ from math import ceil
 from pathlib import Path
 from typing import Any
 
-from analysis.measures.metrics import Metrics
 from analysis.render import Finding
-from analysis.verdict import Verdict, judge
+from analysis.result import Result
+from analysis.verdict import Verdict
 from leadersim._cases.complexity import role_sizes
 from leadersim._cases.editing import Case, without, without_faults
 from leadersim._cases.oracle import only_guarantees
@@ -120,13 +120,21 @@ class CaseRun:
         sent_then = (each for each in self.requests if (each.sent_ns, each.node) in faults)
         return next((each for each in sent_then if begins_like(each.text, self.command)), None)
 
+    def has_failed(self, property_name: str) -> bool:
+        """Return whether the run fails for a violation of this property."""
+        names = [VIOLATION_PREFIX + property_name]
+        if property_name == "stale_write":
+            names.append("stale_writes")
+        checks = self.verdict.checks if self.verdict is not None else ()
+        return any(check.name in names and check.outcome == "failed" for check in checks)
+
     def causes(self) -> dict[Cause, Violated]:
         """Return the causes for which the run fails, each with its first violation."""
         causes: dict[Cause, Violated] = {}
         # Each violation of `uncaught_exception` reports the next new pair of a class and a place.
         errors = iter(dict.fromkeys((r.exception, r.place) for r in self.of(ProcessRaised) if r.fatal))
         for violation in self.of(Violated):
-            if self.verdict is None or violation.property not in self.verdict.unexpected:
+            if not self.has_failed(violation.property):
                 continue
             cause = Cause(violation.property, command=self.command)
             if violation.property == "uncaught_exception":
@@ -150,7 +158,7 @@ def run_case(case: Case, with_requests: bool = False) -> CaseRun:
         run, requests = record_requests(scenario, case["seed"])
     else:
         run, requests = simulate(scenario, case["seed"], digest=False), []
-    verdict = judge(Metrics(run), scenario.preconditions, scenario.expect)
+    verdict = Result(**vars(run), preconditions=scenario.preconditions, expect=scenario.expect).verdict
     return CaseRun(case, verdict, run.records, requests, cpu_s=cpu_s() - started_s, work=events() - counted)
 
 
@@ -359,7 +367,9 @@ class ServiceSearch:
         if verdict.ok and self.corpus.is_cached(source):
             return True
         uncounted = (
-            r for r in verdict.violations if r.property not in (*verdict.unexpected, *self.target.ignore)
+            r
+            for r in ran.of(Violated)
+            if not (ran.has_failed(r.property) or r.property in self.target.ignore)
         )
         for key in dict.fromkeys((r.property, r.broken_assumption) for r in uncounted):
             self.coverage.unguaranteed[key] += 1

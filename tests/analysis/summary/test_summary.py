@@ -104,8 +104,8 @@ def test_fenced_split_brain_is_reported_but_passes() -> None:
     rejected = [*PAUSE, WriteJudged(6 * S, "r1", "n1", 1, False, 2), SPLIT[-1]]
     fenced = ten_seconds(*rejected, resources=("r1",), fenced=True).summary
 
-    assert fenced.deciding == finding_of(fenced, "fenced-split-brain")
-    assert fenced.deciding.fields == {"duration": 2, "incidents": 1, "rejected": 1}
+    assert fenced._main_finding == finding_of(fenced, "fenced-split-brain")
+    assert fenced._main_finding.fields == {"duration": 2, "incidents": 1, "rejected": 1}
     assert fenced.status == "pass"
     assert ten_seconds(*SPLIT, needs_quorum_to_serve=False).summary.status == "fail"
 
@@ -141,7 +141,7 @@ def test_a_limit_that_only_a_workload_could_decide_says_so() -> None:
     run = ten_seconds(SLOW, clients=())
     summary = replace(run, expect=(Condition("downtime", "<", 9, "< 9s"),)).summary
 
-    assert (summary.status, summary.deciding) == ("inconclusive", finding_of(summary, "needs-workload"))
+    assert (summary.status, summary._main_finding) == ("inconclusive", finding_of(summary, "needs-workload"))
     assert (run.summary.status, "only-leadership-measured" in codes(run.summary)) == ("pass", True)
     assert "only-leadership-measured" not in codes(replace(run, tally=OperationTally(S, ok=100)).summary)
 
@@ -198,7 +198,7 @@ def test_the_violation_that_fails_a_run_decides_its_verdict() -> None:
     """An earlier one that the scenario expects does not hide it."""
     allowed = Condition("detail.violations.log_matching", ">=", 1, ">= 1")
     both = [Violated(8 * S, name, ("n1",), "x", "") for name in ("log_matching", "monotone_term")]
-    deciding = replace(ten_seconds(*both), expect=(allowed,)).summary.deciding
+    deciding = replace(ten_seconds(*both), expect=(allowed,)).summary._main_finding
 
     assert deciding is not None
     assert deciding.fields["property"] == "monotone_term"

@@ -9,6 +9,7 @@ import yaml
 
 from leadersim import compare, run, sweep
 from tests.support.program import leadersim
+from tests.support.verdicts import list_reasons
 
 TOY = "duration: 2s\nprotocol: raft\nfaults: [{at: 1s, crash: leader}]\n"
 WARM = {"warm_up": "auto", "duration": "20s", "protocol": {"name": "raft", "nodes": 3, "timeout": "4s"}}
@@ -105,7 +106,7 @@ def test_what_was_not_tested_is_inconclusive_in_every_command(fault: dict[str, o
     scenario = WARM | {"protocol": {"name": "lease", "timeout": "4s"}, "faults": [fault]}
     once = run(scenario)
 
-    assert (once.status, once.verdict.reasons) == ("inconclusive", (code,))
+    assert (once.status, list_reasons(once.verdict)) == ("inconclusive", (code,))
     assert run(scenario | {"expect": "safety"}).status == "pass"
     assert sweep(scenario, seeds=2, jobs=1).status == "inconclusive"
     assert compare(scenario, ["raft", "lease"], seeds=1, jobs=1).status == "inconclusive"

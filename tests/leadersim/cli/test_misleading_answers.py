@@ -294,7 +294,7 @@ def test_a_scenario_that_ends_before_its_faults_have_played_out(
         scenario(tmp_path, f"duration: 30s\nprotocol: kubernetes\nfaults: [{fault}]")
     ).summary
 
-    assert (summary.deciding and summary.deciding.code) == reason
+    assert (summary._main_finding and summary._main_finding.code) == reason
     assert summary.ok == (reason is None)
 
 

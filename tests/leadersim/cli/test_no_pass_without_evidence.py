@@ -18,6 +18,7 @@ from tests.e2e.test_pytest_plugin import pytest_in
 from tests.leadersim.check.test_statements import write
 from tests.support.paths import ROOT
 from tests.support.program import leadersim as command
+from tests.support.verdicts import list_expected, list_reasons
 
 RAFT = {"protocol": {"name": "raft", "nodes": 3}, "duration": "3s"}
 CRASH = {"at": "1s", "crash": "leader"}
@@ -61,14 +62,14 @@ def test_a_count_is_zero_only_if_something_was_counted(
 ) -> None:
     results = [leadersim.run(RAFT | more | {"expect": {metric: "<= 9"}}) for more in (without, with_it)]
 
-    assert [result.verdict.expectations[0].ok for result in results] == [None, True]
+    assert [list_expected(result.verdict)[0].ok for result in results] == [None, True]
 
 
 def test_no_stale_write_among_no_writes_proves_nothing() -> None:
     scenario = RAFT | STORE | {"expect": {"stale_writes": 0}}
     cut_off = scenario | {"network": {"links": [{"from": "all", "to": "r1", "latency": "1h"}]}}
 
-    assert [leadersim.run(each).verdict.expectations[0].ok for each in (cut_off, scenario)] == [None, True]
+    assert [list_expected(leadersim.run(each).verdict)[0].ok for each in (cut_off, scenario)] == [None, True]
 
 
 @pytest.mark.parametrize(
@@ -89,7 +90,7 @@ def test_what_a_scenario_asks_for_must_take_place(more: dict[str, Any], reason: 
     summary = leadersim.run(RAFT | more).summary
 
     assert summary.status == "inconclusive"
-    assert (summary.deciding and summary.deciding.code) == reason
+    assert (summary._main_finding and summary._main_finding.code) == reason
 
 
 @pytest.mark.parametrize("metric", ["detail.gaps.effective.longest", "detail.gaps.no_majority"])
@@ -119,7 +120,7 @@ def test_a_verdict_is_true_only_if_it_is_ok() -> None:
 
 
 def test_a_run_without_invariants_does_not_pass() -> None:
-    assert leadersim.run(RAFT, trace="off").verdict.reasons == ("invariants-not-checked",)
+    assert list_reasons(leadersim.run(RAFT, trace="off").verdict) == ("invariants-not-checked",)
 
 
 # Several scenarios, and many runs -----------------------------------------------------------------

@@ -22,6 +22,7 @@ from leadersim.protocol import MS, ProtocolSpec, Role, message, parameter
 from protocols import registry
 from tests.support.chains import chain_of
 from tests.support.screens import command
+from tests.support.verdicts import list_failed_properties
 
 OLDER_TERM = FailureSignature("monotone_term")
 Case = Callable[..., dict[str, Any]]
@@ -278,7 +279,7 @@ def test_an_ignored_violation_does_not_hide_a_later_one(case: Case) -> None:
     unshrunk = found.scenario | {"protocol": {"name": "toy"}}  # with one node, it has only the second bug
     replay = leadersim.run(unshrunk)
 
-    assert replay.verdict.unexpected == ("monotone_term",)
+    assert list_failed_properties(replay.verdict) == ("monotone_term",)
     explained = leadersim.explain(unshrunk).as_dict()
     assert explained["finding"]["fields"]["property"] == "monotone_term"
     assert explained["failures"] == explained["runs"]

@@ -14,6 +14,7 @@ from leadersim._hosted import fork_server
 from sim.trace.records import Exited, Led, ProcessRaised
 from tests.leadersim.hosted.test_locks import scenario
 from tests.support.paths import ROOT
+from tests.support.verdicts import list_reasons
 
 pytestmark = pytest.mark.slow
 CRASH = {"at": "20s", "crash": "leader", "restart_after": "30s"}
@@ -90,7 +91,7 @@ def test_os_exit_ends_only_that_program() -> None:
 
     assert of(Exited, result)[0].reason == "exited with status 0"
     assert of(ProcessRaised, result)[0].traceback.endswith("os._exit(0)\n")
-    assert result.verdict.reasons == ("stale-writes-pending",)  # the exit itself is no failure
+    assert list_reasons(result.verdict) == ("stale-writes-pending",)  # the exit itself is no failure
     assert result.metrics["leader_changes"] == 1
 
 

@@ -11,6 +11,7 @@ from leadersim.errors import UserError
 from protocols.api import SECOND
 from sim.trace.records import AnomalyDetected, Led
 from tests.leadersim.hosted.cases import jobs
+from tests.support.verdicts import list_failed_properties, list_reasons
 
 pytestmark = pytest.mark.slow
 CASES = "tests.leadersim.hosted.cases"
@@ -36,7 +37,7 @@ def test_a_call_lasts_until_its_work_is_done(form: str) -> None:
     """The call on n1 lasts from 1 s to 4 s. The service never calls `leading`."""
     during, after = (run("jobs:SPEC", {"form": form, "second": at}) for at in ("3.9s", "4.1s"))
 
-    assert "exclusive_work" in during.verdict.unexpected
+    assert "exclusive_work" in list_failed_properties(during.verdict)
     assert during.metrics[OVERLAPS] == (2 if form == "recursion" else 1)
     assert after.verdict.status == "pass"
     assert after.metrics[OVERLAPS] == 0
@@ -104,7 +105,7 @@ def test_a_job_that_outlasts_its_lock_fails() -> None:
     """The lock expires after 10 s and 20 s, while the first job runs for 25 s."""
     result = run("together:long_job", {"nodes": 3}, duration="25s")
 
-    assert result.verdict.unexpected == ("exclusive_work",)
+    assert list_failed_properties(result.verdict) == ("exclusive_work",)
     assert result.metrics[OVERLAPS] == 2
 
 
@@ -140,7 +141,7 @@ def test_a_clock_check_does_not_stop_a_write_that_is_on_its_way() -> None:
     result = run("together:late_write", {}, duration="45s", faults=[cut])
     (stale,) = (record for record in result.records if type(record) is AnomalyDetected)
 
-    assert result.verdict.reasons == ("stale-write",)
+    assert list_reasons(result.verdict) == ("stale-write",)
     assert result.metrics["split_brain_time"] == 0
     assert stale.resource == "s2"
     assert stale.at_ns > 25.5e9

@@ -14,6 +14,7 @@ from leadersim.errors import UserError
 from protocols.api import SECOND
 from sim.trace.records import Led, Message
 from tests.leadersim.hosted import peers
+from tests.support.verdicts import list_failed_properties
 
 MODULE = peers.__name__
 ISOLATION = {"at": "2s", "isolate": "leader", "for": "2s"}
@@ -34,7 +35,9 @@ def restart_of_voter(action: str) -> dict[str, Any]:
 
 @pytest.mark.slow
 def test_two_leaders_in_one_term_count_despite_partitions_and_clocks() -> None:
-    assert run("SPEC", APART, SLOW_VOTER, bug="double_vote").verdict.unexpected == ("election_safety",)
+    assert list_failed_properties(run("SPEC", APART, SLOW_VOTER, bug="double_vote").verdict) == (
+        "election_safety",
+    )
 
 
 @pytest.mark.parametrize("tcp", [False, True])
@@ -56,7 +59,7 @@ def test_other_peers_are_judged_like_the_clients_of_a_lock(
     verdict = run(name, ISOLATION, claim=claim).verdict
 
     assert [each.property for each in verdict.violations] == ["exclusive_leadership"]
-    assert bool(verdict.unexpected) == is_guaranteed
+    assert bool(list_failed_properties(verdict)) == is_guaranteed
 
 
 @pytest.mark.parametrize(
@@ -75,11 +78,13 @@ def test_only_a_declared_loss_of_state_breaks_an_assumption(
     verdict = run(name, APART, SLOW_VOTER, restart_of_voter(action), bug=bug).verdict
 
     assert "election_safety" in {each.property for each in verdict.violations}
-    assert ("election_safety" in verdict.unexpected) == is_guaranteed
+    assert ("election_safety" in list_failed_properties(verdict)) == is_guaranteed
 
 
 def test_peers_without_state_keep_their_guarantee_until_one_restarts() -> None:
-    assert run("IN_MEMORY", APART, SLOW_VOTER, bug="double_vote").verdict.unexpected == ("election_safety",)
+    assert list_failed_properties(run("IN_MEMORY", APART, SLOW_VOTER, bug="double_vote").verdict) == (
+        "election_safety",
+    )
 
 
 def test_late_votes_may_elect_the_leader_of_an_old_term() -> None:
@@ -100,7 +105,7 @@ def test_a_rank_is_no_term() -> None:
     restart = {"at": "2s", "crash": ["n1", "n2"], "restart_after": "1ms"}
     verdict = run("SPEC", slow, restart, {"at": "2s", "crash": "n3"}, claim="rank").verdict
 
-    assert verdict.unexpected == ("token_order",), "it counts despite the slow clocks"
+    assert list_failed_properties(verdict) == ("token_order",), "it counts despite the slow clocks"
 
 
 def test_a_lower_token_long_after_a_higher_one_is_no_late_election() -> None:
@@ -114,7 +119,7 @@ def test_a_lower_token_long_after_a_higher_one_is_no_late_election() -> None:
 def test_two_leaders_at_a_time_count_despite_lost_state() -> None:
     restart = {"at": "100ms", "crash": "n1", "restart_after": "1ms"}
 
-    assert run("IN_MEMORY", restart, ISOLATION, claim="deadline").verdict.unexpected == (
+    assert list_failed_properties(run("IN_MEMORY", restart, ISOLATION, claim="deadline").verdict) == (
         "exclusive_leadership",
     )
 
@@ -157,7 +162,7 @@ def test_a_counterexample_shows_the_vote_that_elected_each_leader() -> None:
     assert len({(vote.source, vote.label) for vote in votes}) < len(votes), "one peer has voted for both"
     assert len(failure.scenario["faults"]) <= 2
     assert not any("power_off" in fault for fault in failure.scenario["faults"])
-    assert leadersim.run(failure.scenario).verdict.unexpected == ("election_safety",)
+    assert list_failed_properties(leadersim.run(failure.scenario).verdict) == ("election_safety",)
 
 
 @pytest.mark.soak

@@ -14,6 +14,7 @@ from leadersim._run.loading import from_dict
 from sim.errors import UserError
 from sim.trace.records import Led, LinksCut, LinksHealed
 from tests.leadersim.hosted import planted
+from tests.support.verdicts import list_failed_properties
 
 SECOND_COUNT = {"event": "request_sent", "request": "INCR c*t", "nth": 2}
 
@@ -104,7 +105,7 @@ def test_a_half_open_connection_that_only_redis_keeps_breaks_no_assumption() -> 
     liveness = {"heal_at": "3s", "within": "6s", "each_must_lead": True}
     run = leadersim.run(scenario("CONNECTED", fault, liveness=liveness))
 
-    assert set(run.verdict.unexpected) == {"progress"}
+    assert set(list_failed_properties(run.verdict)) == {"progress"}
 
 
 PAUSE = {"when": {"event": "leader_elected"}, "pause": "that node", "for": "5s"}

@@ -9,6 +9,7 @@ from leadersim._run.loading import load
 from leadersim._steps.replay import Replayer, load_steps
 from protocols.etcd.client import Endpoint, EtcdClient
 from tests.support.scenarios import scenario_file
+from tests.support.verdicts import list_failed_properties
 
 
 @pytest.mark.parametrize(("preset", "violated"), [("etcd-3.4", {"session_lifetime"}), ("etcd-3.5", set())])
@@ -32,7 +33,9 @@ def test_a_stalled_leader_renews_an_expired_lease_only_before_the_fix() -> None:
     """In the seeds in which the holder renews at that member, it loses its role only with the fix."""
     before = [hang("etcd-3.4", seed) for seed in range(6)]
     blamed = [
-        seed for seed, result in enumerate(before) if result.verdict.unexpected == ("session_lifetime",)
+        seed
+        for seed, result in enumerate(before)
+        if list_failed_properties(result.verdict) == ("session_lifetime",)
     ]
 
     assert blamed

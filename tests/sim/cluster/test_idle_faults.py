@@ -8,6 +8,7 @@ import pytest
 
 import leadersim
 from sim.trace.records import Crashed
+from tests.support.verdicts import list_reasons
 
 RAFT, LEASE = {"name": "raft", "nodes": 3}, {"name": "lock-server", "ttl": "4s"}
 REDLOCK = {"name": "redlock", "ttl": "2s"}
@@ -62,4 +63,4 @@ def test_these_partitions_depose_any_leader(protocol: object, sides: list[str]) 
 def test_a_fault_that_touches_nothing_keeps_a_run_from_passing(
     protocol: object, faults: list[dict[str, Any]], is_idle: bool
 ) -> None:
-    assert ("fault-without-effect" in run(protocol, *faults).verdict.reasons) == is_idle
+    assert ("fault-without-effect" in list_reasons(run(protocol, *faults).verdict)) == is_idle

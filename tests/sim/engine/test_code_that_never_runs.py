@@ -16,6 +16,7 @@ from leadersim.faults import Pause
 from leadersim.protocol import ScriptRunner, contender_role, workload
 from leadersim.testing import RecordingHost
 from protocols.common.tcp import Connections
+from tests.support.verdicts import list_reasons
 
 SPEC: Any = None
 NAME = f"{__name__}:SPEC"
@@ -166,4 +167,4 @@ def test_a_guarantee_needs_something_to_check(guarantee: str, monkeypatch: pytes
     )
     monkeypatch.setitem(globals(), "SPEC", replace(raft.SPEC, roles=(role,), guarantees=(guarantee,)))
 
-    assert leadersim.run(SCENARIO).verdict.reasons == ("guarantee-not-checked",)
+    assert list_reasons(leadersim.run(SCENARIO).verdict) == ("guarantee-not-checked",)

@@ -14,6 +14,7 @@ from protocols.raft.autopilot import AUTOPILOT_INTERVAL, STABILIZATION_TIME
 from sim.errors import UserError
 from sim.trace.records import Led, MembersChanged, Operation, Started, StateLost, Violated
 from tests.support.faults import at, of, scenario, times_ms, world
+from tests.support.verdicts import list_failed_properties
 
 WRITES = {"name": "database-primary", "rate": "5/s", "reads": "0%"}
 ALL_WIPED = [{"at": "3s", "wipe": "servers", "restart_after": "1s"}]
@@ -210,7 +211,9 @@ def test_what_a_loss_cannot_cause_still_counts(harmless: dict[str, str]) -> None
         {"at": "15.1s", "stop": "a follower", "restart_after": "1s"},
     ]
 
-    assert "session_lifetime" in run(faults, protocol=protocol, duration="45s").verdict.unexpected
+    assert "session_lifetime" in list_failed_properties(
+        run(faults, protocol=protocol, duration="45s").verdict
+    )
 
 
 def test_a_livelock_is_overdue_once_the_wiped_node_has_rejoined() -> None:

@@ -11,6 +11,7 @@ from leadersim._explain.chain import causal_chain
 from protocols.api import SECOND
 from sim.workloads.connection_pool import MAX_IDLE
 from tests.support.faults import scenario
+from tests.support.verdicts import list_reasons
 from tests.support.workload_bench import Bench
 
 LEASE = {"name": "lock-server", "nodes": 2, "ttl": "3s"}
@@ -47,7 +48,7 @@ def test_write_arrives_after_the_partition_and_a_run_that_ends_before_is_inconcl
     assert short.metrics["detail.at_end.pending_writes"] == (long.metrics["stale_writes"] or 0) > 0
     assert "stale-writes-pending" in codes(short) - codes(long)
     assert short.status == "inconclusive"
-    assert "stale-write" in long.verdict.reasons
+    assert "stale-write" in list_reasons(long.verdict)
 
 
 @pytest.mark.parametrize("name", WORKLOADS)

@@ -8,6 +8,7 @@ import leadersim
 from analysis.compare.comparison import Comparison
 from leadersim.errors import ScenarioError
 from sim.workloads.registry import BUILT_IN
+from tests.support.verdicts import list_reasons
 
 pytestmark = pytest.mark.slow
 LEASE = {"name": "lock-server", "ttl": "3s"}
@@ -83,7 +84,7 @@ def test_latency_that_exceeds_the_deadline_is_a_result() -> None:
     result = run(LEASE | {"ttl": "2s"}, DATABASE | {"rate": "10/s"}, network={"latency": "200ms"})
 
     assert result.metrics["availability"] == pytest.approx(0, abs=0.15)
-    assert "workload-overloaded" not in result.verdict.reasons
+    assert "workload-overloaded" not in list_reasons(result.verdict)
 
 
 @pytest.mark.parametrize("protocol", ["bully", "raft"])
@@ -92,7 +93,7 @@ def test_a_workload_that_overloads_a_node_makes_the_run_inconclusive(protocol: o
     result = run(protocol, nodes={"service_time": "5ms"})
 
     assert result.verdict.status == "inconclusive"
-    assert result.verdict.reasons == ("workload-overloaded",)
+    assert list_reasons(result.verdict) == ("workload-overloaded",)
 
 
 @pytest.mark.parametrize("fault", [{"slow": "leader", "factor": "20x"}, {"pause": "leader"}], ids=str)

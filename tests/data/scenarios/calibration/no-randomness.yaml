@@ -15,3 +15,4 @@ expect:
   detail.leaderships: 0
   # Each server starts a new term every 150 ms.
   detail.highest_term: ">= 66"
+  recovery_timeouts: ">= 1"

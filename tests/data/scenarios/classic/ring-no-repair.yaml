@@ -12,3 +12,4 @@ preconditions: [outages >= 1]
 expect:
   not_recovered: 1
   availability: < 60%
+  recovery_timeouts: ">= 1"

@@ -14,3 +14,4 @@ faults:
 preconditions: [detail.leaderships >= 2, split_brain_time >= 5s]
 expect:
   split_brain_incidents: ">= 1"
+  detail.violations.exclusive_leadership: ">= 1"

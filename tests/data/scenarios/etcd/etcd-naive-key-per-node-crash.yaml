@@ -11,3 +11,4 @@ faults:
 preconditions: [detail.leaderships >= 3]
 expect:
   split_brain_incidents: ">= 1"
+  detail.violations.exclusive_leadership: ">= 1"

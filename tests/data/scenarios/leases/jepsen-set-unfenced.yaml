@@ -13,3 +13,4 @@ expect:
   detail.violations: 0
   stale_writes: "> 0"
   lost_writes: ">= 1"
+  detail.anomalies.two_in_critical_section: ">= 1"

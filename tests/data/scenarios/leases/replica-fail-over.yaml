@@ -15,3 +15,4 @@ expect:
   stale_leader_time: "> 0s"
   # The replica has no record of the lease, so terms restart and fencing cannot distinguish the two holders.
   same_term: ">= 1"
+  split_brain_incidents: ">= 1"

@@ -14,3 +14,5 @@ expect:
   # Both wrote the same next term, so they cannot be distinguished.
   detail.violations.assumptions_broken: ">= 1"
   same_term: ">= 1"
+  detail.violations.election_safety: ">= 1"
+  split_brain_incidents: ">= 1"

@@ -13,3 +13,5 @@ expect:
   # There is only one lease, so both pods lead in the same term and fencing cannot distinguish them.
   same_term: ">= 1"
   detail.anomalies.jobs_run_twice: ">= 1"
+  detail.violations.election_safety: ">= 1"
+  split_brain_incidents: ">= 1"

@@ -14,3 +14,4 @@ expect:
   detail.violations.assumptions_broken: ">= 1"
   # Its tokens restart, so both holders lead in term 1 and fencing cannot distinguish them.
   same_term: ">= 1"
+  detail.violations.election_safety: ">= 1"

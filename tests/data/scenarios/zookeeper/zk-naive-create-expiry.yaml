@@ -13,3 +13,4 @@ expect:
   stale_writes: "> 0"
   same_term: ">= 1"
   detail.violations: ">= 1"
+  split_brain_incidents: ">= 1"

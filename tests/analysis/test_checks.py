@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
 import pytest
 
-from analysis.measures.expectations import ConditionOutcome
 from analysis.measures.metrics import Metrics
-from analysis.verdict import Verdict, judge
+from analysis.result import Result
+from analysis.verdict import Verdict
 from leadersim._run.loading import from_dict
 from sim.trace.expectation import Condition
 from sim.trace.records import (
@@ -23,16 +24,32 @@ from sim.trace.records import (
     Violated,
     WriteJudged,
 )
+from sim.workloads.registry import LOST_WRITE_PERIOD
 from tests.support.handmade_runs import crash, crash_fault, elected, fault, recorded, run
+from tests.support.verdicts import list_expected, list_failed_properties, list_reasons
 
 SERVICE: list[Record] = [Led(6, "a", 1), Served(10, "a", 1)]
 EXPECTED = "unsafe_as_expected"
+OUTCOME = {True: "ok", False: "failed", None: "unknown"}
 
 
 def line(text: str) -> Condition:
     """Return the condition written as "metric operator value"."""
     metric, operator, value = text.split()
     return Condition(metric, operator, float(value), f"{operator} {value}")
+
+
+def judge(metrics: Metrics, preconditions: Sequence[Condition], expect: Sequence[Condition]) -> Verdict:
+    """Return the verdict on the run that these metrics measure."""
+    result = metrics.facts.run
+    assert isinstance(result, Result)
+    return replace(result, preconditions=preconditions, expect=expect).verdict
+
+
+def observe(found: Verdict, name: str) -> tuple[str, float | None]:
+    """Return the outcome and the value of the only check with this name."""
+    (check,) = (check for check in found.checks if check.name == name)
+    return check.outcome, check.observed
 
 
 def verdict(*events: Record, preconditions: str = "", expect: str = "") -> Verdict:
@@ -52,15 +69,8 @@ def test_a_run_passes_if_all_its_conditions_hold() -> None:
     """The run passes, and its verdict has the measured values."""
     found = verdict(preconditions="detail.leaderships >= 1", expect="detail.highest_term == 1")
 
-    assert found == Verdict(
-        "pass",
-        (ConditionOutcome(line("detail.highest_term == 1"), 1, True),),
-        (ConditionOutcome(line("detail.leaderships >= 1"), 1, True),),
-        (),
-        (),
-        (),
-        (),
-    )
+    assert found.status == "pass"
+    assert observe(found, "detail.highest_term") == observe(found, "detail.leaderships") == ("ok", 1)
 
 
 def test_a_stale_write_that_also_violates_a_property_is_one_finding() -> None:
@@ -77,16 +87,16 @@ def test_an_expectation_that_does_not_hold_fails() -> None:
     """The verdict has the condition, and the value that was measured."""
     found = verdict(expect="detail.highest_term == 2")
 
-    assert (found.status, found.reasons) == ("fail", ("expectation-failed",))
-    assert found.expectations == (ConditionOutcome(line("detail.highest_term == 2"), 1, False),)
+    assert (found.status, list_reasons(found)) == ("fail", ("expectation-failed",))
+    assert observe(found, "detail.highest_term") == ("failed", 1)
 
 
 def test_an_unmet_precondition_makes_a_run_inconclusive() -> None:
     """A precondition that does not hold makes a run inconclusive, unless it has failed."""
     missed = verdict(preconditions="leader_changes >= 1", expect="detail.highest_term == 1")
 
-    assert (missed.status, missed.reasons) == ("inconclusive", ("precondition-failed",))
-    assert missed.preconditions == (ConditionOutcome(line("leader_changes >= 1"), 0, False),)
+    assert (missed.status, list_reasons(missed)) == ("inconclusive", ("precondition-failed",))
+    assert observe(missed, "leader_changes") == ("unknown", 0)
     assert verdict(preconditions="leader_changes >= 1", expect="detail.highest_term == 2").status == "fail"
     assert verdict(preconditions="detail.latency.p50 < 1").status == "inconclusive"
 
@@ -96,8 +106,8 @@ def test_an_expectation_that_compared_nothing_is_inconclusive() -> None:
     found = verdict(expect="detail.latency.p99 < 1,detail.highest_term == 1")
 
     assert found.status == "inconclusive"
-    assert found.reasons == ("expectation-undecided",)
-    assert found.expectations[0] == ConditionOutcome(line("detail.latency.p99 < 1"), None, None)
+    assert list_reasons(found) == ("expectation-undecided",)
+    assert observe(found, "detail.latency.p99") == ("unknown", None)
 
 
 def test_a_violation_fails_the_run() -> None:
@@ -105,7 +115,10 @@ def test_a_violation_fails_the_run() -> None:
     found = verdict(violated("election_safety"))
 
     assert found.status == "fail"
-    assert (found.reasons, found.unexpected) == (("invariant-violated",), ("election_safety",))
+    assert (list_reasons(found), list_failed_properties(found)) == (
+        ("invariant-violated",),
+        ("election_safety",),
+    )
     assert found.violations == (violated("election_safety"),)
     assert verdict(violated("convergence")).status == "fail"
 
@@ -121,11 +134,11 @@ def test_a_violation_fails_the_run() -> None:
     ],
 )
 def test_a_harmful_violation_beyond_the_assumptions_is_unsafe(expect: str, status: str) -> None:
-    """The protocol had not promised to prevent it, but the harm is the same."""
+    """The protocol did not guarantee to prevent it, but the harm is the same."""
     found = verdict(violated("exclusive_work", "a pause"), expect=expect)
 
     assert (found.status, found.violations) == (status, (violated("exclusive_work", "a pause"),))
-    assert expect or found.reasons == ("assumption-broken",)
+    assert expect or list_reasons(found) == ("assumption-broken",)
 
 
 @pytest.mark.parametrize("name", ["monotone_term", "token_order", "read_lease", "answer_order"])
@@ -134,12 +147,12 @@ def test_a_violation_beyond_the_assumptions_passes_if_it_did_no_harm(name: str) 
     assert verdict(violated(name)).status == "fail"
 
 
-def test_expecting_violations_beyond_the_assumptions_excuses_no_bug() -> None:
+def test_expecting_violations_beyond_the_assumptions_allows_no_bug() -> None:
     """The same property was also violated while the assumptions held."""
     both = [violated("monotone_term"), violated("monotone_term", "lying fsync")]
 
     assert verdict(*both, expect="detail.violations.assumptions_broken >= 1").status == "fail"
-    assert verdict(*both).reasons[0] == "invariant-violated"
+    assert list_reasons(verdict(*both))[0] == "invariant-violated"
 
 
 @pytest.mark.parametrize(
@@ -167,7 +180,7 @@ def test_a_violation_that_is_demanded_does_not_fail(name: str, metric: str, stat
         ("convergence", "", "fail"),
     ],
 )
-def test_safety_forgives_only_what_nobody_can_promise(broken: str, outside: str, status: str) -> None:
+def test_safety_allows_only_what_nobody_guarantees(broken: str, outside: str, status: str) -> None:
     """A store without a fence takes late writes from every protocol; the run need not measure anything."""
     protocol = {"name": "raft", "nodes": 3}
     scenario = {"schema": 2, "name": "x", "duration": "1s", "protocol": protocol, "expect": "safety"}
@@ -176,7 +189,7 @@ def test_safety_forgives_only_what_nobody_can_promise(broken: str, outside: str,
     assert judge(Metrics(run(events)), [], from_dict(scenario).expect).status == status
 
 
-def test_one_demanded_violation_does_not_excuse_another() -> None:
+def test_one_demanded_violation_does_not_allow_another() -> None:
     """Each property is demanded by its own name, unless any violation will do."""
     both = [violated("election_safety"), violated("monotone_term")]
 
@@ -189,18 +202,25 @@ def test_one_demanded_violation_does_not_excuse_another() -> None:
     )
 
 
-def test_a_demanded_level_of_split_brain_covers_its_properties() -> None:
-    """Two leaders of one term: what the checker calls election_safety."""
-    twin: list[Record] = [Led(20, "b", 1), Followed(30, "b", 1, "x")]
-    later: list[Record] = [Led(20, "b", 2), Followed(30, "b", 2, "x")]
-
-    assert verdict(*twin, violated("election_safety"), expect="same_term >= 1").status == EXPECTED
-    assert verdict(*twin, violated("log_matching"), expect="same_term >= 1").status == "fail"
+def test_expecting_one_harm_allows_no_other() -> None:
+    """Two leaders of one term also violate election_safety, which must be expected by its own name."""
+    twin: list[Record] = [Led(20, "b", 1), Followed(30, "b", 1, "x"), violated("election_safety")]
     lost = AnomalyTotal(50, "updates_lost", 1)
-    assert verdict(violated("log_matching"), lost, expect="lost_writes >= 1").status == EXPECTED
-    assert (
-        verdict(*later, violated("exclusive_leadership"), expect="stale_leader_time > 0").status == EXPECTED
-    )
+
+    assert verdict(*twin, expect="same_term >= 1").status == "fail"
+    assert verdict(*twin, expect="detail.violations.election_safety >= 1").status == "fail"
+    assert verdict(*twin, expect="same_term >= 1,detail.violations.election_safety >= 1").status == EXPECTED
+    assert verdict(violated("log_matching"), lost, expect="lost_writes >= 1").status == "fail"
+
+
+@pytest.mark.parametrize(("limit", "status"), [("< 1", EXPECTED), ("== 0", "fail"), ("<= 0", "fail")])
+def test_a_limit_on_the_period_of_lost_writes_replaces_their_check_unless_it_is_zero(
+    limit: str, status: str
+) -> None:
+    """A single lost write has a period of 0."""
+    lost = AnomalyTotal(50, "updates_lost", 1), AnomalyTotal(50, LOST_WRITE_PERIOD, 0)
+
+    assert verdict(*lost, expect=f"lost_write_period {limit}").status == status
 
 
 def test_a_demanded_flaw_that_did_not_show_fails() -> None:
@@ -219,9 +239,11 @@ def test_a_demanded_flaw_that_did_not_show_fails() -> None:
 def test_a_censored_time_is_compared_with_what_it_must_exceed(text: str, ok: bool | None) -> None:
     """Nobody led for the 1e-7 s of the run; if that does not decide the comparison, nothing does."""
     condition = line(f"startup_time {text}")
-    found = judge(Metrics(run(recorded())), [], [condition, line("not_recovered == 1")])
+    found = judge(
+        Metrics(run(recorded())), [], [condition, line("not_recovered == 1"), line("recovery_timeouts >= 0")]
+    )
 
-    assert found.expectations[0] == ConditionOutcome(condition, None, ok, 1e-7)
+    assert observe(found, "startup_time") == (OUTCOME[ok], 1e-7)
     assert found.status == {True: "pass", False: "fail", None: "inconclusive"}[ok]
 
 
@@ -229,13 +251,14 @@ def test_a_censored_time_is_compared_with_what_it_must_exceed(text: str, ok: boo
     ("events", "expect", "status"),
     [
         (crash(20, "a", 1), "", "fail"),
-        (crash(20, "a", 1), "not_recovered == 1", "pass"),
+        (crash(20, "a", 1), "not_recovered == 1", "fail"),
+        (crash(20, "a", 1), "not_recovered == 1,recovery_timeouts == 1", "pass"),
         (crash(20, "a", 1), "not_recovered <= 1", "fail"),
         ([*crash(20, "a", 1), *crash(20, "b")], "", "inconclusive"),
         ([*crash(20, "a", 1), *crash(20, "b")], "not_recovered == 1", "pass"),
         ([*crash(20, "a", 1), *crash(20, "b"), violated("monotone_term")], "", "fail"),
         ([replace(fault(20, 0, "crash"), missed=True)], "", "inconclusive"),
-        ([replace(fault(20, 0, "crash"), missed=True, random=True)], "", "pass"),
+        ([replace(fault(20, 0, "crash"), missed=True, random=True)], "", "inconclusive"),
         ([replace(fault(20, 0, "crash"), missed=True), fault(30, 0, "crash", "b")], "", "pass"),
     ],
 )
@@ -255,9 +278,8 @@ def test_a_percentile_of_a_run_is_the_largest_of_any_fault() -> None:
         events += elected(at + duration, "a", term + 1)
     condition = replace(line("election_time < 6e-9"), percentile="p50")
 
-    assert judge(Metrics(run(recorded(*events))), [], [condition]).expectations == (
-        ConditionOutcome(condition, 5e-9, True),
-    )
+    found = judge(Metrics(run(recorded(*events))), [], [condition])
+    assert observe(found, condition.name) == ("ok", 5e-9)
 
 
 def test_a_percentile_of_a_run_does_not_pool_a_blocked_change_with_the_others() -> None:
@@ -270,9 +292,8 @@ def test_a_percentile_of_a_run_does_not_pool_a_blocked_change_with_the_others() 
         events += elected(at + duration, "a", term + 1)
     condition = replace(line("election_time < 6e-9"), percentile="p50")
 
-    assert judge(Metrics(run(recorded(*events))), [], [condition]).expectations == (
-        ConditionOutcome(condition, 9e-9, False),
-    )
+    found = judge(Metrics(run(recorded(*events))), [], [condition])
+    assert observe(found, condition.name) == ("failed", 9e-9)
 
 
 @pytest.mark.parametrize(("limit", "status"), [("<= 15e-9", "pass"), ("< 15e-9", "fail")])
@@ -300,7 +321,7 @@ def test_without_a_workload_a_slow_network_may_hide_further_outages(text: str, o
     """A condition is decided only if no such outage could change the answer."""
     found = verdict(SLOW, *FAILOVER, expect=text)
 
-    assert found.expectations[0].ok is ok
+    assert list_expected(found)[0].outcome == OUTCOME[ok]
     assert found.status == {True: "pass", False: "fail", None: "inconclusive"}[ok]
 
 
@@ -322,7 +343,9 @@ def test_a_workload_is_needed_only_for_faults_whose_harm_is_not_recorded(
     writes = 50 if "resources" in cluster else 0
     result = run(recorded(*SERVICE, *faults, *FAILOVER, **cluster), writes_accepted=writes)
 
-    assert judge(Metrics(result), [], [line("downtime < 1")]).status == status
+    assert (
+        judge(Metrics(result), [], [line("downtime < 1"), line("detail.missed_faults >= 0")]).status == status
+    )
 
 
 def test_a_condition_on_no_metric_is_refused() -> None:
@@ -345,4 +368,4 @@ def test_damage_fails_a_run_unless_it_is_expected(demand: str, status: str) -> N
     found = verdict(Led(20, "b", 1), Followed(30, "b", 1, "x"), expect=demand)
 
     assert found.status == status
-    assert demand or found.reasons[0] == "same-term"
+    assert demand or list_reasons(found)[0] == "same-term"

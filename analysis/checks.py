@@ -1,0 +1,394 @@
+"""The checks of a run, and the verdict that follows from them. Nothing else decides whether runs pass.
+
+1. A check compares an observed value with a limit. It is ok, failed or unknown.
+2. Harm has the limit 0 (`_check_violations`, `_check_harms`).
+3. Evidence that the run tested something is ok or unknown (`_check_evidence`).
+4. An entry of `expect:` adds a check, or replaces that of the harm which it measures (`_replaces`).
+5. A check is unknown if what the run could not see might break its limit (`check_condition`).
+6. Over many seeds a check has its worst outcome (`merge_checks`, `check_percentile`).
+7. A failed check fails. Otherwise an unknown one is inconclusive. Otherwise the runs pass (`verdict_of`).
+8. Every command, Python and pytest follow these rules.
+
+Whether a violation counts was decided during the run, by `sim.monitors.guarantees`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from math import inf
+from operator import attrgetter
+from typing import Literal, NamedTuple
+
+from analysis.grouping import group_by
+from analysis.measures.distribution import Distribution, Observed, largest
+from analysis.measures.doubts import (
+    NO_FIX,
+    Doubt,
+    Fix,
+    combine_fixes,
+    end_faults,
+    explain_unmeasured,
+    find_doubts,
+    has_leader_survived,
+)
+from analysis.measures.election_time import TIMES
+from analysis.measures.facts import Facts
+from analysis.measures.metrics import (
+    ANOMALY_PREFIX,
+    LIVENESS,
+    METRICS,
+    MISSED_FAULTS,
+    OVERLAPS,
+    Metrics,
+)
+from protocols.api import SECOND
+from sim.trace.expectation import HIGHER_IS_BETTER, PERCENTILES, VIOLATION_PREFIX, Condition, default_runs
+from sim.trace.records import LOST_COMMIT, Harm, ReadsChecked, Violated
+
+Outcome = Literal["failed", "unknown", "ok"]
+OUTCOMES: tuple[Outcome, ...] = ("failed", "unknown", "ok")
+"""From the worst to the best."""
+Kind = Literal["harm", "evidence", "precondition", "expect"]
+Status = Literal["pass", "unsafe_as_expected", "fail", "inconclusive"]
+
+HARM_NOT_SIMULATED = "harm-not-simulated"
+_VIOLATIONS = "detail.violations"
+_BEYOND_ASSUMPTIONS = VIOLATION_PREFIX + "assumptions_broken"
+_HARMFUL = LOST_COMMIT | {"exclusive_work", "leader_writes", "uncaught_exception"}
+"""The properties whose violation is itself the harm, such as a lost write or two nodes at the same work."""
+_NOT_OF_SAFETY = LIVENESS | {"exception", "uncaught_exception"}
+
+
+class Check(NamedTuple):
+    """One comparison of an observed value with a limit, in one run or over many."""
+
+    name: str  # a metric, or else what the evidence is about, such as "faults.0"
+    kind: Kind
+    outcome: Outcome
+    limit: str = ""  # as a scenario would state it
+    observed: int | float | None = None  # in the unit of the metric
+    is_lower_bound: bool = False  # whether `observed` was still growing when the run ended
+    is_unsafe: bool = False  # whether harm to safety occurred, allowed or not
+    counted_by: str = ""  # a metric that counts this and its like, as `detail.violations` does
+    one_seed_suffices: bool = False  # whether this outcome is void if another run's is ok
+    reason: str = ""  # the code of the finding that says why it is not ok; "" for that of its metric
+    fields: Mapping[str, object] | None = None  # of that finding; None for the name, limit and value
+    fix: Fix = NO_FIX  # what would decide it, if it is unknown
+    seed: int | None = None  # of the worst run; None if no single run shows the outcome
+    runs: int = 1  # how many runs have this outcome
+
+
+def verdict_of(checks: Sequence[Check]) -> Status:
+    """Return the verdict that follows from checks. Without any, nothing has passed."""
+    outcomes = {check.outcome for check in checks}
+    if "failed" in outcomes:
+        return "fail"
+    if outcomes != {"ok"}:
+        return "inconclusive"
+    return "unsafe_as_expected" if any(check.is_unsafe for check in checks) else "pass"
+
+
+def check_run(
+    metrics: Metrics, preconditions: Sequence[Condition], expect: Sequence[Condition] | None
+) -> list[Check]:
+    """Return the checks of one run. `expect` is None if it is unknown, and the run then cannot pass.
+
+    A limit on a percentile is applied to this run alone, for `check_percentile` to build on.
+
+    Raises:
+        KeyError: A condition names an unknown metric.
+    """
+    stated = expect or ()
+    built_in = [*_check_evidence(metrics, expect), *_check_violations(metrics), *_check_harms(metrics)]
+    checks = [check for check in built_in if not any(_replaces(condition, check) for condition in stated)]
+    for condition in preconditions:
+        check = check_condition(metrics, condition, "precondition")
+        if check.outcome == "failed":
+            check = check._replace(outcome="unknown", reason="precondition-failed")
+        checks.append(check)
+    for condition in stated:
+        check = check_condition(metrics, condition)
+        is_unsafe = any(harm.is_unsafe and _replaces(condition, harm) for harm in built_in)
+        lacks_harm = demands_harm(condition) and (check.observed or 0) <= condition.value
+        checks.append(check._replace(is_unsafe=is_unsafe, one_seed_suffices=lacks_harm))
+    return checks
+
+
+# Harm -----------------------------------------------------------------------------------------------
+
+
+def is_harm(violation: Violated) -> bool:
+    """Return whether a violation has the limit 0: it counts, or it is harm whoever is to blame."""
+    return not violation.broken_assumption or violation.property in _HARMFUL
+
+
+def _check_violations(metrics: Metrics) -> Iterator[Check]:
+    violations = list(filter(is_harm, metrics.facts.of(Violated)))
+    if not violations and metrics[_VIOLATIONS] is not None:
+        yield check_zero(metrics, _VIOLATIONS)
+    by_kind = group_by(violations, lambda each: (each.property, bool(each.broken_assumption)))
+    for (name, was_assumption_broken), alike in by_kind.items():
+        if name == "stale_write" and metrics["stale_writes"]:
+            continue  # no protocol guarantees this, and the metric counts the same writes
+        total = _BEYOND_ASSUMPTIONS if was_assumption_broken else _VIOLATIONS
+        check = Check(VIOLATION_PREFIX + name, "harm", "failed", "0", len(alike))
+        yield check._replace(
+            is_unsafe=name not in _NOT_OF_SAFETY, counted_by="" if name in LIVENESS else total
+        )
+
+
+def _check_harms(metrics: Metrics) -> Iterator[Check]:
+    """Yield a check for each harm that the run could have had, exactly as if `expect:` limited it to 0."""
+    facts = metrics.facts
+    is_exempt = {
+        "split_brain_incidents": facts.start.has_fenced_store,
+        OVERLAPS: facts.start.fenced,
+        "stale_reads": any(reads.may_be_stale for reads in facts.of(ReadsChecked)),
+        "recovery_timeouts": facts.overload is not None,  # the check `overload` is unknown instead
+    }
+    for name, declared in METRICS.items():
+        if declared.harm != name or is_exempt.get(name) or metrics.observe(name) is None:
+            continue
+        check = check_zero(metrics, name)
+        if check.outcome == "failed":
+            check = check._replace(reason="", is_unsafe=name != "recovery_timeouts")
+        yield check
+
+
+# Evidence -------------------------------------------------------------------------------------------
+
+
+def _check_evidence(metrics: Metrics, expect: Sequence[Condition] | None) -> Iterator[Check]:
+    facts = metrics.facts
+    if expect is None:
+        yield report_unknown("expect", "expectations-unknown")
+    yield _check_recovery(metrics)
+    if (facts.first_leader_ns or 0) > facts.start.duration_ns:
+        yield report_unknown("startup_time", "no-leader")._replace(fix={"warm_up": "auto"})
+    if facts.end.reason != "exception":  # or the run did not get as far as its faults
+        yield from _check_faults(facts)
+    yield from _check_invariants_watched(facts)
+    yield from _check_deviations(
+        facts, [condition.metric for condition in expect or () if condition.is_limit]
+    )
+
+
+def report_unknown(subject: str, code: str, /, **fields: object) -> Check:
+    """Return the check for evidence that is missing, with the code and the fields of its finding."""
+    return Check(subject, "evidence", "unknown", reason=code, fields=fields)
+
+
+def _check_recovery(metrics: Metrics) -> Check:
+    if overload := metrics.facts.overload:
+        since = overload.since_ns / SECOND
+        return report_unknown("overload", "workload-overloaded", node=overload.node, since=since)
+    if metrics["not_recovered"]:
+        fix = end_faults(metrics.facts) or {"expect.not_recovered": "0"}
+        return Check("not_recovered", "evidence", "unknown", "0", 1, fix=fix)
+    return Check("not_recovered", "evidence", "ok", "0", 0)
+
+
+def _check_faults(facts: Facts) -> Iterator[Check]:
+    idle = dict(facts.end.idle_faults)
+    for fault in facts.listed_faults:
+        index, name = fault.fault, f"faults.{fault.fault}"
+        if index in idle:
+            check = report_unknown(name, "fault-without-effect", fault=fault.name, reason=idle[index])
+        elif index in facts.cut_short_ns:
+            lost = facts.cut_short_ns[index] / SECOND
+            check = report_unknown(name, "fault-cut-short", fault=fault.name, duration=lost)
+        elif not fault.hits:
+            check = report_unknown(name, "fault-missed", fault=fault.name)
+            if fault.random and not fault.occurrences:
+                check = check._replace(fix={f"{name}.rate": f"{_count_per_hour(5, facts)}/h"})
+        else:
+            check = Check(name, "evidence", "ok")
+        yield check._replace(counted_by=MISSED_FAULTS, one_seed_suffices=fault.random)
+
+
+def _count_per_hour(per_run: int, facts: Facts) -> int:
+    return max(1, per_run * 3600 * SECOND // facts.start.duration_ns)
+
+
+def _check_invariants_watched(facts: Facts) -> Iterator[Check]:
+    if facts.run.level == "off":
+        yield report_unknown("invariants", "invariants-not-checked")
+    for name, lack in facts.end.unobserved:
+        yield report_unknown(VIOLATION_PREFIX + name, "guarantee-not-checked", property=name, needed=lack)
+    for name in facts.end.skipped:
+        skipped = ", ".join(facts.end.skipped)
+        yield report_unknown(VIOLATION_PREFIX + name, "liveness-not-checked", properties=skipped)
+
+
+def _check_deviations(facts: Facts, limited: Sequence[str]) -> Iterator[Check]:
+    for name, warning, hides in facts.end.deviations:
+        if would_matter(hides, limited):
+            check = report_unknown(
+                f"model.{name}", HARM_NOT_SIMULATED, name=name, notice=warning, hides=hides
+            )
+            yield check._replace(fix={"accept": [*facts.end.accepted, name]})
+
+
+def would_matter(hidden: Harm | None, limited: Iterable[str]) -> bool:
+    """Return whether harm that a model omits could turn a pass into a failure.
+
+    What is unsafe always could. A longer outage fails only a limit on what it changes, and since that is
+    nearly every figure, any limit counts that a run would not have anyway.
+
+    Args:
+        hidden: What a deviation hides, or None.
+        limited: The metrics on which the user has set a limit.
+
+    >>> would_matter("stale reads", []), would_matter("outages", []), would_matter("outages", ["downtime"])
+    (True, False, True)
+    """
+    if hidden == "a slow handover":
+        return any(
+            name in ("handover_time", "downtime", "longest_outage", "availability") for name in limited
+        )
+    if hidden == "outages":
+        return any(not _harm_of(name) and name not in ("not_recovered", MISSED_FAULTS) for name in limited)
+    return hidden is not None
+
+
+# The entries of `expect:` ---------------------------------------------------------------------------
+
+
+def _replaces(condition: Condition, check: Check) -> bool:
+    """Return whether an entry of `expect:` takes the place of a built-in check."""
+    if condition.metric not in (check.name, check.counted_by) and _harm_of(condition.metric) != check.name:
+        return False
+    if condition.demands_presence or condition.allows_any:
+        return True
+    # What remains are upper limits. "At most nine" must not allow a bug, and a median allows no single run.
+    if check.name.startswith(VIOLATION_PREFIX) or condition.percentile:
+        return False
+    # `lost_write_period: 0` holds for a single lost write, but is not meant to allow one.
+    return condition.metric == check.name or condition.value > 0
+
+
+def _harm_of(metric: str) -> str:
+    """Return the metric that counts the harm which this one measures, or "" if it measures none."""
+    if metric == VIOLATION_PREFIX + "stale_write":
+        return "stale_writes"
+    return metric if metric.startswith(_VIOLATIONS) else METRICS[metric].harm
+
+
+def demands_harm(condition: Condition) -> bool:
+    """Return whether a condition asks for harm or an anomaly to occur, as `stale_writes: ">= 1"` does."""
+    is_harmful = bool(_harm_of(condition.metric)) or condition.metric.startswith(ANOMALY_PREFIX)
+    return is_harmful and condition.demands_presence
+
+
+# One limit ------------------------------------------------------------------------------------------
+
+
+def check_zero(metrics: Metrics, name: str) -> Check:
+    """Check that a metric of a run is 0."""
+    return check_condition(metrics, Condition(name, "==", 0, "0"), "harm")
+
+
+def check_condition(metrics: Metrics, condition: Condition, kind: Kind = "expect") -> Check:
+    """Check a limit against the value that a run observed, and against the worst that it could have had."""
+    name, observed = condition.metric, metrics.observe(condition.metric)
+    check = Check(condition.name, kind, "ok", condition.text)
+    if observed is not None:
+        return _compare(check, condition, observed, find_doubts(metrics, name, observed))
+    needed_no_election = name in ("election_time", "failover_time") and has_leader_survived(metrics)
+    if condition.allows_any or (needed_no_election and not condition.demands_presence):
+        return check
+    return _leave_unknown(check, explain_unmeasured(metrics.facts, name))
+
+
+def _compare(check: Check, condition: Condition, observed: Observed, doubts: Iterable[Doubt]) -> Check:
+    """Return a check with its outcome. A doubt matters only if it could change that.
+
+    A run that ended after 20 s without a leader fails "< 1s", meets "> 10s", and leaves "< 30s" unknown.
+    """
+    check = check._replace(observed=observed.value, is_lower_bound=observed.censored)
+    relevant = [doubt for doubt in doubts if not condition.is_decided_between(observed.value, doubt.worst)]
+    if relevant:
+        fix = combine_fixes(doubt.fix for doubt in relevant)
+        return _leave_unknown(check, relevant[0]._replace(fix=fix))
+    if condition.holds(observed.value):
+        return check
+    return check._replace(outcome="failed", reason="expectation-failed")
+
+
+def _leave_unknown(check: Check, doubt: Doubt) -> Check:
+    return check._replace(outcome="unknown", reason=doubt.code, fields=doubt.fields, fix=doubt.fix)
+
+
+# Many seeds -----------------------------------------------------------------------------------------
+
+
+def merge_checks(of_runs: Sequence[Check]) -> Check:
+    """Return one check over all runs: that of the worst run, with the number that have its outcome."""
+    counting = of_runs
+    if any(check.outcome == "ok" for check in of_runs):
+        counting = [check for check in of_runs if check.outcome == "ok" or not check.one_seed_suffices]
+    worst = min(counting, key=_rank)
+    alike = [check for check in counting if check.outcome == worst.outcome]
+    return worst._replace(
+        runs=len({check.seed for check in alike}),
+        is_unsafe=any(check.is_unsafe for check in of_runs),
+        fix=combine_fixes(check.fix for check in alike),
+    )
+
+
+def _rank(check: Check) -> tuple[int, bool, float]:
+    """Return a key by which the worst run comes first."""
+    value = check.observed or 0
+    is_lower_limit = check.limit.startswith(">") or check.name in HIGHER_IS_BETTER
+    if check.is_unsafe or not is_lower_limit:
+        value = -value
+    return OUTCOMES.index(check.outcome), check.observed is None, value
+
+
+def check_percentile(condition: Condition, of_runs: Sequence[Check], lines: Sequence[Distribution]) -> Check:
+    """Check a limit on a percentile over all runs.
+
+    Args:
+        condition: The limit.
+        of_runs: What `check_run` made of it in each run.
+        lines: The values of the metric. For the times of leader changes there is a line for each fault, and
+            the slowest counts.
+    """
+    percentile, merged = condition.percentile, merge_checks(of_runs)
+    check = Check(
+        condition.name, "expect", "ok", condition.text, is_unsafe=merged.is_unsafe, runs=len(of_runs)
+    )
+    needed = PERCENTILES[percentile][1]
+    fields = {"name": condition.name, "expected": condition.text, "needed": needed}
+    too_few = Doubt(
+        "too-few-runs", fields=fields, fix={"seeds": max(default_runs([percentile]), 4 * len(of_runs))}
+    )
+    if not any(line.runs for line in lines) and (merged.outcome != "ok" or len(of_runs) >= needed):
+        return merged._replace(seed=None)  # no run had anything to measure, so more runs would not help
+    observed = largest(lines, percentile)
+    if observed is None:
+        # One line may break the limit, although another has too few runs.
+        known = max(filter(None, (line.percentile(percentile) for line in lines)), default=None)
+        if known is None:
+            return _leave_unknown(check, too_few)
+        return _compare(check, condition, Observed(known.value, censored=True), [too_few])
+    return _compare(check, condition, observed, _doubt_percentile(condition, of_runs, lines, observed))
+
+
+def _doubt_percentile(
+    condition: Condition, of_runs: Sequence[Check], lines: Sequence[Distribution], observed: Observed
+) -> Iterator[Doubt]:
+    """Yield what a percentile would be if each run whose own check is unknown had the worst value."""
+    unknown = [check for check in of_runs if check.outcome == "unknown" and check.observed is not None]
+    if unknown and condition.metric not in TIMES:  # a run has several of those, each censored or exact
+        seeds = set(map(attrgetter("seed"), unknown))
+        extreme = Observed(0 if condition.metric in HIGHER_IS_BETTER else inf)
+        worst_lines = [
+            replace(line, by_seed=line.by_seed | {seed: [extreme] for seed in line.by_seed if seed in seeds})
+            for line in lines
+        ]
+        worst, merged = largest(worst_lines, condition.percentile) or extreme, merge_checks(unknown)
+        yield Doubt(merged.reason, worst.value, merged.fix, merged.fields)
+    if observed.censored:
+        yield Doubt("expectation-undecided", fix=combine_fixes(check.fix for check in unknown))

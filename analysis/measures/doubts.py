@@ -1,0 +1,229 @@
+"""What a run could not see, how much worse that could make a metric, and what would bring it to light.
+
+      delay                period                    overrun
+    |#######|----------------------------########|###########|   a paused leader, a write on its way
+    0   first leader                         `duration`     end
+
+`analysis.checks` leaves a limit unknown if it holds for the observed value, but not for the worst one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from math import ceil, inf
+from typing import NamedTuple
+
+from analysis.measures import linearizability
+from analysis.measures.availability import measure_downtime_ns
+from analysis.measures.distribution import Observed
+from analysis.measures.election_time import TIMES
+from analysis.measures.facts import Facts
+from analysis.measures.metrics import ANOMALY_PREFIX, METRICS, Metrics
+from analysis.measures.timeline import overlap_ns
+from protocols.api import SECOND
+from sim.trace.records import Paused, ReadsChecked
+
+Fix = Mapping[str, str | int | list[str]]
+"""Values for a scenario by their paths, as `--set` takes them. A number is of seconds, or else of `seeds`."""
+NO_FIX: Fix = {}
+
+_WORST_SERVICE = {"outages": inf, "longest_outage": inf, "downtime": inf, "availability": 0}
+"""The metrics of the service that clients received, each with its worst possible value."""
+_HARMS_TO_A_STORE = ("stale_writes", "lost_writes")
+_COUNTS_OF_EXCLUSION = ("detail.violations", "detail.violations.exclusive_leadership")
+_COUNTS_OF_A_FAST_LEADER = ("detail.anomalies.admitted_over_limit", "detail.anomalies.early_starts")
+_NEGLIGIBLE_GAIN_S = 0.01
+"""By default, a job may start ten times this early, and requests are five times this far apart."""
+
+
+class Doubt(NamedTuple):
+    """A reason why a metric may be worse than it was observed to be."""
+
+    code: str  # of the finding that puts it into words
+    worst: float = inf  # the worst value that the metric could have
+    fix: Fix = NO_FIX  # what would show the true value
+    fields: Mapping[str, object] | None = None  # of the finding; None for the name, limit and value
+
+
+def find_doubts(metrics: Metrics, name: str, observed: Observed) -> Iterator[Doubt]:
+    """Yield each reason why a metric of a run could be worse than its observed value."""
+    facts = metrics.facts
+    harm = METRICS[name].harm if name in METRICS else ""
+    is_anomaly = name.startswith(ANOMALY_PREFIX)
+    obstacles = [reads.obstacle for reads in facts.of(ReadsChecked) if reads.obstacle]
+    if name == "stale_reads" and obstacles:
+        yield Doubt("reads-not-checked", fields={"reason": obstacles[0]})
+    elif observed.censored:
+        yield Doubt("expectation-undecided", fix=end_faults(facts) or _lengthen(facts))
+    if name in _WORST_SERVICE:
+        yield from _doubt_service(facts, name, observed.value)
+    is_harm_of_two_leaders = harm in ("split_brain_incidents", *_HARMS_TO_A_STORE) or is_anomaly
+    is_of_exclusion = name in _COUNTS_OF_EXCLUSION and "exclusive_leadership" in facts.end.checked
+    if facts.timeline.paused_leaders and (is_harm_of_two_leaders or is_of_exclusion):
+        yield Doubt("ended-too-early", fix=end_faults(facts), fields={})
+    if facts.start.resources and (harm in _HARMS_TO_A_STORE or is_anomaly):
+        yield from _doubt_writes(metrics, name, observed.value)
+    if is_anomaly:
+        yield from _doubt_clocks(facts, name, observed.value)
+
+
+def _doubt_service(facts: Facts, name: str, value: float) -> Iterator[Doubt]:
+    period_s, delay_s = facts.availability.period_ns / SECOND, measure_delay_s(facts)
+    if delay_s:
+        with_delay_as_outage = {
+            "outages": value + 1,
+            "longest_outage": max(value, delay_s),
+            "downtime": value + delay_s,
+            "availability": value * period_s / (period_s + delay_s),
+        }
+        yield Doubt("startup-not-counted", with_delay_as_outage[name], {"warm_up": "auto"})
+    # The availability is that within the duration, and so is complete even if an outage goes on.
+    if name == "downtime":
+        overrun_s = measure_overrun_s(facts)
+        if overrun_s is None:
+            yield Doubt("downtime-unfinished", fix={**end_faults(facts), **_lengthen(facts)})
+        elif overrun_s:
+            yield Doubt("downtime-unfinished", value + delay_s + overrun_s, _lengthen(facts))
+    if facts.may_miss_outages:
+        yield Doubt("needs-workload", _WORST_SERVICE[name], _add_requests(facts))
+
+
+def _doubt_writes(metrics: Metrics, name: str, value: float) -> Iterator[Doubt]:
+    facts = metrics.facts
+    if count := metrics["detail.at_end.pending_writes"]:
+        yield Doubt("stale-writes-pending", fix=end_faults(facts), fields={"count": count})
+    if value:
+        return
+    if not (metrics["detail.writes.accepted"] or metrics["detail.writes.refused"]):
+        yield Doubt("nothing-written", fields={})
+    if name == "stale_writes" and not facts.start.fenced and _was_replaced_while_paused(facts):
+        work = facts.start.longest_work
+        yield Doubt("spared-by-timing", fix={"workload.work": work} if work else {}, fields={})
+
+
+def _was_replaced_while_paused(facts: Facts) -> bool:
+    """Return whether a leader woke up with a successor, so that a write under way would have been stale."""
+    pauses = [each for each in facts.timeline.interruptions if isinstance(each.start, Paused)]
+    for pause in pauses:
+        for old in facts.leaderships:
+            if old.node == pause.node and old.from_ns <= pause.from_ns < old.to_ns:
+                end_ns = inf if pause.to_ns is None else pause.to_ns
+                was_killed = old.ended_by == "crash" and old.to_ns <= end_ns
+                if not was_killed and any(pause.from_ns < new.from_ns < end_ns for new in facts.leaderships):
+                    return True
+    return False
+
+
+def _doubt_clocks(facts: Facts, name: str, value: float) -> Iterator[Doubt]:
+    # What the leader's clock would have gained, had it been fast by the bound of the drift instead of slow.
+    # This is an upper bound: the warm-up counts only with NTP, of which the records know nothing.
+    start = facts.start
+    gain_s = start.drift_bound_ppb * 1e-9 * (start.warm_up_ns + start.duration_ns) / SECOND
+    fix = {"clocks.drift": f"{{contenders: {start.drift_bound_ppb / 1000:g}ppm}}"}
+    if gain_s > _NEGLIGIBLE_GAIN_S and name == "detail.anomalies.early_start.max":
+        yield Doubt("needs-fast-leader", value + gain_s, fix)
+    elif gain_s > _NEGLIGIBLE_GAIN_S and name in _COUNTS_OF_A_FAST_LEADER:
+        yield Doubt("needs-fast-leader", inf, fix)
+
+
+# Metrics without a value ----------------------------------------------------------------------------
+
+
+def explain_unmeasured(facts: Facts, name: str) -> Doubt:
+    """Return why a run has no value for a metric."""
+    if name == linearizability.METRIC and isinstance(facts.client_history, linearizability.Undecided):
+        return Doubt("history-undecided", fields={"reason": facts.client_history.reason})
+    if name in TIMES:
+        action = "stop" if name == "handover_time" else "crash"
+        fault = f"[{{at: {facts.start.duration_ns / 2 / SECOND:g}s, {action}: leader}}]"
+        return Doubt("nothing-to-time", fix={} if facts.listed_faults else {"faults": fault})
+    if name == "stale_writes" and not (facts.has_workload or facts.start.replication):
+        return Doubt("expectation-undecided", fix={"workload": "external-store"})
+    if name in ("lost_writes", "failed_writes") and not facts.has_workload:
+        return Doubt("expectation-undecided", fix=_add_requests(facts))
+    return Doubt("expectation-undecided")
+
+
+def has_leader_survived(metrics: Metrics) -> bool:
+    """Return whether there was a leader, it was put to a test, and it never had to be replaced."""
+    facts, first_ns = metrics.facts, metrics.facts.first_leader_ns
+    if first_ns is None or facts.leader_changes or facts.was_stopped or metrics["not_recovered"]:
+        return False
+    if facts.start.background_faults or facts.start.random_faults:  # those need not strike in every run
+        return True
+    # A node that crashes before the first election tests no leader, but packet loss from the start does.
+    struck = [span for span in facts.faults if not (span.start.missed or span.is_repair)]
+    return any((span.from_ns if span.is_in_timeline else span.to_ns) >= first_ns for span in struck)
+
+
+# What would decide a check --------------------------------------------------------------------------
+
+
+def end_faults(facts: Facts) -> Fix:
+    """Return lengths with which the faults that outlasted a run end, after the failover that they caused."""
+    elections_ns = [leadership.from_ns for leadership in facts.leaderships]
+    # A successor needs a moment to write, and only then is a write of the old leader stale.
+    end_ns = max(facts.start.duration_ns, max(elections_ns, default=0) + facts.start.client_timeout_ns)
+    return combine_fixes(
+        {f"faults.{span.start.fault}.for": max(1, ceil((end_ns - span.from_ns) / SECOND))}
+        for span in facts.faults
+        if not (span.was_undone or span.start.at_once or span.start.missed)
+        and span.start.fault < len(facts.start.faults)
+    )
+
+
+def _lengthen(facts: Facts) -> Fix:
+    if facts.was_stopped:
+        return {}
+    return {"duration": ceil((facts.duration_ns + facts.start.recovery_bound_ns) / SECOND)}
+
+
+def _add_requests(facts: Facts) -> Fix:
+    if not facts.has_workload:
+        return {"workload": "database-primary"}
+    return {"workload.rate": "100/s"} if facts.run.tally.ended else {}
+
+
+def combine_fixes(fixes: Iterable[Fix]) -> Fix:
+    """Return one fix that serves for all of these.
+
+    >>> combine_fixes([{"duration": 40, "accept": ["a"]}, {"duration": 35, "accept": ["b"]}])
+    {'duration': 40, 'accept': ['a', 'b']}
+    """
+    combined: dict[str, str | int | list[str]] = {}
+    for fix in fixes:
+        for path, value in fix.items():
+            earlier = combined.setdefault(path, value)
+            if isinstance(value, int) and isinstance(earlier, int):
+                combined[path] = max(earlier, value)
+            elif isinstance(value, list) and isinstance(earlier, list):
+                combined[path] = sorted({*earlier, *value})
+    return combined
+
+
+# The edges of the period ----------------------------------------------------------------------------
+
+
+def measure_delay_s(facts: Facts) -> float:
+    """Return the wait for the first leader if a fault or the network has prolonged it, and otherwise 0."""
+    return facts.availability.from_ns / SECOND if _was_delayed(facts) else 0
+
+
+def _was_delayed(facts: Facts) -> bool:
+    """Return whether the first leader had to wait for a fault or the network."""
+    first_ns, start = facts.availability.from_ns, facts.start
+    early = [span for span in facts.faults if span.from_ns < first_ns and not span.start.missed]
+    if not (early or start.adverse_settings):
+        return False
+    if any(span.was_undone and span.to_ns <= first_ns for span in early):
+        return True
+    was_blocked = overlap_ns(facts.timeline.blocked, 0, first_ns) > 0
+    return was_blocked or first_ns > min(start.recovery_bound_ns, start.duration_ns // 3)
+
+
+def measure_overrun_s(facts: Facts) -> float | None:
+    """Return the downtime of the last outage after the period, or None if that outage never ended."""
+    if facts.first_leader_ns is None or (facts.outages and not facts.outages[-1].recovered):
+        return None
+    end_ns = facts.outages[-1].to_ns if facts.outages else facts.first_leader_ns
+    return measure_downtime_ns(facts.timeline, facts.availability.to_ns, end_ns) / SECOND
