@@ -86,7 +86,7 @@ def build(
     if "name" not in document.values:
         document.values = {"name": _derive_name(document.name), **document.values}
     _expand_shorthand(document)
-    own_protocol = "" if protocol is None else _drop_expect_of_example(document, protocol)
+    own_protocol = _get_protocol_name(document)
     own_timers = _list_timers(document)
     dropped = () if protocol is None else _switch_protocol(document, protocol, trust)
     changed = [parse_path(argument) for argument in overrides]
@@ -98,13 +98,14 @@ def build(
         document, trust, metrics, is_cluster_changed=is_cluster_changed, allows_conflicts=allows_conflicts
     )
     trust.files.clear()  # the scenario's own file is not a data file
-    scenario = validate(cls, context, overrides)
+    _apply_overrides(context, overrides)
+    if _get_protocol_name(document) != own_protocol and ("expect",) not in changed:
+        _drop_expect_of_example(context, own_protocol, changed)
+    scenario = _validate(cls, context)
     if ("protocol", "timeout") in changed:
         dropped = tuple(key for key in dropped if key not in own_timers)
     # An override may have set a dropped key again.
     scenario._dropped = tuple(key for key in dropped if key not in scenario._as_written()["protocol"])
-    if own_protocol:
-        context.notices.append(f"this example's `expect:` applies only to {own_protocol}, and is left out")
     scenario._notices = tuple(context.notices)
     scenario._source = document.name
     scenario._needs_trust = trust.used
@@ -115,6 +116,11 @@ def build(
 
 def validate(cls: type[M], context: Context, overrides: Sequence[str]) -> M:
     """Apply overrides to the document of a context and validate it as `cls`, or raise ScenarioError."""
+    _apply_overrides(context, overrides)
+    return _validate(cls, context)
+
+
+def _apply_overrides(context: Context, overrides: Sequence[str]) -> None:
     document = context.document
     _expand_shorthand(document)
     _rename_nodes(context, replaces=False)
@@ -127,6 +133,10 @@ def validate(cls: type[M], context: Context, overrides: Sequence[str]) -> M:
                 _drop_timers(context)
         except ScenarioError as error:
             document.problems += error.problems
+
+
+def _validate(cls: type[M], context: Context) -> M:
+    document = context.document
 
     def validate_values(values: object) -> M:
         _expand_shorthand(document)  # a correction may have renamed a block
@@ -223,24 +233,30 @@ def _find_nested_key(key: str, values: Mapping[str, object]) -> str:
 # Overrides --------------------------------------------------------------------------------------
 
 
-def _drop_expect_of_example(document: Document, protocol: str) -> str:
-    """Remove a shipped example's `expect:` if it is for another protocol. Return that protocol, or else "".
+def _get_protocol_name(document: Document) -> object:
+    block = document.values.get("protocol")
+    return block.get("name") if isinstance(block, Mapping) else block
+
+
+def _drop_expect_of_example(context: Context, own_protocol: object, changed: Collection[Path]) -> None:
+    """Remove what a shipped example expects of its own protocol, but no entry that the user has stated.
 
     A user's service must neither inherit the harm that an example allows, nor be held to its timings.
     """
+    document = context.document
     path, expect = FilePath(document.name), document.values.get("expect")
     if not isinstance(expect, Mapping) or not _is_example(path):
-        return ""
-    # In Python, the document may be that of a loaded example to which the user has added limits.
+        return
+    # In Python, the document may be that of a loaded example, which the user has changed since.
     example = read_document(path, Trust(path.parent, False))
-    _expand_shorthand(example)
-    match example.values:
-        case {"protocol": {"name": str(own)}, "expect": {**shipped}} if own != protocol:
-            document.values["expect"] = {
-                key: value for key, value in expect.items() if shipped.get(key) != value
-            }
-            return own
-    return ""
+    shipped = example.values.get("expect")
+    if isinstance(shipped, Mapping) and _get_protocol_name(example) == own_protocol:
+        document.values["expect"] = {
+            key: value
+            for key, value in expect.items()
+            if shipped.get(key) != value or ("expect", key) in changed
+        }
+        context.notices.append(f"this example's `expect:` applies only to {own_protocol}, and is left out")
 
 
 def _is_example(path: FilePath) -> bool:

@@ -204,7 +204,7 @@ def test_one_demanded_violation_does_not_allow_another() -> None:
 
 def test_expecting_one_harm_allows_no_other() -> None:
     """Two leaders of one term also violate election_safety, which must be expected by its own name."""
-    twin: list[Record] = [Led(20, "b", 1), Followed(30, "b", 1, "x"), violated("election_safety")]
+    twin: list[Record] = [Followed(20, "a", 1, "x"), *elected(21, "b", 1), violated("election_safety")]
     lost = AnomalyTotal(50, "updates_lost", 1)
 
     assert verdict(*twin, expect="same_term >= 1").status == "fail"
@@ -359,7 +359,8 @@ def test_a_condition_on_no_metric_is_refused() -> None:
     [
         ("", "fail"),
         ("detail.leaderships >= 1", "fail"),
-        ("same_term > 0", EXPECTED),
+        ("same_term > 0", "fail"),
+        ("same_term > 0,split_brain_time > 0", EXPECTED),
         ("detail.violations.election_safety >= 1", "fail"),  # this run has no such record
     ],
 )
@@ -368,4 +369,4 @@ def test_damage_fails_a_run_unless_it_is_expected(demand: str, status: str) -> N
     found = verdict(Led(20, "b", 1), Followed(30, "b", 1, "x"), expect=demand)
 
     assert found.status == status
-    assert demand or list_reasons(found)[0] == "same-term"
+    assert demand or "same-term" in list_reasons(found)

@@ -145,7 +145,7 @@ def test_leader_that_never_resumes_leaves_split_brain_undecided() -> None:
     lease = "protocol: {name: lock-server, ttl: 3s}"
     result = run(lease, "faults: [{at: 5s, pause: leader, for: 1h}]", "expect: {split_brain_incidents: 0}")
 
-    assert list_reasons(result.verdict) == ("leader-still-paused", "ended-too-early")
+    assert list_reasons(result.verdict) == ("ended-too-early",)
 
 
 @pytest.mark.slow

@@ -68,11 +68,11 @@ def test_stale_reads_are_the_same_at_every_trace_level_and_in_a_sweep() -> None:
         assert result.verdict.status == summary.status == "fail"
 
 
-@pytest.mark.parametrize("overrides", [(), (MUST_TOLERATE,)])
-def test_stale_reads_can_be_expected(overrides: tuple[str, ...]) -> None:
-    result = run(SLOW_READ_LEASE, "expect={stale_reads: '>= 1'}", *overrides)
+def test_expecting_stale_reads_allows_no_violation_that_counts() -> None:
+    expect = "expect={stale_reads: '>= 1'}"
 
-    assert result.verdict.status == "unsafe_as_expected"
+    assert run(SLOW_READ_LEASE, expect).status == "unsafe_as_expected"
+    assert run(SLOW_READ_LEASE, expect, MUST_TOLERATE).status == "fail"
 
 
 def test_a_read_lease_that_lasts_too_long_passes_if_nobody_reads() -> None:

@@ -273,16 +273,14 @@ def test_a_release_during_a_brief_pause_of_the_server_is_no_leader_change() -> N
     assert (metrics["acquire_time"] or 0) > 0.15
 
 
-@pytest.mark.parametrize(("limit", "holds"), [("< 1s", False), ("< 1h", None)])
+@pytest.mark.parametrize(("limit", "outcome"), [("< 1s", "failed"), ("< 1h", "unknown")])
 @pytest.mark.parametrize(
     ("workload", "wait"), [("distributed-lock", "hand_over"), ("config-updates", "staleness")]
 )
-def test_a_wait_that_never_ends_is_a_lower_bound(
-    workload: str, wait: str, limit: str, holds: bool | None
-) -> None:
+def test_a_wait_that_never_ends_is_a_lower_bound(workload: str, wait: str, limit: str, outcome: str) -> None:
     keys = f"workload: {workload}, faults: [{{at: 1s, crash: contenders}}]"
-    (outcome,) = list_expected(
+    (check,) = list_expected(
         run("lease", f"{keys}, expect: {{detail.anomalies.{wait}.max: {limit}}}").verdict
     )
 
-    assert outcome.ok is holds
+    assert check.outcome == outcome

@@ -53,9 +53,8 @@ def test_seconds_of_failed_requests_are_listed_however_long_the_client_timeout()
 def test_a_limit_on_downtime_is_undecided_if_nothing_could_have_shown_any(more: dict[str, Any]) -> None:
     result = run("kubernetes", "20s", expect={"downtime": "< 1s"}, **more)
 
-    assert result.summary._main_finding is not None
-    assert result.summary.status == "inconclusive"
-    assert result.summary._main_finding.code == "needs-workload"
+    assert result.status == "inconclusive"
+    assert result.checks.set_index("name")["reason"]["downtime"] == "needs-workload"
 
 
 def test_a_leader_whose_peers_are_down_has_not_lost_contact() -> None:

@@ -256,7 +256,7 @@ def times_after(summary: Summary, fault: int, column: str = "election_s") -> lis
 
 def measured(summary: Summary) -> dict[str, float | None]:
     """Return the value that each expectation on a percentile was checked against."""
-    return {outcome.condition.name: outcome.measured for outcome in summary.expectations}
+    return {check.name: check.observed for check in summary._checks if check.kind == "expect"}
 
 
 def test_expected_percentile_is_over_changes_and_the_largest_of_any_fault() -> None:

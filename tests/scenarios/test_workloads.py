@@ -137,7 +137,7 @@ def test_two_holders_of_an_unfenced_lock_fail_the_run_even_without_a_stale_write
     )
 
     assert result.metrics["stale_writes"] == 0
-    assert list_reasons(result.verdict) == ("critical-sections-overlap",)
+    assert (result.status, list_reasons(result.verdict)[0]) == ("fail", "critical-sections-overlap")
 
 
 @pytest.mark.slow
@@ -230,7 +230,7 @@ def test_a_limit_is_met_if_nothing_unseen_could_break_it(
     expect = {f"detail.anomalies.{anomaly}": limit}
     verdict = run({"duration": "5s", "protocol": "lease", "expect": expect, **parts}).verdict
 
-    assert [outcome.ok for outcome in list_expected(verdict)] == [True]
+    assert [check.outcome for check in list_expected(verdict)] == ["ok"]
 
 
 @pytest.mark.parametrize(

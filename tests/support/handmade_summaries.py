@@ -25,7 +25,8 @@ def ten_seconds(*happened: Record, seed: int = 0, **start: Any) -> Result:
     first = replace(begun(), **start)
     stores = [Started(0, store, 0) for store in first.resources]
     records = [first, *all_started(), *stores, *elected(S, "n1", 1), *happened]
-    return result([*records, RunEnded(10 * S, "duration")], seed=seed)
+    run = result([*records, RunEnded(10 * S, "duration")], seed=seed)
+    return replace(run, writes_accepted=100) if stores else run
 
 
 def failover(duration_ns: int | None, at_ns: int = 4 * S, number: int = 0) -> list[Record]:

@@ -385,7 +385,7 @@ def test_a_leader_that_acknowledges_before_it_commits_is_found_out() -> None:
     verdict = run(alone_with_client, seed=1).verdict
     assert verdict.status == "fail"
     assert "detail.operations.ok" in [
-        each.condition.name for each in list_expected(verdict) if each.ok is False
+        each.name for each in list_expected(verdict) if each.outcome == "failed"
     ]
 
 

@@ -164,8 +164,6 @@ def test_the_conclusion_names_the_split_brain_of_a_row_that_passes(
     store: dict[str, Any] = {"needs_quorum_to_serve": False, "resources": ("store",), "fenced": True}
     split = summary_of(lambda _: [*rival(6), *crash(8 * S, "n1", 1)], 3, "rivals", **store)
     slow = summary_of(lambda _: failover(failover_ns), 3, "slow", **store)
-    for run in (*split.rows("runs"), *slow.rows("runs")):
-        run["detail.writes.accepted"] = 1  # or both would be inconclusive for having written nothing
     comparison = Comparison([split, slow])
 
     assert (split.status, comparison.status) == ("pass", status)
@@ -233,16 +231,6 @@ def test_a_fault_that_waits_for_the_first_election_does_not_come_too_early() -> 
 
 def words(comparison: Comparison) -> str:
     return " ".join(str(comparison).split())
-
-
-@pytest.mark.parametrize("latencies", [[10], [10, 20]])
-@pytest.mark.parametrize("code", ["fault-without-effect", "fault-missed"])
-def test_a_protocol_that_was_not_tested_leaves_it_inconclusive(code: str, latencies: list[int]) -> None:
-    summaries = [at(label, ms, failover(S)) for ms in latencies for label in "AB"]
-    summaries[0]._notices = (Finding(code, {"fault": "a partition", "reason": ""}),)
-    comparison = Comparison(summaries)
-
-    assert comparison.status == "inconclusive"
 
 
 def test_a_downtime_that_was_cut_short_is_a_lower_bound() -> None:

@@ -17,7 +17,7 @@ from analysis.report.page import of_only_run
 from analysis.summary.events import events, events_table
 from analysis.sweep import gather
 from leadersim import Result
-from sim.trace.records import AnomalyTotal, Violated
+from sim.trace.records import AnomalyTotal, Violated, WritePending
 from tests.property import generated_scenarios as generated
 from tests.support.cli_fakes import S
 from tests.support.handmade_summaries import failover, ten_seconds
@@ -100,10 +100,11 @@ def test_no_serious_finding_is_folded_away() -> None:
 def test_what_was_left_open_is_not_called_checked() -> None:
     """A write that is still on its way at the end of the run may yet be stale."""
     run = leadersim.run({"duration": "3s", "protocol": "kubernetes", "workload": "external-store"})
-    pending = Finding("stale-writes-pending", {"count": 1})
+    *records, end = run.records
+    pending = replace(run, records=[*records, WritePending(end.at_ns, "r1", "n1", 0), end])
 
     assert re.search("Checked.*stale writes", unfolded(page_of(run)))
-    assert not re.search("Checked.*stale writes", unfolded(page_of(run, pending)))
+    assert not re.search("Checked.*stale writes", unfolded(page_of(pending)))
     assert not re.search("Checked.*writes", unfolded(page_of(ten_seconds())))
 
 
@@ -136,10 +137,9 @@ def test_the_fix_of_a_broken_rule_is_not_offered_as_what_would_have_prevented_an
 
 def test_the_page_names_only_findings_that_exist() -> None:
     """A note that was renamed would otherwise disappear behind the fold."""
-    left_open = [code for codes in incident._LEFT_OPEN_BY.values() for code in codes]
     notes = [*incident._NOTES_ON_DOWNTIME, *incident._NOTES_ON_HARM]
 
-    assert {*incident._HARMS, *left_open} <= catalogue().keys()
+    assert set(incident._HARMS) <= catalogue().keys()
     assert {catalogue()[code].severity for code in notes} == {Severity.NOTE}
 
 

@@ -52,7 +52,7 @@ def test_a_violation_or_a_lack_of_faults_changes_the_conclusion_of_a_quiet_run()
 
     assert conclusion(ten_seconds().summary) == "Nothing unsafe happened."
     assert "Nothing unsafe happened." not in conclusion(ten_seconds(violation).summary)
-    assert (serious_codes(untested), untested.status) == (["no-fault-struck"], "inconclusive")
+    assert (serious_codes(untested), untested.status) == (["fault-missed"], "inconclusive")
 
 
 def test_one_run_names_the_cause_the_duration_and_the_period() -> None:

@@ -24,13 +24,16 @@ CRASH = {"faults": [{"at": "1s", "crash": "leader"}]}
         ("preconditions: [leader_changes >= 9]", "inconclusive"),
     ],
 )
-def test_only_the_conditions_of_examples_are_left_out(conditions: str, status: str, tmp_path: Path) -> None:
+def test_only_an_examples_expectations_of_other_protocols_are_left_out(
+    conditions: str, status: str, tmp_path: Path
+) -> None:
     (tmp_path / "toy.yaml").write_text(TOY + conditions)
     result = compare([tmp_path / "toy.yaml", "leader-crash-stop"], ["raft", "bully"], seeds=1, jobs=1)
 
     assert result.summary.status == status
-    assert [bool(summary.rows("expectations")) for summary in result.summaries] == [True, True, False, False]
-    assert "conditions-left-out" in [notice.code for notice in result.notices]
+    of_example = result.checks.query("scenario == 'leader-crash-stop'")
+    assert of_example.query("kind == 'expect'")["protocol"].tolist() == ["raft"]
+    assert of_example.query("kind == 'precondition'")["protocol"].tolist() == ["raft", "bully"]
 
 
 @pytest.mark.parametrize(
@@ -98,7 +101,7 @@ def test_one_row_that_fails_decides_the_exit_code(command: str, tmp_path: Path) 
     ("fault", "code"),
     [
         ({"at": "1s", "partition": ["leader", "followers"]}, "fault-without-effect"),
-        ({"rate": "1/year", "crash": "leader", "restart_after": "1s"}, "no-fault-struck"),
+        ({"rate": "1/year", "crash": "leader", "restart_after": "1s"}, "fault-missed"),
         ({"at": "1s", "pause": "leader", "for": "1h"}, "ended-too-early"),
     ],
 )
@@ -107,7 +110,8 @@ def test_what_was_not_tested_is_inconclusive_in_every_command(fault: dict[str, o
     once = run(scenario)
 
     assert (once.status, list_reasons(once.verdict)) == ("inconclusive", (code,))
-    assert run(scenario | {"expect": "safety"}).status == "pass"
+    # A leader that has yet to resume could still violate a guarantee.
+    assert run(scenario | {"expect": "safety"}).ok == (code != "ended-too-early")
     assert sweep(scenario, seeds=2, jobs=1).status == "inconclusive"
     assert compare(scenario, ["raft", "lease"], seeds=1, jobs=1).status == "inconclusive"
 

@@ -62,14 +62,17 @@ def test_a_count_is_zero_only_if_something_was_counted(
 ) -> None:
     results = [leadersim.run(RAFT | more | {"expect": {metric: "<= 9"}}) for more in (without, with_it)]
 
-    assert [list_expected(result.verdict)[0].ok for result in results] == [None, True]
+    assert [list_expected(result.verdict)[0].outcome for result in results] == ["unknown", "ok"]
 
 
 def test_no_stale_write_among_no_writes_proves_nothing() -> None:
     scenario = RAFT | STORE | {"expect": {"stale_writes": 0}}
     cut_off = scenario | {"network": {"links": [{"from": "all", "to": "r1", "latency": "1h"}]}}
 
-    assert [list_expected(leadersim.run(each).verdict)[0].ok for each in (cut_off, scenario)] == [None, True]
+    assert [list_expected(leadersim.run(each).verdict)[0].outcome for each in (cut_off, scenario)] == [
+        "unknown",
+        "ok",
+    ]
 
 
 @pytest.mark.parametrize(

@@ -105,10 +105,10 @@ def test_expectations_are_shown_with_what_was_measured() -> None:
     of = result(injected_crash(), preconditions=(TWO_CHANGES,), expect=expect)
     lines = squeezed(shown(of))
 
-    assert "preconditions: leader_changes >= 2 1 not met" in lines
-    assert "expect: detail.violations 0 0 met" in lines
-    assert "expect: election_time < 1s 2s not met" in lines
-    assert "expect: detail.latency.p50 < 1s not measured undecided" in lines
+    assert "unknown leader_changes >= 2 1 precondition" in lines
+    assert "ok detail.violations 0 0 expect" in lines
+    assert "failed election_time < 1s 2s expect" in lines
+    assert "unknown detail.latency.p50 < 1s - expect" in lines
 
 
 def test_violation_is_shown_with_evidence_and_replay() -> None:

@@ -42,8 +42,8 @@ def test_timers_that_allow_split_brain_get_a_warning_although_no_run_has_any() -
 
     short, long = (summary.as_dict() for summary in compared.summaries)
     assert short["status"] == "pass"
-    assert short["deciding"] == "stale-leader-after-partition"
-    assert long["deciding"] is None
+    assert short["findings"][0]["code"] == "stale-leader-after-partition"
+    assert "warning" not in [finding["severity"] for finding in long["findings"]]
 
 
 @pytest.mark.parametrize(
@@ -80,13 +80,13 @@ def test_a_limit_on_a_percentile_does_not_allow_the_harm() -> None:
     sweep = leadersim.sweep(SPLIT | {"expect": {"split_brain_time.p50": "< 10s"}}, seeds=2, jobs=1)
 
     assert sweep.summary.status == "fail"
-    assert sweep.summary.as_dict()["deciding"] == "split-brain"
+    assert sweep.checks["reason"][0] == "split-brain"
 
 
 def test_more_runs_are_not_advised_for_a_time_that_no_run_has() -> None:
     sweep = leadersim.sweep(RAFT | {"expect": {"handover_time.p90": "< 1s"}}, seeds=2, jobs=1)
 
-    assert sweep.summary.as_dict()["deciding"] == "nothing-to-time"
+    assert sweep.checks["reason"][0] == "nothing-to-time"
 
 
 def test_the_finding_that_fails_a_sweep_is_not_crowded_out() -> None:

@@ -23,6 +23,7 @@ from sim.errors import UserError
 from sim.syntax.yaml_document import to_yaml
 from tests.leadersim.hosted import test_requests
 from tests.leadersim.hosted.test_locks import CUT, scenario
+from tests.support.verdicts import list_failed_properties
 
 TWO = FailureSignature("exclusive_leadership", beyond_assumptions=True)
 
@@ -79,7 +80,7 @@ def test_the_search_goes_on_and_saves_a_failing_scenario_for_each_cause(tmp_path
     for failure in result.failures:
         assert failure.file is not None
         replayed = leadersim.run(leadersim.load(failure.file, trusted=[result.protocol])).verdict
-        assert failure.cause.property in replayed.unexpected
+        assert failure.cause.property in list_failed_properties(replayed)
         assert failure.findings[0] in replayed.findings
     assert len(result.as_dict()["failures"]) == len({each.file for each in result.failures}) == 3
 

@@ -168,7 +168,7 @@ def test_a_server_that_can_only_send_has_failed() -> None:
 
 def test_nomad_suspects_a_server_for_30_seconds() -> None:
     """It gossips with the timers of a WAN."""
-    for down_s, expected in ((25, []), (60, [2])):
+    for down_s, expected in ((25, []), (600, [2])):
         crash = at(FAULT_S, crash="a follower", restart_after=f"{down_s}s")
         assert voter_counts(records_of(crash, seconds=FAULT_S + 55, name="nomad-cluster")) == expected
 

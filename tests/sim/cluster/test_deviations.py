@@ -150,9 +150,9 @@ def test_a_run_does_not_pass_if_the_model_could_hide_what_fails_it(
 
 def test_the_suggested_line_accepts_all_deviations_and_leaves_their_warnings() -> None:
     keys = f"{READS}, {LOSS}, expect: {{leader_changes: <= 3}}"
-    [line] = fields_of(run("zookeeper-ensemble", keys + ", accept: packet-loss"), HIDDEN, "accept")
+    unknown = run("zookeeper-ensemble", keys + ", accept: packet-loss").verdict.checks[0]
 
-    result = run("zookeeper-ensemble", f"{keys}, accept: [{line}]")
+    result = run("zookeeper-ensemble", f"{keys}, accept: {unknown.fix['accept']}")
 
     assert result.status == "pass"
     assert fields_of(result, "model-limit", "name") == ["linearizable-reads", "packet-loss"]

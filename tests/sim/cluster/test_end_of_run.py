@@ -56,7 +56,7 @@ def test_a_run_goes_on_until_a_leader_works() -> None:
     (loss,) = result.metrics.facts.outages
 
     assert reason == "duration"
-    assert at_s in (6.0, 7.0, 8.0)
+    assert at_s in (6.2, 7.2, 8.2)
     assert loss.recovered
     assert 1.0 < loss.duration_ns / SECOND < at_s - 4.9
     assert [record.action for record in result.records if type(record) is FaultStarted] == ["crash"]
@@ -109,8 +109,8 @@ def test_impaired_rivals_do_not_extend_their_split_brain() -> None:
 WITH_CLIENTS = {"name": "database-primary", "rate": "20/s", "arrival": "steady"}
 
 
-@pytest.mark.parametrize(("slow_for", "at_s", "recovered"), [("4500ms", 8, True), ("1min", 25, False)])
-def test_a_run_goes_on_while_a_client_is_failing(slow_for: str, at_s: int, recovered: bool) -> None:
+@pytest.mark.parametrize(("slow_for", "at_s", "recovered"), [("4500ms", 8.5, True), ("1min", 25, False)])
+def test_a_run_goes_on_while_a_client_is_failing(slow_for: str, at_s: float, recovered: bool) -> None:
     """The leader stays. The run looks every second, for at most 20 s, and downtime stops at 5 s.
 
     The first request that fails is sent within 0.1 s of the fault, and only one client of two has any.
@@ -136,8 +136,12 @@ AT_RANDOM = {"rate": "100/s", "until": "100ms"}
     ("fault", "ending"),
     [
         pytest.param({"at": "50ms", "isolate": "all", "for": "8200ms"}, ("no leader", 8), id="not random"),
-        pytest.param({**AT_RANDOM, "isolate": "all", "for": "8200ms"}, ("duration", 9), id="ends"),
-        pytest.param({**AT_RANDOM, "isolate": "all", "for": "1min"}, ("no leader", 14), id="ends too late"),
+        pytest.param(
+            {**AT_RANDOM, "isolate": "all", "for": "8200ms"},
+            ("duration", pytest.approx(9.25, abs=0.05)),
+            id="ends",
+        ),
+        pytest.param({**AT_RANDOM, "isolate": "all", "for": "1min"}, ("no leader", 13), id="ends too late"),
         pytest.param({**AT_RANDOM, "crash": "all"}, ("no leader", 8), id="never ends"),
     ],
 )
@@ -146,17 +150,20 @@ def test_the_extension_starts_when_the_random_faults_have_ended(
 ) -> None:
     """The extension lasts 3 s.
 
-    The wait for a fault ends at twice the duration, and a check follows 1 s later.
+    The wait for a fault ends at twice the duration. A check follows 1 s after the end of the fault.
     """
     assert ended(fault, protocol={"name": "raft", "nodes": 3})[:2] == ending
 
 
 def test_a_random_fault_that_has_ended_is_not_waited_for() -> None:
-    """The fault is last seen in progress at 6 s, so the extension of 3 s starts with the check at 7 s."""
+    """The fault ends between 6.5 and 6.6 s, and the extension of 3 s starts with the check 1 s later."""
     isolation = {**AT_RANDOM, "isolate": "n3", "for": "6500ms"}
     no_majority = {"at": "4s", "crash": ["n1", "n2"]}
 
-    assert ended(isolation, no_majority, protocol={"name": "raft", "nodes": 3})[:2] == ("no leader", 10)
+    reason, at_s, _ = ended(isolation, no_majority, protocol={"name": "raft", "nodes": 3})
+
+    assert reason == "no leader"
+    assert 10.5 <= at_s <= 10.6
 
 
 def test_a_run_with_stop_when_is_not_extended() -> None:

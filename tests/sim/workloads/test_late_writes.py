@@ -17,6 +17,7 @@ from tests.support.workload_bench import Bench
 LEASE = {"name": "lock-server", "nodes": 2, "ttl": "3s"}
 ISOLATION = {"at": "5s", "isolate": "leader", "for": "8s"}
 """TCP retransmits 0.2, 0.4, 0.8, ... and 12.8 s after it first sent, so a write arrives at about 18 s."""
+FOR_GOOD = {"at": "5s", "isolate": "leader"}
 WORKLOADS: dict[str, dict[str, Any]] = {  # in each, the first request after 5 s is a write
     "external-store": {},
     "job-scheduler": {},
@@ -42,7 +43,8 @@ def codes(result: Result) -> set[str]:
 
 @pytest.mark.parametrize("name", WORKLOADS)
 def test_write_arrives_after_the_partition_and_a_run_that_ends_before_is_inconclusive(name: str) -> None:
-    short, long = isolated(name, "15s"), isolated(name)
+    """A run waits for the write beyond its duration, unless the partition never ends."""
+    short, long = isolated(name, "15s", faults=[FOR_GOOD]), isolated(name, "15s")
 
     assert short.metrics["stale_writes"] == long.metrics["split_brain_time"] == 0
     assert short.metrics["detail.at_end.pending_writes"] == (long.metrics["stale_writes"] or 0) > 0
@@ -64,7 +66,7 @@ def test_fenced_store_rejects_the_late_write_and_needs_no_warning(name: str) -> 
 def test_write_outlives_its_process_but_not_its_machine(end: str, stale: int) -> None:
     faults = [ISOLATION, {"at": "5500ms", end: "leader"}]
 
-    assert isolated(duration="15s", faults=faults).metrics["detail.at_end.pending_writes"] == stale
+    assert isolated(faults=[FOR_GOOD, faults[1]]).metrics["detail.at_end.pending_writes"] == stale
     assert isolated(faults=faults).metrics["stale_writes"] == stale
 
 

@@ -11,7 +11,6 @@ from protocols.api import MS, Reply
 from sim.engine.kernel import Steps
 from sim.workloads.client import Client, RetryingClient, workload
 from sim.workloads.stale_reads import Register
-from tests.support.answers import finding_of
 
 
 @pytest.mark.parametrize(
@@ -62,16 +61,18 @@ def toggle(client: Client, parameters: NoParameters) -> Steps:
 TOGGLE = workload(toggle, NoParameters)
 
 
-@pytest.mark.parametrize(("expect", "status"), [({}, "pass"), ({"stale_reads": 0}, "inconclusive")])
-def test_reads_that_cannot_be_judged_change_only_a_verdict_that_depends_on_them(
-    expect: dict[str, int], status: str
+@pytest.mark.parametrize(
+    ("expect", "status"),
+    [({}, "inconclusive"), ({"stale_reads": 0}, "inconclusive"), ({"stale_reads": ">= 0"}, "pass")],
+)
+def test_reads_that_cannot_be_judged_leave_the_run_inconclusive(
+    expect: dict[str, object], status: str
 ) -> None:
     result = leadersim.run(
         {"duration": "2s", "protocol": "raft", "workload": f"{__name__}:TOGGLE", "expect": expect}
     )
 
     assert result.metrics["stale_reads"] is None
-    assert finding_of(result.summary, "reads-not-checked")
     assert result.verdict.status == status
 
 
