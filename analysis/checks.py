@@ -26,8 +26,8 @@ from analysis.measures.doubts import (
     NO_FIX,
     Doubt,
     Fix,
+    allow_recovery,
     combine_fixes,
-    end_faults,
     explain_unmeasured,
     find_doubts,
     has_leader_survived,
@@ -43,7 +43,7 @@ from analysis.measures.metrics import (
     Metrics,
 )
 from protocols.api import SECOND
-from sim.trace.expectation import HIGHER_IS_BETTER, PERCENTILES, VIOLATION_PREFIX, Condition, default_runs
+from sim.trace.expectation import HIGHER_IS_BETTER, PERCENTILES, VIOLATION_PREFIX, Condition
 from sim.trace.records import LOST_COMMIT, Harm, ReadsChecked, Violated
 
 Outcome = Literal["failed", "unknown", "ok"]
@@ -79,6 +79,10 @@ class Check(NamedTuple):
     runs: int = 1  # how many runs have this outcome
 
 
+EXCEPTION = Check(VIOLATION_PREFIX + "exception", "harm", "failed", "0", 1)
+"""The only check of a run that an exception ended."""
+
+
 def verdict_of(checks: Sequence[Check]) -> Status:
     """Return the verdict that follows from checks. Without any, nothing has passed."""
     outcomes = {check.outcome for check in checks}
@@ -110,6 +114,7 @@ def check_run(
     for condition in stated:
         check = check_condition(metrics, condition)
         is_unsafe = any(harm.is_unsafe and _replaces(condition, harm) for harm in built_in)
+        # Under `stale_writes: 2`, another seed can make up for a run with 0, but not for one with 3.
         lacks_harm = demands_harm(condition) and (check.observed or 0) <= condition.value
         checks.append(check._replace(is_unsafe=is_unsafe, one_seed_suffices=lacks_harm))
     return checks
@@ -121,6 +126,16 @@ def check_run(
 def is_harm(violation: Violated) -> bool:
     """Return whether a violation has the limit 0: it counts, or it is harm whoever is to blame."""
     return not violation.broken_assumption or violation.property in _HARMFUL
+
+
+def is_known_safe(checks: Sequence[Check]) -> bool:
+    """Return whether no harm to safety occurred, and no check leaves open that it might have."""
+    for check in checks:
+        is_of_harm = check.name in METRICS and bool(METRICS[check.name].harm)
+        is_of_safety = is_of_harm or check.name.startswith((_VIOLATIONS, "invariants", "model.", "runs"))
+        if check.is_unsafe or check.name == EXCEPTION.name or (is_of_safety and check.outcome == "unknown"):
+            return False
+    return True
 
 
 def _check_violations(metrics: Metrics) -> Iterator[Check]:
@@ -184,7 +199,7 @@ def _check_recovery(metrics: Metrics) -> Check:
         since = overload.since_ns / SECOND
         return report_unknown("overload", "workload-overloaded", node=overload.node, since=since)
     if metrics["not_recovered"]:
-        fix = end_faults(metrics.facts) or {"expect.not_recovered": "0"}
+        fix = allow_recovery(metrics.facts) or {"expect.not_recovered": "0"}
         return Check("not_recovered", "evidence", "unknown", "0", 1, fix=fix)
     return Check("not_recovered", "evidence", "ok", "0", 0)
 
@@ -256,16 +271,23 @@ def would_matter(hidden: Harm | None, limited: Iterable[str]) -> bool:
 
 
 def _replaces(condition: Condition, check: Check) -> bool:
-    """Return whether an entry of `expect:` takes the place of a built-in check."""
-    if condition.metric not in (check.name, check.counted_by) and _harm_of(condition.metric) != check.name:
+    """Return whether an entry of `expect:` takes the place of a built-in check.
+
+    entry                          built-in check                 replaced
+    detail.violations: ">= 1"      detail.violations.fencing      yes
+    detail.violations: "<= 9"      detail.violations.fencing      no, since no upper limit allows a bug
+    split_brain_time: "< 1s"       split_brain_incidents          yes
+    split_brain_time.p50: "< 1s"   split_brain_incidents          no, since it says nothing of each run
+    lost_write_period: 0           lost_writes                    no, although one lost write meets it
+    """
+    metric = condition.metric
+    if condition.percentile and not condition.demands_presence:
         return False
     if condition.demands_presence or condition.allows_any:
-        return True
-    # What remains are upper limits. "At most nine" must not allow a bug, and a median allows no single run.
-    if check.name.startswith(VIOLATION_PREFIX) or condition.percentile:
+        return metric in (check.name, check.counted_by) or _harm_of(metric) == check.name
+    if metric.startswith(VIOLATION_PREFIX):
         return False
-    # `lost_write_period: 0` holds for a single lost write, but is not meant to allow one.
-    return condition.metric == check.name or condition.value > 0
+    return metric == check.name or (_harm_of(metric) == check.name and condition.value > 0)
 
 
 def _harm_of(metric: str) -> str:
@@ -294,7 +316,7 @@ def check_condition(metrics: Metrics, condition: Condition, kind: Kind = "expect
     name, observed = condition.metric, metrics.observe(condition.metric)
     check = Check(condition.name, kind, "ok", condition.text)
     if observed is not None:
-        return _compare(check, condition, observed, find_doubts(metrics, name, observed))
+        return _compare(check, condition, observed, find_doubts(metrics, name, observed, condition.value))
     needed_no_election = name in ("election_time", "failover_time") and has_leader_survived(metrics)
     if condition.allows_any or (needed_no_election and not condition.demands_presence):
         return check
@@ -340,8 +362,7 @@ def merge_checks(of_runs: Sequence[Check]) -> Check:
 def _rank(check: Check) -> tuple[int, bool, float]:
     """Return a key by which the worst run comes first."""
     value = check.observed or 0
-    is_lower_limit = check.limit.startswith(">") or check.name in HIGHER_IS_BETTER
-    if check.is_unsafe or not is_lower_limit:
+    if check.name not in HIGHER_IS_BETTER:
         value = -value
     return OUTCOMES.index(check.outcome), check.observed is None, value
 
@@ -361,9 +382,7 @@ def check_percentile(condition: Condition, of_runs: Sequence[Check], lines: Sequ
     )
     needed = PERCENTILES[percentile][1]
     fields = {"name": condition.name, "expected": condition.text, "needed": needed}
-    too_few = Doubt(
-        "too-few-runs", fields=fields, fix={"seeds": max(default_runs([percentile]), 4 * len(of_runs))}
-    )
+    too_few = Doubt("too-few-runs", fields=fields, fix={"seeds": 2 * max(needed, len(of_runs))})
     if not any(line.runs for line in lines) and (merged.outcome != "ok" or len(of_runs) >= needed):
         return merged._replace(seed=None)  # no run had anything to measure, so more runs would not help
     observed = largest(lines, percentile)

@@ -21,7 +21,7 @@ from analysis.measures.facts import Facts
 from analysis.measures.metrics import ANOMALY_PREFIX, METRICS, Metrics
 from analysis.measures.timeline import overlap_ns
 from protocols.api import SECOND
-from sim.trace.records import Paused, ReadsChecked
+from sim.trace.records import Crashed, Paused, ReadsChecked
 
 Fix = Mapping[str, str | int | list[str]]
 """Values for a scenario by their paths, as `--set` takes them. A number is of seconds, or else of `seeds`."""
@@ -45,8 +45,8 @@ class Doubt(NamedTuple):
     fields: Mapping[str, object] | None = None  # of the finding; None for the name, limit and value
 
 
-def find_doubts(metrics: Metrics, name: str, observed: Observed) -> Iterator[Doubt]:
-    """Yield each reason why a metric of a run could be worse than its observed value."""
+def find_doubts(metrics: Metrics, name: str, observed: Observed, limit: float) -> Iterator[Doubt]:
+    """Yield each reason why a metric could be worse than observed. A fix gives it time to reach `limit`."""
     facts = metrics.facts
     harm = METRICS[name].harm if name in METRICS else ""
     is_anomaly = name.startswith(ANOMALY_PREFIX)
@@ -54,20 +54,25 @@ def find_doubts(metrics: Metrics, name: str, observed: Observed) -> Iterator[Dou
     if name == "stale_reads" and obstacles:
         yield Doubt("reads-not-checked", fields={"reason": obstacles[0]})
     elif observed.censored:
-        yield Doubt("expectation-undecided", fix=end_faults(facts) or _lengthen(facts))
+        yield Doubt("expectation-undecided", fix=_lengthen(facts, limit))
     if name in _WORST_SERVICE:
-        yield from _doubt_service(facts, name, observed.value)
-    is_harm_of_two_leaders = harm in ("split_brain_incidents", *_HARMS_TO_A_STORE) or is_anomaly
+        yield from _doubt_service(facts, name, observed.value, limit)
+    is_of_workload = harm in _HARMS_TO_A_STORE or is_anomaly
     is_of_exclusion = name in _COUNTS_OF_EXCLUSION and "exclusive_leadership" in facts.end.checked
-    if facts.timeline.paused_leaders and (is_harm_of_two_leaders or is_of_exclusion):
-        yield Doubt("ended-too-early", fix=end_faults(facts), fields={})
-    if facts.start.resources and (harm in _HARMS_TO_A_STORE or is_anomaly):
-        yield from _doubt_writes(metrics, name, observed.value)
+    if facts.timeline.paused_leaders and (
+        is_of_workload or is_of_exclusion or name.startswith("split_brain")
+    ):
+        yield Doubt("ended-too-early", fix=_end_faults(facts), fields={})
+    if is_of_workload and observed.value and facts.ends_in_split_brain and not facts.start.has_fenced_store:
+        so_far_s = (facts.duration_ns - facts.split_brain[-1].from_ns) / SECOND
+        yield Doubt("harm-unfinished", fix=_lengthen(facts, 2 * so_far_s * limit / observed.value))
+    if is_of_workload and facts.start.resources:
+        yield from _doubt_writes(metrics, observed.value)
     if is_anomaly:
         yield from _doubt_clocks(facts, name, observed.value)
 
 
-def _doubt_service(facts: Facts, name: str, value: float) -> Iterator[Doubt]:
+def _doubt_service(facts: Facts, name: str, value: float, limit: float) -> Iterator[Doubt]:
     period_s, delay_s = facts.availability.period_ns / SECOND, measure_delay_s(facts)
     if delay_s:
         with_delay_as_outage = {
@@ -81,36 +86,36 @@ def _doubt_service(facts: Facts, name: str, value: float) -> Iterator[Doubt]:
     if name == "downtime":
         overrun_s = measure_overrun_s(facts)
         if overrun_s is None:
-            yield Doubt("downtime-unfinished", fix={**end_faults(facts), **_lengthen(facts)})
+            yield Doubt("downtime-unfinished", fix=_lengthen(facts, limit))
         elif overrun_s:
-            yield Doubt("downtime-unfinished", value + delay_s + overrun_s, _lengthen(facts))
+            yield Doubt("downtime-unfinished", value + delay_s + overrun_s, _lengthen(facts, limit))
     if facts.may_miss_outages:
         yield Doubt("needs-workload", _WORST_SERVICE[name], _add_requests(facts))
 
 
-def _doubt_writes(metrics: Metrics, name: str, value: float) -> Iterator[Doubt]:
+def _doubt_writes(metrics: Metrics, value: float) -> Iterator[Doubt]:
     facts = metrics.facts
     if count := metrics["detail.at_end.pending_writes"]:
-        yield Doubt("stale-writes-pending", fix=end_faults(facts), fields={"count": count})
+        yield Doubt("stale-writes-pending", fix=_end_faults(facts), fields={"count": count})
     if value:
         return
     if not (metrics["detail.writes.accepted"] or metrics["detail.writes.refused"]):
         yield Doubt("nothing-written", fields={})
-    if name == "stale_writes" and not facts.start.fenced and _was_replaced_while_paused(facts):
-        work = facts.start.longest_work
-        yield Doubt("spared-by-timing", fix={"workload.work": work} if work else {}, fields={})
+    if not (facts.stale_writes or facts.start.fenced) and _was_replaced_while_paused(facts):
+        work = {"workload.work": facts.start.longest_work} if facts.start.longest_work else {}
+        yield Doubt("spared-by-timing", fix={**work, "seeds": 20}, fields={})
 
 
 def _was_replaced_while_paused(facts: Facts) -> bool:
     """Return whether a leader woke up with a successor, so that a write under way would have been stale."""
-    pauses = [each for each in facts.timeline.interruptions if isinstance(each.start, Paused)]
-    for pause in pauses:
-        for old in facts.leaderships:
-            if old.node == pause.node and old.from_ns <= pause.from_ns < old.to_ns:
-                end_ns = inf if pause.to_ns is None else pause.to_ns
-                was_killed = old.ended_by == "crash" and old.to_ns <= end_ns
-                if not was_killed and any(pause.from_ns < new.from_ns < end_ns for new in facts.leaderships):
-                    return True
+    for pause in facts.timeline.interruptions:
+        if not isinstance(pause.start, Paused) or isinstance(pause.end, Crashed):
+            continue
+        own = (each for each in facts.leaderships if each.node == pause.node)
+        was_leading = any(old.from_ns <= pause.from_ns < old.to_ns for old in own)
+        end_ns = inf if pause.to_ns is None else pause.to_ns
+        if was_leading and any(pause.from_ns < new.from_ns < end_ns for new in facts.leaderships):
+            return True
     return False
 
 
@@ -149,7 +154,7 @@ def has_leader_survived(metrics: Metrics) -> bool:
     facts, first_ns = metrics.facts, metrics.facts.first_leader_ns
     if first_ns is None or facts.leader_changes or facts.was_stopped or metrics["not_recovered"]:
         return False
-    if facts.start.background_faults or facts.start.random_faults:  # those need not strike in every run
+    if facts.start.random_faults:  # those need not strike in every run
         return True
     # A node that crashes before the first election tests no leader, but packet loss from the start does.
     struck = [span for span in facts.faults if not (span.start.missed or span.is_repair)]
@@ -159,23 +164,30 @@ def has_leader_survived(metrics: Metrics) -> bool:
 # What would decide a check --------------------------------------------------------------------------
 
 
-def end_faults(facts: Facts) -> Fix:
+def allow_recovery(facts: Facts) -> Fix:
+    """Return what lets the faults end that outlasted a run, without cutting a stated length."""
+    if facts.end.last_repair_ns and not facts.was_stopped:
+        return {"duration": ceil(facts.end.last_repair_ns / SECOND)}
+    return _end_faults(facts)
+
+
+def _end_faults(facts: Facts) -> Fix:
     """Return lengths with which the faults that outlasted a run end, after the failover that they caused."""
     elections_ns = [leadership.from_ns for leadership in facts.leaderships]
     # A successor needs a moment to write, and only then is a write of the old leader stale.
     end_ns = max(facts.start.duration_ns, max(elections_ns, default=0) + facts.start.client_timeout_ns)
-    return combine_fixes(
-        {f"faults.{span.start.fault}.for": max(1, ceil((end_ns - span.from_ns) / SECOND))}
-        for span in facts.faults
-        if not (span.was_undone or span.start.at_once or span.start.missed)
-        and span.start.fault < len(facts.start.faults)
-    )
+    lengths: dict[str, int] = {}
+    for span in facts.faults:
+        fault, hits = span.start, facts.interruptions_by(span.start)
+        was_restarted = bool(hits) and all(hit.to_ns is not None for hit in hits)
+        is_over = span.was_undone or was_restarted or fault.at_once or fault.missed
+        if not is_over and fault.fault < len(facts.start.faults):  # `liveness:` has faults without an entry
+            lengths.setdefault(f"faults.{fault.fault}.for", max(1, ceil((end_ns - span.from_ns) / SECOND)))
+    return lengths
 
 
-def _lengthen(facts: Facts) -> Fix:
-    if facts.was_stopped:
-        return {}
-    return {"duration": ceil((facts.duration_ns + facts.start.recovery_bound_ns) / SECOND)}
+def _lengthen(facts: Facts, by_s: float) -> Fix:
+    return {} if facts.was_stopped else {"duration": ceil(facts.duration_ns / SECOND + by_s)}
 
 
 def _add_requests(facts: Facts) -> Fix:
@@ -198,6 +210,8 @@ def combine_fixes(fixes: Iterable[Fix]) -> Fix:
                 combined[path] = max(earlier, value)
             elif isinstance(value, list) and isinstance(earlier, list):
                 combined[path] = sorted({*earlier, *value})
+    if "duration" in combined:  # to end a fault as well would hide what the longer run is meant to show
+        return {path: value for path, value in combined.items() if not path.endswith(".for")}
     return combined
 
 

@@ -33,19 +33,19 @@ from analysis.measures.onset import Onsets
 from analysis.measures.succession import Leader
 from analysis.measures.timeline import Timeline
 from protocols.api import SECOND
-from sim.trace.records import FaultStarted, Record, get_start
+from sim.trace.records import FaultStarted, Record
 
 
 def find_leader_changes(
     records: Sequence[Record], timeline: Timeline, history: FaultHistory
 ) -> Iterator[LeaderChange]:
-    """Yield the changes that began within the scenario's `duration`, in time order."""
+    """Yield the changes that began by `FaultHistory.counted_until_ns`, in time order."""
     onsets = Onsets(records, timeline, history)
     campaigns = Campaigns(records, timeline)
     for replacement in timeline.replacements:
         old, new, lost_ns = replacement
         onset = onsets.find(replacement)
-        if onset.at_ns > get_start(records).duration_ns:
+        if onset.at_ns > history.counted_until_ns:
             continue  # a run is extended only to finish what has begun
 
         # The end of the run stands in for an instant that never came.

@@ -192,6 +192,11 @@ class Facts:
         writes = self.of(WriteJudged)
         return find_split_brain(self.start, self.timeline, self._history, self._all_changes, writes)
 
+    @property
+    def ends_in_split_brain(self) -> bool:
+        """Whether the last incident was still going on when the run ended."""
+        return bool(self.split_brain) and not self.split_brain[-1].recovered
+
     @cached_property
     def is_split_only_on_waking(self) -> bool:
         """Whether there was split brain, and each incident ended within a millisecond of a resumption."""

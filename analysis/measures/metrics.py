@@ -196,8 +196,7 @@ for _name, _leaders, _doc in (
     ("one_leader_share", "one", "there was an effective leader, or a released lock, and no split brain"),
     ("split_brain_share", "several", "there was split brain"),
 ):
-    _harm = "split_brain_incidents" if _leaders == "several" else ""
-    metric(_name, unit="fraction", doc=f"fraction of the period of availability in which {_doc}", harm=_harm)(
+    metric(_name, unit="fraction", doc=f"fraction of the period of availability in which {_doc}")(
         partial(_measure_leader_share, _leaders)
     )
 
@@ -240,7 +239,7 @@ def leader_changes(facts: Facts) -> Value:
 def split_brain_time(facts: Facts) -> Measurement:
     """Time in which two running nodes would pass their leadership check, and the older needed no quorum."""
     time = sum(incident.duration_ns for incident in facts.split_brain) / SECOND
-    return Observed(time, censored=bool(ends_in_split_brain(facts)))
+    return Observed(time, censored=facts.ends_in_split_brain)
 
 
 @metric("split_brain_incidents", unit="count", harm="split_brain_incidents")
@@ -343,12 +342,6 @@ def pending_writes(facts: Facts) -> Value:
     return len(facts.of(WritePending))
 
 
-@metric("detail.at_end.split_brain", unit="count")
-def ends_in_split_brain(facts: Facts) -> Value:
-    """1 if the run ended during split brain, so that split_brain_time is only a lower bound."""
-    return sum(not incident.recovered for incident in facts.split_brain)
-
-
 @metric("detail.early_faults", unit="count")
 def early_faults(facts: Facts) -> Value:
     """Faults that started before the first effective leader, except those at the very start.
@@ -404,7 +397,7 @@ def _measure_longest(intervals: Sequence[Interval]) -> float:
 
 @metric("detail.writes.accepted", unit="count")
 def writes_accepted(facts: Facts) -> Value:
-    """Writes that stores accepted from leaders."""
+    """Writes that stores accepted from leaders within the duration."""
     return facts.run.writes_accepted
 
 

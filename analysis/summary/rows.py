@@ -6,7 +6,7 @@ import json
 from collections.abc import Callable, Iterable, Sequence
 from functools import cache, lru_cache
 
-from analysis.checks import Check, verdict_of
+from analysis.checks import EXCEPTION, Check, verdict_of
 from analysis.findings import explain_check, find_main_reason, findings_of
 from analysis.measures.columns import AT_LEAST, Row, Rows, table_rows
 from analysis.measures.doubts import measure_delay_s, measure_overrun_s
@@ -14,10 +14,8 @@ from analysis.measures.metrics import METRICS, Metrics
 from analysis.measures.outage_reasons import OutageReason
 from analysis.render import Finding
 from sim.errors import TraceError
-from sim.trace.expectation import VIOLATION_PREFIX, split_percentile
+from sim.trace.expectation import split_percentile
 from sim.trace.records import Violated
-
-_EXCEPTIONS = VIOLATION_PREFIX + "exception"
 
 
 def rows_of(metrics: Metrics, checks: Sequence[Check], names: Iterable[str], tables: Iterable[str]) -> Rows:
@@ -79,7 +77,7 @@ def findings_in(run: Row) -> list[Finding]:
                 "simulation-failed",
                 {"message": run["error"].strip().rpartition("\n")[2]},
                 seed,
-                metric=_EXCEPTIONS,
+                metric=EXCEPTION.name,
             )
         ]
     try:
@@ -102,7 +100,7 @@ def checks_in(run: Row) -> list[Check]:
     """
     seed = run["seed"]
     if run["error"]:
-        return [Check(_EXCEPTIONS, "harm", "failed", "0", 1, seed=seed)]
+        return [EXCEPTION._replace(seed=seed)]
     try:
         return [check._replace(seed=seed) for check in _parse_checks(run["checks"])]
     except (LookupError, TypeError, ValueError, RecursionError) as error:

@@ -29,7 +29,7 @@ class RunEnd:
     Much harm is done when a fault ends. So the run also waits for the faults that end within the extension,
     and for the writes of replaced leaders that TCP can still deliver:
 
-        5 s n1 paused   9 s n2 elected   20 s `duration`   35 s n1 resumes, and writes   36 s end
+        5 s n1 paused   9 s n2 elected   20 s `duration`   35 s n1 resumes, and writes   39 s end
     """
 
     def __init__(
@@ -57,7 +57,7 @@ class RunEnd:
         if not awaited_ns:
             self._check(None)
             return
-        earliest_ns = max(awaited_ns) + world.scenario.client_timeout_ns
+        earliest_ns = max(awaited_ns) + self._state.start.settling_ns
         # A node that returns can depose the leader, and that failover needs its time too.
         self._latest_ns = max(self._latest_ns, earliest_ns + self._extension_ns)
         world.kernel.call_at(earliest_ns, self._check)

@@ -263,7 +263,7 @@ SPEC = WorkloadSpec(
     check=check,
     clients=name_subscribers,
     attach=_attach,
-    interval=lambda parameters: parameters.interval,
+    longest_work=lambda parameters: parameters.interval * 9 // 10,  # the rest is for the commit
     anomalies=BUILT_IN["config-updates"],
     needs_constant_leader=True,
 )

@@ -303,7 +303,8 @@ SPEC = WorkloadSpec(
     clients=name_clients,
     resources=_name_resources,
     attach=_attach,
-    interval=lambda parameters: parameters.rate,
+    # Requests come at random, and may overlap.
+    longest_work=lambda parameters: min(5 * parameters.rate, parameters.deadline // 2),
     anomalies=BUILT_IN["database-primary"],
     needs_constant_leader=True,
     notices=list_notices,

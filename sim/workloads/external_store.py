@@ -87,6 +87,6 @@ SPEC = WorkloadSpec(
     parameters=Parameters,
     check=check,
     attach=_attach,
-    interval=lambda parameters: parameters.rate,
+    longest_work=lambda parameters: parameters.rate * 999 // 1000,
     anomalies=BUILT_IN["external-store"],
 )

@@ -17,6 +17,7 @@ from sim.workloads.resource import (
     Resource,
     ResourceImage,
     StoreWrite,
+    count_accepted,
     list_in_flight,
     report_write,
     would_be_stale,
@@ -109,7 +110,7 @@ class WriteChecker(AnomalyChecker):
             NEVER_LED < self._rank(origin) < highest and origin.sent_at_ns <= self._led_at_ns[highest]
         )
         if was_overtaken and self.world.now - origin.sent_at_ns <= self.world.scenario.client_timeout_ns:
-            self.world.writes_accepted += 1
+            count_accepted(self.world)
         else:
             self._judge(RESOURCE, origin, accepted)
 
@@ -139,7 +140,8 @@ class WriteChecker(AnomalyChecker):
         highest = self._highest.get(origin.store, NEVER_LED)
         if accepted:
             self._highest[origin.store] = max(highest, term)
-        world.writes_accepted += accepted
+        if accepted:
+            count_accepted(world)
         world.checks["leader_writes"] = True
         if self._has_functions:
             world.checks["exclusive_work"] = True

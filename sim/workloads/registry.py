@@ -92,8 +92,8 @@ class WorkloadSpec:
     """Yields a line for each setting that does not have its usual effect with a protocol and its settings."""
     variant: Callable[[Any, ProtocolSpec], str] = lambda parameters, protocol: ""
     """Returns a few words that results add to the name, if the name alone does not say what it does."""
-    interval: Callable[[Any], int] | None = None
-    """Returns the nanoseconds between two pieces of a leader's work, whose length is `work`."""
+    longest_work: Callable[[Any], int] | None = None
+    """Returns a `work` in nanoseconds with which a leader is nearly always between a check and a write."""
 
 
 def keeps_log(protocol: ProtocolSpec) -> bool:

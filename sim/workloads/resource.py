@@ -208,6 +208,12 @@ def list_in_flight(world: World, node: NodeId) -> Iterator[tuple[NodeId, object]
             yield from ((end.peer, payload) for payload in end.unacknowledged)
 
 
+def count_accepted(world: World) -> None:
+    """Count a write, unless the run is being extended: a longer fault must not raise the count."""
+    if world.now <= world.scenario.duration_ns:
+        world.writes_accepted += 1
+
+
 def report_write(world: World, write: WriteJudged, fenced: bool) -> None:
     """Tell the invariants of a write, and record it. A stale or rejected one is kept at every trace level."""
     world.trace.emit("store_write", write.resource, write.node, write.term, write.accepted, fenced)
@@ -324,7 +330,8 @@ class Resource:
         term, rank = terms.of(write.term), terms.rank(node, write.term)
         if accepted:
             self._highest_term = max(highest, rank)
-        world.writes_accepted += accepted
+        if accepted:
+            count_accepted(world)
         judged = WriteJudged(world.now, resource, node, term, accepted, highest, rank - term)
         report_write(world, judged, self.fence.fenced)
         if accepted:

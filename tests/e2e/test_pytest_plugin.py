@@ -124,8 +124,8 @@ def test_harm_that_the_scenario_expects_passes(folder: Path) -> None:
     done = pytest_in(folder, "--seeds", "2", "-rP")
 
     assert done.returncode == 0, done.stdout
-    assert "4 passed" in done.stdout, done.stdout
-    assert done.stdout.count("UNSAFE, as expected") == 3
+    assert "3 passed" in done.stdout, done.stdout  # one seed may show the harm, so a file is one test
+    assert done.stdout.count("UNSAFE, as expected") == 2
 
 
 def test_run_that_compared_nothing_is_not_green(folder: Path) -> None:

@@ -42,7 +42,7 @@ def write(folder: Path, *lines: str) -> str:
 
 CASES = {
     "a pause that ends in the extension": ("fail", BUSY, "faults: [{at: 5s..7s, pause: leader, for: 30s}]"),
-    "a pause that outlasts the extension": ("inconclusive", BUSY, "faults: [{at: 5s, pause: leader, for: 1h}]"),
+    "a pause of an hour": ("inconclusive", BUSY, "faults: [{at: 5s, pause: leader, for: 1h}]"),
     "a pause between two writes": ("inconclusive", IDLE, PAUSE),
     "a pause with fencing": ("pass", FENCED, PAUSE),
     "a pause shorter than the lease": ("pass", IDLE, "faults: [{at: 5s, pause: leader, for: 1s}]"),
@@ -116,9 +116,7 @@ def test_one_seed_shows_a_random_fault_or_demanded_harm(
 
 
 def test_a_harmless_seed_cancels_no_unknown_one() -> None:
-    sweep = leadersim.sweep(
-        scenario(IDLE, "faults: [{rate: 6/min, pause: n1, for: 6s}]"), seeds=8, jobs=1
-    )
+    sweep = leadersim.sweep(scenario(IDLE, "faults: [{rate: 6/min, pause: n1, for: 6s}]"), seeds=8, jobs=1)
 
     assert set(sweep.runs["verdict"]) == {"pass", "inconclusive"}
     assert sweep.status == "inconclusive"
@@ -134,11 +132,50 @@ def test_a_percentile_of_a_time_that_was_still_growing_is_unknown() -> None:
     assert leadersim.sweep(scenario(*lines), seeds=2, jobs=1).status == "inconclusive"
 
 
+@pytest.mark.parametrize(
+    ("expected", "lines"),
+    [
+        ("fail", [BUSY, PAUSE, "expect: {detail.violations.stale_write: <= 9}"]),
+        ("fail", [BUSY, PAUSE, "expect: {stale_writes.p50: '>= 0'}"]),
+        ("unsafe_as_expected", [BUSY, PAUSE, "expect: {stale_writes: <= 9}"]),
+        ("inconclusive", ["faults: [{rate: 1/year, crash: leader}]", "expect: {detail.missed_faults: < 1}"]),
+        ("inconclusive", ["network: {loss: 0.001%}", "expect: {election_time: < 1ms}"]),
+    ],
+)
+def test_an_entry_of_expect_covers_only_what_it_measures(expected: str, lines: list[str]) -> None:
+    assert leadersim.run(scenario(*lines)).status == expected
+
+
+def test_the_extension_adds_the_leader_changes_of_a_fault_but_no_writes() -> None:
+    """Without Pre-Vote, the follower deposes the leader when it returns, 5 s after the duration."""
+    faults = "faults: [{at: 10s, isolate: a follower, for: 15s}]"
+    metrics = leadersim.run(scenario("protocol: {name: raft, timeout: 1s}", FENCED, faults)).metrics
+
+    assert (metrics["leader_changes"], metrics["outages"], metrics["downtime"]) == (1, 1, 0)
+    assert metrics["detail.writes.accepted"] == 2 * 20
+
+
 ADVICE: dict[str, tuple[int, *tuple[str, ...]]] = {
     "spared": (1, IDLE, PAUSE),
     "paused for good": (1, IDLE, "faults: [{at: 5s, pause: leader, for: 1h}]"),
     "isolated for good": (1, BUSY, "faults: [{at: 1s..5s, isolate: leader}]"),
-    "no quorum": (0, RAFT, "faults: [{at: 5s, crash: majority, restart_after: 1h}]"),
+    "no quorum": (0, RAFT, "faults: [{at: 5s, crash: majority, restart_after: 200s}]"),
+    "no quorum for good": (0, RAFT, "faults: [{at: 5s, crash: majority}]"),
+    "long outage": (1, "faults: [{at: 15s, crash: servers}]", "expect: {longest_outage: < 100s}"),
+    "growing harm": (
+        1,
+        "protocol: raft",
+        IDLE,
+        "faults: [{at: 15s, partition: [leader, others]}]",
+        "expect: {stale_writes: <= 50, split_brain_time: '>= 0'}",
+    ),
+    "spared database": (1, "workload: {name: database-primary, rate: 5/s}", PAUSE),
+    "spared jobs": (
+        1,
+        "workload: job-scheduler",
+        PAUSE,
+        "expect: {stale_writes: '>= 0', detail.anomalies.jobs_run_twice: 0}",
+    ),
     "slow network": (1, "network: {latency: 200ms}", "duration: 5s", "expect: {availability: '>= 99%'}"),
     "loss and a deviation": (0, "network: {loss: 5%}", "duration: 5s", "expect: {availability: '>= 50%'}"),
     "rare fault": (0, "faults: [{rate: 1/year, crash: leader, for: 1s}]"),

@@ -232,8 +232,8 @@ def test_random_faults_cost_raft_less_than_a_lease() -> None:
     assert sweep.summary.status == "pass"
 
 
-def test_random_fault_that_never_hits_makes_only_a_sweep_inconclusive(tmp_path: Path) -> None:
-    """The fault strikes only while every contender is down. In a single run, that may be chance."""
+def test_random_fault_that_never_hits_is_inconclusive(tmp_path: Path) -> None:
+    """The fault strikes only while every contender is down."""
     faults = [
         {"at": "10s", "crash": "contenders", "restart_after": "60s"},
         {"rate": "1/s", "from": "11s", "until": "20s", "pause": "leader", "for": "1s"},
@@ -243,7 +243,7 @@ def test_random_fault_that_never_hits_makes_only_a_sweep_inconclusive(tmp_path: 
 
     assert runs_that_a_fault_missed(swept(written, 3)) == {0, 1, 2}
     assert command("run", path, "--seeds", 3).code is Exit.INCONCLUSIVE
-    assert command("run", path, "--seed", 0).code is Exit.PASS
+    assert command("run", path, "--seed", 0).code is Exit.INCONCLUSIVE
 
 
 # Percentiles ----------------------------------------------------------------------------------------

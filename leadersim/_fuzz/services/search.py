@@ -15,6 +15,7 @@ from math import ceil
 from pathlib import Path
 from typing import Any
 
+from analysis.findings import find_main_reason
 from analysis.render import Finding
 from analysis.result import Result
 from analysis.verdict import Verdict
@@ -358,7 +359,9 @@ class ServiceSearch:
                 stats.work += START_WORK * len(ran.of(Started))
             stats.elections += len(ran.of(Led))
         if verdict is None or not (verdict.ok or ran.causes()):
-            problem = ran.problem if verdict is None else verdict.findings[0].text
+            problem = (
+                ran.problem if verdict is None else str(find_main_reason(verdict.checks, verdict.findings))
+            )
             self.corpus.skip(source or f"test case {number}", problem)
             return False
         stats.checked.update(ran.checked)

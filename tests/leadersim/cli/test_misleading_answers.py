@@ -282,7 +282,8 @@ def test_clients_that_are_not_served_decide_a_comparison(tmp_path: Path) -> None
     ("fault", "reason"),
     [
         ("{at: 25s, crash: servers}", "not-recovered"),
-        ("{at: 5s, pause: leader, for: 1min}", "ended-too-early"),
+        ("{at: 5s, pause: leader, for: 1min}", "split-brain"),
+        ("{at: 5s, pause: leader, for: 1h}", "ended-too-early"),
         ("{at: 5s, crash: leader}", None),
     ],
 )
