@@ -273,7 +273,7 @@ def test_the_column_that_decides_a_verdict_stays_in_the_one_table(fenced: list[b
     sweep = leadersim.compare("paused-leader", ["raft", "zookeeper"], vary=vary, seeds=1, jobs=1)
     table = terminal.render(sweep._answer()).split("\n\n")[1]
 
-    assert {"p50", "stale", "downtime", "UNSAFE"} <= set(table.partition("No room")[0].split())
+    assert {"p50", "stale", "downtime", "FAILED"} <= set(table.partition("No room")[0].split())
 
 
 @pytest.mark.parametrize("latencies", [(1, 100, 1000), (1, 125, 500, 1250)])

@@ -109,10 +109,11 @@ def test_impaired_rivals_do_not_extend_their_split_brain() -> None:
 WITH_CLIENTS = {"name": "database-primary", "rate": "20/s", "arrival": "steady"}
 
 
-@pytest.mark.parametrize(("slow_for", "at_s", "recovered"), [("4500ms", 8.5, True), ("1min", 25, False)])
+@pytest.mark.parametrize(("slow_for", "at_s", "recovered"), [("4500ms", 7.5 + 2, True), ("1min", 25, False)])
 def test_a_run_goes_on_while_a_client_is_failing(slow_for: str, at_s: float, recovered: bool) -> None:
     """The leader stays. The run looks every second, for at most 20 s, and downtime stops at 5 s.
 
+    It watches the end of a fault for the longest timer, 2 s.
     The first request that fails is sent within 0.1 s of the fault, and only one client of two has any.
     """
     slow = {"at": "3s", "degrade": {"from": "c1", "to": "servers", "latency": "1min"}, "for": slow_for}
