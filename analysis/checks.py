@@ -31,6 +31,7 @@ from analysis.measures.doubts import (
     explain_unmeasured,
     find_doubts,
     has_leader_survived,
+    let_strike,
 )
 from analysis.measures.election_time import TIMES
 from analysis.measures.facts import Facts
@@ -176,17 +177,16 @@ def _check_harms(metrics: Metrics) -> Iterator[Check]:
 
 def _check_evidence(metrics: Metrics, expect: Sequence[Condition] | None) -> Iterator[Check]:
     facts = metrics.facts
+    limited = [condition.metric for condition in expect or () if condition.is_limit]
     if expect is None:
         yield report_unknown("expect", "expectations-unknown")
     yield _check_recovery(metrics)
     if (facts.first_leader_ns or 0) > facts.start.duration_ns:
         yield report_unknown("startup_time", "no-leader")._replace(fix={"warm_up": "auto"})
     if facts.end.reason != "exception":  # or the run did not get as far as its faults
-        yield from _check_faults(facts)
+        yield from _check_faults(facts, limited)
     yield from _check_invariants_watched(facts)
-    yield from _check_deviations(
-        facts, [condition.metric for condition in expect or () if condition.is_limit]
-    )
+    yield from _check_deviations(facts, limited)
 
 
 def report_unknown(subject: str, code: str, /, **fields: object) -> Check:
@@ -204,7 +204,7 @@ def _check_recovery(metrics: Metrics) -> Check:
     return Check("not_recovered", "evidence", "ok", "0", 0)
 
 
-def _check_faults(facts: Facts) -> Iterator[Check]:
+def _check_faults(facts: Facts, limited: Sequence[str]) -> Iterator[Check]:
     idle = dict(facts.end.idle_faults)
     for fault in facts.listed_faults:
         index, name = fault.fault, f"faults.{fault.fault}"
@@ -216,14 +216,10 @@ def _check_faults(facts: Facts) -> Iterator[Check]:
         elif not fault.hits:
             check = report_unknown(name, "fault-missed", fault=fault.name)
             if fault.random and not fault.occurrences:
-                check = check._replace(fix={f"{name}.rate": f"{_count_per_hour(5, facts)}/h"})
+                check = check._replace(fix=let_strike(facts, index, limited))
         else:
             check = Check(name, "evidence", "ok")
         yield check._replace(counted_by=MISSED_FAULTS, one_seed_suffices=fault.random)
-
-
-def _count_per_hour(per_run: int, facts: Facts) -> int:
-    return max(1, per_run * 3600 * SECOND // facts.start.duration_ns)
 
 
 def _check_invariants_watched(facts: Facts) -> Iterator[Check]:

@@ -9,7 +9,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from math import ceil, inf
 from typing import NamedTuple
 
@@ -30,6 +30,8 @@ NO_FIX: Fix = {}
 _WORST_SERVICE = {"outages": inf, "longest_outage": inf, "downtime": inf, "availability": 0}
 """The metrics of the service that clients received, each with its worst possible value."""
 _HARMS_TO_A_STORE = ("stale_writes", "lost_writes")
+_COUNTS_OF_DOWNTIME = ("detail.anomalies.jobs_missed", "detail.operations.fail", "detail.operations.info")
+"""What an outage adds to for as long as it lasts, but is counted only within the duration."""
 _COUNTS_OF_EXCLUSION = ("detail.violations", "detail.violations.exclusive_leadership")
 _COUNTS_OF_A_FAST_LEADER = ("detail.anomalies.admitted_over_limit", "detail.anomalies.early_starts")
 _NEGLIGIBLE_GAIN_S = 0.01
@@ -57,6 +59,8 @@ def find_doubts(metrics: Metrics, name: str, observed: Observed, limit: float) -
         yield Doubt("expectation-undecided", fix=_lengthen(facts, limit))
     if name in _WORST_SERVICE:
         yield from _doubt_service(facts, name, observed.value, limit)
+    if name in _COUNTS_OF_DOWNTIME:
+        yield from _doubt_count(facts, observed.value)
     is_of_workload = harm in _HARMS_TO_A_STORE or is_anomaly
     is_of_exclusion = name in _COUNTS_OF_EXCLUSION and "exclusive_leadership" in facts.end.checked
     if facts.timeline.paused_leaders and (
@@ -91,6 +95,15 @@ def _doubt_service(facts: Facts, name: str, value: float, limit: float) -> Itera
             yield Doubt("downtime-unfinished", value + delay_s + overrun_s, _lengthen(facts, limit))
     if facts.may_miss_outages:
         yield Doubt("needs-workload", _WORST_SERVICE[name], _add_requests(facts))
+
+
+def _doubt_count(facts: Facts, count: float) -> Iterator[Doubt]:
+    """Yield what a count would be if it had kept its pace for the rest of the last outage."""
+    counted_s, overrun_s = facts.availability.downtime_ns / SECOND, measure_overrun_s(facts)
+    if overrun_s != 0:
+        # 4 missed jobs in 2 s are fewer than 5 per 2 s, so with 14 s more there are at most 40.
+        worst = (count + 1) * (counted_s + overrun_s) / counted_s if counted_s and overrun_s else inf
+        yield Doubt("downtime-unfinished", worst, _lengthen(facts, 0))
 
 
 def _doubt_writes(metrics: Metrics, value: float) -> Iterator[Doubt]:
@@ -173,9 +186,8 @@ def allow_recovery(facts: Facts) -> Fix:
 
 def _end_faults(facts: Facts) -> Fix:
     """Return lengths with which the faults that outlasted a run end, after the failover that they caused."""
-    elections_ns = [leadership.from_ns for leadership in facts.leaderships]
-    # A successor needs a moment to write, and only then is a write of the old leader stale.
-    end_ns = max(facts.start.duration_ns, max(elections_ns, default=0) + facts.start.client_timeout_ns)
+    # The middle of the extension is five timeouts away, so no lease outlasts a fault that ends there.
+    end_ns = facts.start.duration_ns + 5 * facts.start.timer_ns
     lengths: dict[str, int] = {}
     for span in facts.faults:
         fault, hits = span.start, facts.interruptions_by(span.start)
@@ -184,6 +196,13 @@ def _end_faults(facts: Facts) -> Fix:
         if not is_over and fault.fault < len(facts.start.faults):  # `liveness:` has faults without an entry
             lengths.setdefault(f"faults.{fault.fault}.for", max(1, ceil((end_ns - span.from_ns) / SECOND)))
     return lengths
+
+
+def let_strike(facts: Facts, fault: int, limited: Sequence[str]) -> Fix:
+    """Return what gives a random fault its chance: five strikes in a run, or else more runs."""
+    if limited:  # a limit on availability, say, is meant for the stated rate
+        return {"seeds": 100}
+    return {f"faults.{fault}.rate": f"{ceil(5 * 3600 * SECOND / facts.start.duration_ns)}/h"}
 
 
 def _lengthen(facts: Facts, by_s: float) -> Fix:

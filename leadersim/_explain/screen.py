@@ -7,6 +7,7 @@ from dataclasses import dataclass, fields
 from itertools import pairwise
 from typing import Any
 
+from analysis.checks import is_known_safe
 from analysis.formatting import format_count, format_duration, format_instant, format_seconds
 from analysis.render import (
     Answer,
@@ -24,6 +25,7 @@ from analysis.render import (
 )
 from analysis.report.incident import Analysis
 from analysis.result import Result
+from analysis.summary.summary import suggest_fix
 from leadersim._explain.ablation import Ablation, Diagnosis
 from leadersim._explain.blame import Blame
 from leadersim._explain.injected import InjectedFault
@@ -146,7 +148,7 @@ def nothing_to_explain(incident: Result) -> Answer:
     """Return the answer for a run without an outage or a finding that has a cause."""
     own = incident.summary._answer()
     conclusion = Conclusion(
-        "inconclusive", "NOTHING TO EXPLAIN", "This run had no outage, and nothing unsafe happened."
+        "inconclusive", "NOTHING TO EXPLAIN", "This run had no outage, and no check has failed."
     )
     return Answer(own.title, own.subject, own.figures, (), own.findings, conclusion.qualify(own.findings))
 
@@ -158,7 +160,8 @@ def answer(incident: Result, explained: Explained, verbose: bool = False) -> Ans
     blocks = [*_faults(explained), *_conditions(explained.diagnosis), *_prevention(incident, explained)]
     others = [f for f in own.findings if f != explained.finding and f.code not in WEAK_SCENARIO]
     conclusion = _conclusion(incident, explained).qualify(others)
-    return Answer(own.title, own.subject, [happened], blocks, others, conclusion, list(_steps(explained)))
+    steps = [*suggest_fix([incident.summary]), *_steps(explained)]
+    return Answer(own.title, own.subject, [happened], blocks, others, conclusion, steps)
 
 
 def for_page(incident: Result, explained: Explained) -> Analysis:
@@ -411,6 +414,8 @@ def _conclusion(incident: Result, explained: Explained) -> Conclusion:
         for number, fault in enumerate(diagnosis.faults, 1)
     ]
     sentences = [explained.finding.text, *_causes(explained, names)]
+    if explained.finding.metric == "longest_outage" and is_known_safe(incident.verdict.checks):
+        sentences.insert(0, "Nothing unsafe happened.")
     label = "CONCLUSION"
     if diagnosis.necessary and not diagnosis.significant:
         label = "TENTATIVE"

@@ -181,6 +181,12 @@ ADVICE: dict[str, tuple[int, *tuple[str, ...]]] = {
     "rare fault": (0, "faults: [{rate: 1/year, crash: leader, for: 1s}]"),
     "no fault": (1, "expect: {election_time: < 1s}"),
     "no store": (0, CRASH, "expect: {stale_writes: 0}"),
+    "jobs after the end": (
+        1,
+        "workload: {name: job-scheduler, catch_up: 5s}",
+        "faults: [{at: 19s, crash: contenders, for: 15s}]",
+        "expect: {detail.anomalies.jobs_missed: <= 5}",
+    ),
     "unfinished outage": (1, "faults: [{at: 19s, crash: leader}]", "expect: {downtime: < 2s}"),
 }
 
