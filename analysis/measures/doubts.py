@@ -54,7 +54,8 @@ def find_doubts(metrics: Metrics, name: str, observed: Observed, limit: float) -
     is_anomaly = name.startswith(ANOMALY_PREFIX)
     obstacles = [reads.obstacle for reads in facts.of(ReadsChecked) if reads.obstacle]
     if name == "stale_reads" and obstacles:
-        yield Doubt("reads-not-checked", fields={"reason": obstacles[0]})
+        stricter = {f"expect.{linearizability.METRIC}": "0", "expect.stale_reads": ">= 0"}
+        yield Doubt("reads-not-checked", fix=stricter, fields={"reason": obstacles[0]})
     elif observed.censored:
         yield Doubt("expectation-undecided", fix=_lengthen(facts, limit))
     if name in _WORST_SERVICE:
@@ -66,7 +67,7 @@ def find_doubts(metrics: Metrics, name: str, observed: Observed, limit: float) -
     if facts.timeline.paused_leaders and (
         is_of_workload or is_of_exclusion or name.startswith("split_brain")
     ):
-        yield Doubt("ended-too-early", fix=_end_faults(facts), fields={})
+        yield Doubt("ended-too-early", fix=_let_old_leader_return(facts), fields={})
     if is_of_workload and observed.value and facts.ends_in_split_brain and not facts.start.has_fenced_store:
         so_far_s = (facts.duration_ns - facts.split_brain[-1].from_ns) / SECOND
         yield Doubt("harm-unfinished", fix=_lengthen(facts, 2 * so_far_s * limit / observed.value))
@@ -109,7 +110,7 @@ def _doubt_count(facts: Facts, count: float) -> Iterator[Doubt]:
 def _doubt_writes(metrics: Metrics, value: float) -> Iterator[Doubt]:
     facts = metrics.facts
     if count := metrics["detail.at_end.pending_writes"]:
-        yield Doubt("stale-writes-pending", fix=_end_faults(facts), fields={"count": count})
+        yield Doubt("stale-writes-pending", fix=_let_old_leader_return(facts), fields={"count": count})
     if value:
         return
     if not (metrics["detail.writes.accepted"] or metrics["detail.writes.refused"]):
@@ -181,13 +182,18 @@ def allow_recovery(facts: Facts) -> Fix:
     """Return what lets the faults end that outlasted a run, without cutting a stated length."""
     if facts.end.last_repair_ns and not facts.was_stopped:
         return {"duration": ceil(facts.end.last_repair_ns / SECOND)}
-    return _end_faults(facts)
-
-
-def _end_faults(facts: Facts) -> Fix:
-    """Return lengths with which the faults that outlasted a run end, after the failover that they caused."""
     # The middle of the extension is five timeouts away, so no lease outlasts a fault that ends there.
-    end_ns = facts.start.duration_ns + 5 * facts.start.timer_ns
+    return _end_faults(facts, facts.start.duration_ns + 5 * facts.start.timer_ns)
+
+
+def _let_old_leader_return(facts: Facts) -> Fix:
+    """Return what ends the faults once the successor has written, and before TCP gives an old write up."""
+    replaced_ns = max((change.to_ns for change in facts.leader_changes), default=facts.duration_ns)
+    return _end_faults(facts, replaced_ns + 2 * facts.start.client_timeout_ns)
+
+
+def _end_faults(facts: Facts, end_ns: int) -> Fix:
+    """Return the lengths with which the faults that outlasted a run end at about this time."""
     lengths: dict[str, int] = {}
     for span in facts.faults:
         fault, hits = span.start, facts.interruptions_by(span.start)

@@ -159,6 +159,12 @@ ADVICE: dict[str, tuple[int, *tuple[str, ...]]] = {
     "spared": (1, IDLE, PAUSE),
     "paused for good": (1, IDLE, "faults: [{at: 5s, pause: leader, for: 1h}]"),
     "isolated for good": (1, BUSY, "faults: [{at: 1s..5s, isolate: leader}]"),
+    "isolated from ZooKeeper": (
+        1,
+        "protocol: {name: zookeeper, timeout: 4s}",
+        IDLE,
+        "faults: [{at: 5s, isolate: leader}]",
+    ),
     "no quorum": (0, RAFT, "faults: [{at: 5s, crash: majority, restart_after: 200s}]"),
     "no quorum for good": (0, RAFT, "faults: [{at: 5s, crash: majority}]"),
     "long outage": (1, "faults: [{at: 15s, crash: servers}]", "expect: {longest_outage: < 100s}"),

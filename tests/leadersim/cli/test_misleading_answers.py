@@ -194,7 +194,7 @@ def test_only_the_fenced_setting_passes() -> None:
     screen = command("compare", case("d1-varied-no-difference"), *options)
 
     assert re.findall(r"(?m)^  (true|false) .* (\w+)$", screen.out) == [
-        ("false", "UNSAFE"),
+        ("false", "FAILED"),
         ("true", "PASSED"),
     ]
     assert "stale-write" in screen.codes

@@ -37,7 +37,7 @@ def test_the_documented_example_holds_under_a_pause() -> None:
     source = (ROOT / "tests" / "leadersim" / "hosted" / "cases" / "careful.py").read_text()
 
     assert source[source.index("def main") :] in (ROOT / "docs" / "guides" / "service.md").read_text()
-    assert result.verdict.status == "pass"
+    assert list_reasons(result.verdict) == ("spared-by-timing",)  # no deadline protects an unfenced store
     assert [each.exception for each in of(ProcessRaised, result)] == ["redis.exceptions.LockNotOwnedError"]
 
 
@@ -91,7 +91,7 @@ def test_os_exit_ends_only_that_program() -> None:
 
     assert of(Exited, result)[0].reason == "exited with status 0"
     assert of(ProcessRaised, result)[0].traceback.endswith("os._exit(0)\n")
-    assert list_reasons(result.verdict) == ("stale-writes-pending",)  # the exit itself is no failure
+    assert list_reasons(result.verdict) == ("stale-write",)  # the exit itself is no failure
     assert result.metrics["leader_changes"] == 1
 
 

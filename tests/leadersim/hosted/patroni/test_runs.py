@@ -83,9 +83,7 @@ def test_the_watchdog_resets_the_machine_of_a_dead_patroni_before_the_lock_expir
 
 
 def test_a_paused_postgres_blocks_its_patroni_and_so_causes_a_failover() -> None:
-    result = run(
-        short({"at": "15s", "pause": "leader", "process": "postgres", "for": "1min"}, duration="30s")
-    )
+    result = run(short({"at": "15s", "pause": "leader", "process": "postgres", "for": "1h"}, duration="30s"))
     (_, old), (promoted_s, new) = primaries(result)
 
     assert new != old
