@@ -54,8 +54,7 @@ def find_doubts(metrics: Metrics, name: str, observed: Observed, limit: float) -
     is_anomaly = name.startswith(ANOMALY_PREFIX)
     obstacles = [reads.obstacle for reads in facts.of(ReadsChecked) if reads.obstacle]
     if name == "stale_reads" and obstacles:
-        stricter = {f"expect.{linearizability.METRIC}": "0", "expect.stale_reads": ">= 0"}
-        yield Doubt("reads-not-checked", fix=stricter, fields={"reason": obstacles[0]})
+        yield Doubt("reads-not-checked", fields={"reason": obstacles[0]})
     elif observed.censored:
         yield Doubt("expectation-undecided", fix=_lengthen(facts, limit))
     if name in _WORST_SERVICE:

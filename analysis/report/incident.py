@@ -41,7 +41,7 @@ from analysis.render import (
 from analysis.render.downtime import downtime_of, remarks_on
 from analysis.summary.events import events_table
 from analysis.summary.runs import anomaly_title
-from analysis.summary.summary import build_explain_command
+from analysis.summary.summary import TO_DECIDE, build_explain_command
 from sim.trace.wording import join_words
 
 _EVENTS_MAX = 12
@@ -126,7 +126,8 @@ def incident_page(
     ]
     warnings = [finding for finding in answer.listed if _qualifies_the_page(finding)]
     conclusion = answer.conclusion and _conclusion(answer.conclusion, metrics, analysis)
-    return Answer(answer.title, subject, (), blocks, warnings, conclusion, picture=picture)
+    fixes = [step for step in answer.steps if step.label == TO_DECIDE]
+    return Answer(answer.title, subject, (), blocks, warnings, conclusion, fixes, picture=picture)
 
 
 def _qualifies_the_page(finding: Finding) -> bool:
