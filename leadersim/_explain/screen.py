@@ -25,7 +25,6 @@ from analysis.render import (
 )
 from analysis.report.incident import Analysis
 from analysis.result import Result
-from analysis.summary.summary import suggest_fix
 from leadersim._explain.ablation import Ablation, Diagnosis
 from leadersim._explain.blame import Blame
 from leadersim._explain.injected import InjectedFault
@@ -160,7 +159,7 @@ def answer(incident: Result, explained: Explained, verbose: bool = False) -> Ans
     blocks = [*_faults(explained), *_conditions(explained.diagnosis), *_prevention(incident, explained)]
     others = [f for f in own.findings if f != explained.finding and f.code not in WEAK_SCENARIO]
     conclusion = _conclusion(incident, explained).qualify(others)
-    steps = [*suggest_fix([incident.summary]), *_steps(explained)]
+    steps = list(_steps(explained))
     return Answer(own.title, own.subject, [happened], blocks, others, conclusion, steps)
 
 
