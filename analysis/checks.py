@@ -54,7 +54,7 @@ Kind = Literal["harm", "evidence", "precondition", "expect"]
 Status = Literal["pass", "unsafe_as_expected", "fail", "inconclusive"]
 
 HARM_NOT_SIMULATED = "harm-not-simulated"
-_VIOLATIONS = "detail.violations"
+_VIOLATIONS = "violations"
 _BEYOND_ASSUMPTIONS = VIOLATION_PREFIX + "assumptions_broken"
 _HARMFUL = LOST_COMMIT | {"exclusive_work", "leader_writes", "uncaught_exception"}
 """The properties whose violation is itself the harm, such as a lost write or two nodes at the same work."""
@@ -71,7 +71,7 @@ class Check(NamedTuple):
     observed: int | float | None = None  # in the unit of the metric
     is_lower_bound: bool = False  # whether `observed` was still growing when the run ended
     is_unsafe: bool = False  # whether harm to safety occurred, allowed or not
-    counted_by: str = ""  # a metric that counts this and its like, as `detail.violations` does
+    counted_by: str = ""  # a metric that counts this and its like, as `violations` does
     one_seed_suffices: bool = False  # whether this outcome is void if another run's is ok
     reason: str = ""  # the code of the finding that says why it is not ok; "" for that of its metric
     fields: Mapping[str, object] | None = None  # of that finding; None for the name, limit and value
@@ -270,8 +270,8 @@ def _replaces(condition: Condition, check: Check) -> bool:
     """Return whether an entry of `expect:` takes the place of a built-in check.
 
     entry                          built-in check                 replaced
-    detail.violations: ">= 1"      detail.violations.fencing      yes
-    detail.violations: "<= 9"      detail.violations.fencing      no, since no upper limit allows a bug
+    violations: ">= 1"      violations.fencing      yes
+    violations: "<= 9"      violations.fencing      no, since no upper limit allows a bug
     split_brain_time: "< 1s"       split_brain_incidents          yes
     split_brain_time.p50: "< 1s"   split_brain_incidents          no, since it says nothing of each run
     lost_write_period: 0           lost_writes                    no, although one lost write meets it

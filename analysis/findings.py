@@ -16,7 +16,7 @@ from analysis.measures import linearizability
 from analysis.measures.assumptions import bounds
 from analysis.measures.columns import Row
 from analysis.measures.facts import Facts
-from analysis.measures.metrics import Metrics, anomaly_metric, format_metric
+from analysis.measures.metrics import METRICS, Metrics, anomaly_metric, format_metric
 from analysis.measures.outage_reasons import OutageReason
 from analysis.render import Severity
 from analysis.render.finding import CODE_OF_ANOMALY, MODEL_LIMIT, Finding, violation_code
@@ -85,7 +85,7 @@ def format_observation(check: Check) -> str | None:
     """Return the observed value of a check in the notation of a scenario, or None if it has none."""
     if check.observed is None:
         return None
-    text = format_metric(split_percentile(check.name)[0], check.observed)
+    text = format_metric(split_percentile(check.name, METRICS)[0], check.observed)
     return f"> {text}" if check.is_lower_bound else text
 
 
@@ -214,17 +214,17 @@ def _anomalies(metrics: Metrics) -> Iterator[Finding]:
     for metric, count in counts.items():
         fields = {"count": count}
         if ANOMALY_CODES[metric] == "late-job":
-            fields["delay"] = metrics["detail.anomalies.late_start.max"] or 0
+            fields["delay"] = metrics["anomalies.late_start.max"] or 0
         elif ANOMALY_CODES[metric] == "early-job":
-            fields["advance"] = metrics["detail.anomalies.early_start.max"] or 0
+            fields["advance"] = metrics["anomalies.early_start.max"] or 0
         if metric == "stale_reads" and any(reads.may_be_stale for reads in metrics.facts.of(ReadsChecked)):
             yield Finding("declared-stale-read", fields, metric=metric)
         elif ANOMALY_CODES[metric] == "critical-sections-overlap" and metrics.facts.start.fenced:
             yield Finding("fenced-sections-overlap", fields, metric=metric)
         else:
             yield Finding(ANOMALY_CODES[metric], fields, metric=metric)
-    if not counts and (count := metrics["detail.anomalies"]):
-        yield Finding("anomaly", {"count": count}, metric="detail.anomalies")
+    if not counts and (count := metrics["anomalies"]):
+        yield Finding("anomaly", {"count": count}, metric="anomalies")
 
 
 def _find_repeated_terms(metrics: Metrics) -> Iterator[Finding]:
@@ -241,7 +241,7 @@ def _split_brain(metrics: Metrics) -> Iterator[Finding]:
         return
     fields = {"duration": metrics["split_brain_time"], "incidents": len(incidents)}
     if start.has_fenced_store:
-        fields = {"rejected": metrics["detail.writes.refused"], **fields}
+        fields = {"rejected": metrics["rejected_writes"], **fields}
         yield Finding("fenced-split-brain", fields, metric="split_brain_incidents")
     else:
         yield Finding("split-brain", fields, metric="split_brain_incidents")

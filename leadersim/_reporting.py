@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 def read(
     path: str | Path, leave_out: Collection[str] = (), *, trusted: Trusted = False
 ) -> Result | sweep.Sweep:
-    """Load what `Result.write`, `leadersim.sweep` or a command with `--out` has saved. No code in it is run.
+    """Load what `Result.write`, `Sweep.save`, or `out` of a sweep or command has saved. No code in it is run.
 
     Args:
         path: A trace file, the directory of one run, a directory of such directories, or that of a sweep.

@@ -52,14 +52,14 @@ def results_of(summary: Summary) -> Row:
         "rejected_write_runs": count_runs_with_rejections(summary),
     }
     spreads = {
-        ("election", "_s"): election_time(summary),
-        ("split_brain", "_s"): per_run(summary, "split_brain_time"),
-        ("downtime", "_s"): per_run(summary, "downtime"),
-        ("availability", ""): per_run(summary, "availability"),
+        "election_time": election_time(summary),
+        "split_brain_time": per_run(summary, "split_brain_time"),
+        "downtime": per_run(summary, "downtime"),
+        "availability": per_run(summary, "availability"),
     }
-    for (name, unit), spread in spreads.items():
+    for name, spread in spreads.items():
         if spread is not None:
-            row[f"{name}_min{unit}"] = spread.lowest
-            for column, observed in ((name + unit, spread.typical), (f"{name}_max{unit}", spread.highest)):
+            row[f"{name}_min"] = spread.lowest
+            for column, observed in ((name, spread.typical), (f"{name}_max", spread.highest)):
                 row[column + AT_LEAST if observed.censored else column] = observed.value
     return row

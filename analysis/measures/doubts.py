@@ -30,10 +30,10 @@ NO_FIX: Fix = {}
 _WORST_SERVICE = {"outages": inf, "longest_outage": inf, "downtime": inf, "availability": 0}
 """The metrics of the service that clients received, each with its worst possible value."""
 _HARMS_TO_A_STORE = ("stale_writes", "lost_writes")
-_COUNTS_OF_DOWNTIME = ("detail.anomalies.jobs_missed", "detail.operations.fail", "detail.operations.info")
+_COUNTS_OF_DOWNTIME = ("anomalies.jobs_missed", "operations.fail", "operations.info")
 """What an outage adds to for as long as it lasts, but is counted only within the duration."""
-_COUNTS_OF_EXCLUSION = ("detail.violations", "detail.violations.exclusive_leadership")
-_COUNTS_OF_A_FAST_LEADER = ("detail.anomalies.admitted_over_limit", "detail.anomalies.early_starts")
+_COUNTS_OF_EXCLUSION = ("violations", "violations.exclusive_leadership")
+_COUNTS_OF_A_FAST_LEADER = ("anomalies.admitted_over_limit", "anomalies.early_starts")
 _NEGLIGIBLE_GAIN_S = 0.01
 """By default, a job may start ten times this early, and requests are five times this far apart."""
 
@@ -108,11 +108,11 @@ def _doubt_count(facts: Facts, count: float) -> Iterator[Doubt]:
 
 def _doubt_writes(metrics: Metrics, value: float) -> Iterator[Doubt]:
     facts = metrics.facts
-    if count := metrics["detail.at_end.pending_writes"]:
+    if count := metrics["at_end.pending_writes"]:
         yield Doubt("stale-writes-pending", fix=_let_old_leader_return(facts), fields={"count": count})
     if value:
         return
-    if not (metrics["detail.writes.accepted"] or metrics["detail.writes.refused"]):
+    if not (metrics["accepted_writes"] or metrics["rejected_writes"]):
         yield Doubt("nothing-written", fields={})
     if not (facts.stale_writes or facts.start.fenced) and _was_replaced_while_paused(facts):
         work = {"workload.work": facts.start.longest_work} if facts.start.longest_work else {}
@@ -138,7 +138,7 @@ def _doubt_clocks(facts: Facts, name: str, value: float) -> Iterator[Doubt]:
     start = facts.start
     gain_s = start.drift_bound_ppb * 1e-9 * (start.warm_up_ns + start.duration_ns) / SECOND
     fix = {"clocks.drift": f"{{contenders: {start.drift_bound_ppb / 1000:g}ppm}}"}
-    if gain_s > _NEGLIGIBLE_GAIN_S and name == "detail.anomalies.early_start.max":
+    if gain_s > _NEGLIGIBLE_GAIN_S and name == "anomalies.early_start.max":
         yield Doubt("needs-fast-leader", value + gain_s, fix)
     elif gain_s > _NEGLIGIBLE_GAIN_S and name in _COUNTS_OF_A_FAST_LEADER:
         yield Doubt("needs-fast-leader", inf, fix)

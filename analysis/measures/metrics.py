@@ -1,7 +1,7 @@
 """The metrics: each reduces what happened in a run to one number.
 
 A metric is a function of `Facts`, which has the leader changes, the availability and the split-brain
-incidents of a run. The three results come first. The metrics after them whose names start with `detail.` are
+incidents of a run. The three results come first. Those that are declared with `is_main=False` are
 shown only with `--verbose`. A metric is None if the run had nothing to measure, such as `failover_time` in a
 run without a leader change. `Metrics`, at the end, is the mapping through which users read them.
 
@@ -27,7 +27,7 @@ from analysis.measures.facts import Facts
 from analysis.measures.outages import find_recovery_timeouts
 from analysis.measures.timeline import Interval, overlap_ns, total_ns
 from protocols.api import SECOND
-from sim.trace.expectation import DETAIL, VIOLATION_PREFIX, MetricInfo, MetricUnit
+from sim.trace.expectation import VIOLATION_PREFIX, MetricInfo, MetricUnit
 from sim.trace.records import (
     LOST_COMMIT,
     AnomalyDetected,
@@ -60,9 +60,9 @@ class Metric(MetricInfo):
 
 METRICS: dict[str, Metric] = {}
 """All metrics by name, as registered by `metric`."""
-ANOMALY_PREFIX = "detail.anomalies"
-OVERLAPS = "detail.anomalies.two_in_critical_section"
-MISSED_FAULTS = "detail.missed_faults"
+ANOMALY_PREFIX = "anomalies"
+OVERLAPS = "anomalies.two_in_critical_section"
+MISSED_FAULTS = "missed_faults"
 
 
 def metric(
@@ -74,6 +74,7 @@ def metric(
     label: str = "",
     keeps_value: bool = False,
     harm: str = "",
+    is_main: bool = True,
 ) -> Callable[[_Compute], _Compute]:
     """Return a decorator that registers a function of `Facts` as a metric.
 
@@ -86,6 +87,7 @@ def metric(
         keeps_value: Whether a censored value is reported as the value too, as suits a total so far.
         harm: The metric that counts the harm which this one measures, so that an entry of `expect:` on this
             one replaces its check. A metric that names itself has the limit 0 in every run.
+        is_main: Whether it is stable, is a column of `Sweep.runs`, and takes a percentile in `expect:`.
 
     Raises:
         ValueError: The unit is unknown, or a metric of that name already exists.
@@ -99,7 +101,9 @@ def metric(
         summary = (compute.__doc__ or "").partition("\n\n")[0]
         summary = " ".join(summary.split()).removesuffix(".")
         description = doc or summary[:1].lower() + summary[1:]
-        METRICS[name] = Metric(unit, description, compute, censored, label, keeps_value, harm=harm)
+        METRICS[name] = Metric(
+            unit, description, compute, censored, label, keeps_value, harm=harm, is_main=is_main
+        )
         return compute
 
     return register
@@ -260,6 +264,15 @@ def stale_writes(facts: Facts) -> Value:
     return len(facts.stale_writes) if facts.start.resources else None
 
 
+@metric("rejected_writes", unit="count")
+def rejected_writes(facts: Facts) -> Value:
+    """Writes that stores rejected because of an old fencing token."""
+    # A leader that is locked out goes on writing for as long as the run is extended.
+    counted = (w for w in facts.of(WriteJudged) if not w.is_locked_out or w.at_ns <= facts.start.duration_ns)
+    rejected = sum(not write.accepted for write in counted)
+    return rejected if rejected or facts.start.resources else None
+
+
 @metric("stale_reads", unit="count", harm="stale_reads")
 def stale_reads(facts: Facts) -> Measurement:
     """Reads that returned a value which had been overwritten before they began.
@@ -326,7 +339,7 @@ def messages_per_second(facts: Facts) -> Value:
 # Details: elections ------------------------------------------------------------------------------
 
 
-@metric(MISSED_FAULTS, unit="count")
+@metric(MISSED_FAULTS, unit="count", is_main=False)
 def missed_faults(facts: Facts) -> Value:
     """Entries of `faults:` that hit no node, had no effect, or were cut short by waiting for a leader.
 
@@ -336,13 +349,13 @@ def missed_faults(facts: Facts) -> Value:
     return sum(not fault.hits or fault.fault in in_vain for fault in facts.listed_faults if not fault.random)
 
 
-@metric("detail.at_end.pending_writes", unit="count")
+@metric("at_end.pending_writes", unit="count", is_main=False)
 def pending_writes(facts: Facts) -> Value:
     """Writes of replaced leaders that TCP is still sending to an unfenced store when the run ends."""
     return len(facts.of(WritePending))
 
 
-@metric("detail.early_faults", unit="count")
+@metric("early_faults", unit="count", is_main=False)
 def early_faults(facts: Facts) -> Value:
     """Faults that started before the first effective leader, except those at the very start.
 
@@ -355,7 +368,7 @@ def early_faults(facts: Facts) -> Value:
     return len(starts) if first_ns is None else sum(at_ns < first_ns for at_ns in starts)
 
 
-@metric("detail.split_votes", unit="count")
+@metric("split_votes", unit="count", is_main=False)
 def split_votes(facts: Facts) -> Value:
     """Terms that had several candidates after the warm-up, and no winner."""
     campaigns = {(campaign.term, campaign.node) for campaign in facts.of(Campaigned) if campaign.at_ns >= 0}
@@ -364,13 +377,13 @@ def split_votes(facts: Facts) -> Value:
     return sum(count > 1 and term not in won for term, count in candidates.items())
 
 
-@metric("detail.leaderships", unit="count")
+@metric("leaderships", unit="count", is_main=False)
 def leaderships(facts: Facts) -> Value:
     """Intervals in which one node was leader in one term, except those that ended in the warm-up."""
     return sum(leadership.to_ns >= min(0, facts.duration_ns) for leadership in facts.leaderships)
 
 
-@metric("detail.highest_term", unit="count")
+@metric("highest_term", unit="count", is_main=False)
 def highest_term(facts: Facts) -> Value:
     """Highest term with a leader or a candidate."""
     return max((record.term for record in facts.of(Led) + facts.of(Campaigned)), default=0)
@@ -379,13 +392,13 @@ def highest_term(facts: Facts) -> Value:
 # Details: stale leaders and anomalies ------------------------------------------------------------
 
 
-@metric("detail.stale_leaders", unit="count")
+@metric("stale_leaders", unit="count", is_main=False)
 def stale_leaders(facts: Facts) -> Value:
     """Intervals in which there was a stale leader."""
     return len(facts.timeline.stale_leader)
 
 
-@metric("detail.stale_leaders.longest", unit="seconds", keeps_value=True)
+@metric("stale_leaders.longest", unit="seconds", keeps_value=True, is_main=False)
 def longest_stale_leader(facts: Facts) -> Measurement:
     """Duration of the longest of these intervals."""
     return Observed(_measure_longest(facts.timeline.stale_leader), bool(facts.timeline.stale_at_end))
@@ -395,22 +408,13 @@ def _measure_longest(intervals: Sequence[Interval]) -> float:
     return max((to_ns - from_ns for from_ns, to_ns in intervals), default=0) / SECOND
 
 
-@metric("detail.writes.accepted", unit="count")
-def writes_accepted(facts: Facts) -> Value:
+@metric("accepted_writes", unit="count", is_main=False)
+def accepted_writes(facts: Facts) -> Value:
     """Writes that stores accepted from leaders within the duration."""
     return facts.run.writes_accepted
 
 
-@metric("detail.writes.refused", unit="count")
-def writes_refused(facts: Facts) -> Value:
-    """Writes that stores refused because of an old fencing token."""
-    # A leader that is locked out goes on writing for as long as the run is extended.
-    counted = (w for w in facts.of(WriteJudged) if not w.is_locked_out or w.at_ns <= facts.start.duration_ns)
-    refused = sum(not write.accepted for write in counted)
-    return refused if refused or facts.start.resources else None
-
-
-@metric("detail.anomalies", unit="count")
+@metric("anomalies", unit="count", is_main=False)
 def anomalies(facts: Facts) -> Value:
     """Anomalies of all kinds that the workload counted at its resource, including lost writes."""
     return sum(anomaly.amount for anomaly in facts.of(AnomalyDetected)) if facts.anomaly_totals else None
@@ -433,7 +437,7 @@ HEADLINE_ANOMALIES = {
 
 def anomaly_metric(anomaly: str) -> str:
     """Return the name of the metric that measures an anomaly."""
-    return HEADLINE_ANOMALIES.get(anomaly, f"detail.anomalies.{anomaly}")
+    return HEADLINE_ANOMALIES.get(anomaly, f"anomalies.{anomaly}")
 
 
 def _read_anomaly_total(anomaly: str, facts: Facts) -> Measurement:
@@ -449,9 +453,9 @@ _WAITS = ("hand_over.mean", "hand_over.max", "staleness.mean", "staleness.max", 
 for _name, _info in ANOMALIES.items():
     if _name not in HEADLINE_ANOMALIES:
         _harm = OVERLAPS if anomaly_metric(_name) == OVERLAPS else ""
-        metric(anomaly_metric(_name), unit=_info.unit, doc=_info.doc, keeps_value=True, harm=_harm)(
-            partial(_read_anomaly_total, _name)
-        )
+        metric(
+            anomaly_metric(_name), unit=_info.unit, doc=_info.doc, keeps_value=True, harm=_harm, is_main=False
+        )(partial(_read_anomaly_total, _name))
 
 
 # Details: time without a leader ------------------------------------------------------------------
@@ -464,41 +468,41 @@ def _drop_warm_up(intervals: Sequence[Interval]) -> list[Interval]:
 def _declare_gaps(name: str, doc: str, get_gaps: Callable[[Facts], Sequence[Interval]]) -> None:
     """Declare the metrics `name`, `name.longest` and `name.total`."""
 
-    @metric(name, unit="count", doc=f"intervals in which {doc}")
+    @metric(name, unit="count", doc=f"intervals in which {doc}", is_main=False)
     def count(facts: Facts) -> Value:
         return len(get_gaps(facts))
 
-    @metric(f"{name}.longest", unit="seconds", keeps_value=True)
+    @metric(f"{name}.longest", unit="seconds", keeps_value=True, is_main=False)
     def longest(facts: Facts) -> Measurement:
         """Duration of the longest of these intervals."""
         return Observed(_measure_longest(get_gaps(facts)), facts.timeline.ends_in(get_gaps(facts)))
 
-    @metric(f"{name}.total", unit="seconds", keeps_value=True)
+    @metric(f"{name}.total", unit="seconds", keeps_value=True, is_main=False)
     def total(facts: Facts) -> Measurement:
         """Total duration of these intervals."""
         return Observed(total_ns(get_gaps(facts)) / SECOND, facts.timeline.ends_in(get_gaps(facts)))
 
 
 _declare_gaps(
-    "detail.gaps.effective",
+    "gaps.effective",
     "there was no effective leader, including before the first one and while a lock was free",
     lambda facts: _drop_warm_up(facts.timeline.gaps),
 )
 _declare_gaps(
-    "detail.gaps.claimed",
+    "gaps.claimed",
     "no running node considered itself leader",
     lambda facts: _drop_warm_up(facts.timeline.unclaimed),
 )
 
 
-@metric("detail.gaps.with_majority", unit="seconds", keeps_value=True)
+@metric("gaps.with_majority", unit="seconds", keeps_value=True, is_main=False)
 def gaps_with_majority(facts: Facts) -> Measurement:
     """Time without an effective leader in which one could be elected."""
     time_ns = sum(facts.timeline.electable_ns(*gap) for gap in _drop_warm_up(facts.timeline.gaps))
     return Observed(time_ns / SECOND, facts.timeline.ends_in(facts.timeline.gaps))
 
 
-@metric("detail.gaps.no_majority", unit="seconds", keeps_value=True)
+@metric("gaps.no_majority", unit="seconds", keeps_value=True, is_main=False)
 def gaps_without_majority(facts: Facts) -> Measurement:
     """Time without an effective leader in which none could be elected."""
     time_ns = sum(overlap_ns(facts.timeline.blocked, *gap) for gap in _drop_warm_up(facts.timeline.gaps))
@@ -513,16 +517,16 @@ def _read_tally(counter: str, facts: Facts) -> Value:
 
 
 for _name, _counter, _doc in (
-    ("detail.operations", "ended", "client commands that ended"),
-    ("detail.operations.ok", "ok", "client commands that succeeded"),
-    ("detail.operations.fail", "fail", "client commands that certainly had no effect"),
-    ("detail.operations.info", "info", "client commands with an unknown outcome, or still open at the end"),
-    ("detail.operations.attempts", "attempts", "client requests sent, including retries"),
+    ("operations", "ended", "client commands that ended"),
+    ("operations.ok", "ok", "client commands that succeeded"),
+    ("operations.fail", "fail", "client commands that certainly had no effect"),
+    ("operations.info", "info", "client commands with an unknown outcome, or still open at the end"),
+    ("operations.attempts", "attempts", "client requests sent, including retries"),
 ):
-    metric(_name, unit="count", doc=_doc)(partial(_read_tally, _counter))
+    metric(_name, unit="count", doc=_doc, is_main=False)(partial(_read_tally, _counter))
 
 
-@metric("detail.operations.interval", unit="seconds")
+@metric("operations.interval", unit="seconds", is_main=False)
 def request_interval(facts: Facts) -> Value:
     """Mean time between two commands of one client, which is the resolution of downtime."""
     if not facts.run.tally.ended:
@@ -547,38 +551,39 @@ for _name, _percent, _doc in (
     ("longest", 100, "maximum"),
 ):
     metric(
-        f"detail.latency.{_name}",
+        f"latency.{_name}",
         unit="seconds",
         doc=f"{_doc} latency of successful client writes since the first leader",
+        is_main=False,
     )(partial(_measure_latency, _percent))
 
 
 # Details: cost and violations --------------------------------------------------------------------
 
 
-@metric("detail.messages", unit="count")
+@metric("messages", unit="count", is_main=False)
 def messages(facts: Facts) -> Value:
     """Messages sent, except the refusals of a machine whose process is down."""
     return facts.run.costs.messages
 
 
-@metric("detail.bytes", unit="bytes")
+@metric("bytes", unit="bytes", is_main=False)
 def bytes_sent(facts: Facts) -> Value:
     """Bytes sent, as estimated by the protocol (at trace level digest, only if the scenario needs them)."""
     return facts.run.costs.bytes if facts.run.costs.weigh else None
 
 
-@metric("detail.disk_syncs", unit="count")
+@metric("disk_syncs", unit="count", is_main=False)
 def disk_syncs(facts: Facts) -> Value:
     """Calls of fsync."""
     return facts.run.costs.fsyncs
 
 
 LIVENESS = frozenset({"convergence", "progress", "stability"})
-"""The liveness properties. `detail.violations` does not count their violations."""
+"""The liveness properties. `violations` does not count their violations."""
 
 
-@metric("detail.violations", unit="count")
+@metric("violations", unit="count", is_main=False)
 def violations(facts: Facts) -> Value:
     """Violations of safety properties while the protocol's assumptions held."""
     of_safety = [violation for violation in facts.of(Violated) if violation.property not in LIVENESS]
@@ -586,7 +591,7 @@ def violations(facts: Facts) -> Value:
     return _drop_unchecked(count, facts)
 
 
-@metric("detail.violations.assumptions_broken", unit="count")
+@metric("violations.assumptions_broken", unit="count", is_main=False)
 def violations_beyond_assumptions(facts: Facts) -> Value:
     """Violations after one of the protocol's assumptions was broken."""
     return _drop_unchecked(sum(bool(violation.broken_assumption) for violation in facts.of(Violated)), facts)
@@ -607,7 +612,7 @@ class Metrics(Mapping[str, Value]):
     between 0 and 1, and counts are integers. A value is None if the run had nothing to measure, or if it
     ended before the measured interval did (see `at_least`). Values are computed on first access.
 
-    `detail.violations.<property>` counts the violations of one property. It can be read for any property,
+    `violations.<property>` counts the violations of one property. It can be read for any property,
     but iteration includes it only for those that were violated. It is None if the run did not check that
     property. Any other unknown name raises KeyError.
 
@@ -669,7 +674,7 @@ class Metrics(Mapping[str, Value]):
         return observed.value if observed is not None and observed.censored else None
 
     def _count_violations(self, name: str) -> Value:
-        """Return the value of `detail.violations.<property>`."""
+        """Return the value of `violations.<property>`."""
         if not name.startswith(VIOLATION_PREFIX):
             raise KeyError(f"unknown metric '{name}'")
         property_name = name.removeprefix(VIOLATION_PREFIX)
@@ -693,7 +698,7 @@ def _is_property(name: str) -> bool:
 
 def list_headlines() -> list[str]:
     """Return the names of the metrics that are not details."""
-    return [name for name in METRICS if not name.startswith(DETAIL)]
+    return [name for name, declared in METRICS.items() if declared.is_main]
 
 
 def list_labelled() -> list[str]:

@@ -22,7 +22,7 @@ class OutageReason(StrEnum):
     @property
     def column(self) -> str:
         """The column of a run with the part of its outages' downtime that has this reason."""
-        return f"{self.name.lower()}_downtime_s"
+        return f"{self.name.lower()}_downtime"
 
 
 def find_reason(

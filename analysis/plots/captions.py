@@ -45,9 +45,7 @@ class Captions:
 
     def name(self, column: str) -> str:
         """Return the name of a column of the table of runs, such as "pause duration"."""
-        if not column.startswith("vary."):
-            return column
-        return setting_name(self._paths.get(column, column.removeprefix("vary.")), self._faults)
+        return setting_name(self._paths[column], self._faults) if column in self._paths else column
 
     def value(self, column: str, cell: object) -> str:
         """Return a value of a column as the user wrote it, such as "5%" for 0.05."""

@@ -14,8 +14,9 @@ from analysis.formatting import (
     format_duration,
     format_time_of_day,
 )
-from analysis.measures.columns import Row, by_line
+from analysis.measures.columns import AT_LEAST, Row, by_line
 from analysis.measures.distribution import Distribution, Observed
+from analysis.measures.election_time import TIMES
 from analysis.plots.captions import Captions
 from analysis.plots.style import (
     QUIET,
@@ -37,6 +38,7 @@ from analysis.summary.runs import line_title
 from analysis.tables.across_runs import By, group_columns, group_rows
 from analysis.tables.per_run import Source, run_columns, sweeps
 from analysis.tables.phase_breakdown import PHASES, phase_groups
+from sim.errors import UserError
 
 # Failover times ----------------------------------------------------------------------------------
 
@@ -73,9 +75,12 @@ def failover_cdf(
         >>> ax.get_legend().get_texts()[0].get_text()
         'raft: median 0.28 s, max > 5.0 s, 1 of 2 not recovered'
     """
+    if not isinstance(metric, str) or metric not in TIMES:
+        raise UserError(f"metric {metric!r} is not one of {', '.join(TIMES)}")
+    which, planned = TIMES[metric]
     captions = Captions(source)
     changes = tables.leader_changes(captions.source)
-    table = tables.durations(changes, metric)
+    table = changes[changes["planned"] == planned].reset_index(drop=True)
     has_runs = not any(isinstance(part, pd.DataFrame) for part in captions.source)
     runs = tables.runs(captions.source) if has_runs else changes
     keys = group_columns(runs if by is None else table, by)
@@ -90,14 +95,15 @@ def failover_cdf(
 
     # Faults of different scenarios can have the same index.
     if by is None and (len(by_line(rows_of(table))) > 1 or table["cause"].nunique() > 1):
-        titles = map(line_title, table["cause"], table["blocked_s"] > 0, table["from_last_contact"])
+        titles = map(line_title, table["cause"], table["blocked_time"] > 0, table["from_last_contact"])
         table = table.assign(cause=list(titles))
         keys.append("cause")
         if table.groupby("cause")["fault"].nunique().max() > 1:
             keys.append("fault")
     curves = {}
     for key, rows in group_rows(table, keys):
-        observed = map(Observed, rows["value_s"].fillna(rows["at_least_s"]), rows["value_s"].isna())
+        times, lower_bounds = rows[f"{which}_time"], rows[f"{which}_time{AT_LEAST}"]
+        observed = map(Observed, times.fillna(lower_bounds), times.isna())
         curves[captions.label(keys, key)] = Distribution(
             metric, "seconds", {i: [o] for i, o in enumerate(observed)}
         )
@@ -200,9 +206,9 @@ def failover_phases(source: Source, by: By = None, ax: Axes | None = None) -> Ax
     drawn = set()
     for y, (_, phases) in enumerate(groups):
         left, count, lost = 0.0, phases["failovers"].max(), phases["not_recovered"].max()
-        for row in rows_of(phases[phases["mean_s"] > 0]):
-            bar(ax, y, left, row["mean_s"], _PHASES[row["phase"]])
-            left += row["mean_s"]
+        for row in rows_of(phases[phases["mean_time"] > 0]):
+            bar(ax, y, left, row["mean_time"], _PHASES[row["phase"]])
+            left += row["mean_time"]
             drawn.add(row["phase"])
         annotate_row(ax, y, _phases_remark(left, count, lost))
     label_rows(ax, [captions.label(keys, key) for key, _ in groups])
@@ -213,9 +219,9 @@ def failover_phases(source: Source, by: By = None, ax: Axes | None = None) -> Ax
 
 def _cause_and_time(row: Row, time_of_day_ns: int | None) -> str:
     """Return the label of a single failover in `failover_phases`."""
-    time = f"{row['onset_s']:.4g} s"
+    time = f"{row['onset']:.4g} s"
     if time_of_day_ns is not None:
-        time = format_time_of_day(time_of_day_ns + row["onset_s"] * 1e9)
+        time = format_time_of_day(time_of_day_ns + row["onset"] * 1e9)
     return f"{row['cause']} at {time}"
 
 

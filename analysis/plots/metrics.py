@@ -7,7 +7,7 @@ import pandas as pd
 from matplotlib.axes import Axes
 
 from analysis import tables
-from analysis.measures.columns import AT_LEAST
+from analysis.measures.columns import AT_LEAST, KEY, column_name
 from analysis.measures.metrics import METRICS
 from analysis.plots.captions import Captions
 from analysis.plots.style import (
@@ -40,8 +40,8 @@ def heat_map(
         source: A `Result`, a `Sweep`, a path for `read`, or a list of these. It may also be a table from
             `runs`.
         metric: The name of a metric, as listed by `leadersim show metrics`.
-        x: The column of the `runs` table for the x axis. The default is the first of `vary.*`, `protocol` and
-            `scenario` that has several values.
+        x: The column of the `runs` table for the x axis. The default is the first of the varied settings,
+            `protocol` and `scenario` that has several values.
         y: The column for the y axis. The default is the next such column.
         ax: The axes to draw on. By default a new figure is created.
 
@@ -62,10 +62,12 @@ def heat_map(
     table = tables.runs(captions.source, details=True)
     if not len(table):
         return placeholder(axes_or_new(ax), "no runs")
-    varied = sorted(configuration_columns(table), key=lambda name: not name.startswith("vary."))
+    varied = sorted(configuration_columns(table), key=lambda name: name in KEY)
     free = [name for name in dict.fromkeys((*varied, "protocol", "scenario")) if name not in (x, y)]
     x = free.pop(0) if x is None else x
     y = free.pop(0) if y is None else y
+    units = {column_name(name): declared.unit for name, declared in METRICS.items()}
+    metric = column_name(str(metric))
     require(table, (x, y, metric))
     require(table.select_dtypes("number"), [metric])
     values = table[metric].astype("float64").mask(is_censored(table, metric), np.inf)
@@ -82,9 +84,7 @@ def heat_map(
             )
     ax = axes_or_new(ax, 1.6 + 0.6 * len(cells) + 0.2 * len(notes))
     remarks = {(cell[0], cell[1]): _cell_remark(rows, metric) for cell, rows in group_rows(table, [y, x])}
-    draw_heat_map(
-        ax, cells, METRICS[metric].unit if metric in METRICS else "count", "mean over runs", remarks
-    )
+    draw_heat_map(ax, cells, units.get(metric, "count"), "mean over runs", remarks)
     ax.set_xticks(range(len(cells.columns)), [captions.value(x, value) for value in cells.columns])
     ax.set_yticks(range(len(cells.index)), [captions.value(y, value) for value in cells.index])
     ax.set(xlabel=captions.name(x), ylabel=captions.name(y), title=metric.replace("_", " "))

@@ -232,7 +232,7 @@ MAX_CLOCK_TICKS = 7
 
 def start_of(sweeps: Sequence[Sweep]) -> int | None:
     """Return the time of day at which all runs start, in ns, or None if they have none in common."""
-    starts = {summary.setting("start_s") for sweep in sweeps for summary in sweep.summaries}
+    starts = {summary.setting("time_of_day") for sweep in sweeps for summary in sweep.summaries}
     if len(starts) != 1 or None in starts:
         return None
     return round(float(starts.pop()) * SECOND)

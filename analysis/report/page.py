@@ -114,7 +114,7 @@ def _describe_row(sweep: Sweep, summary: Summary, shows_run: bool) -> Iterator[B
         yield Code(command)
     if shows_run:
         try:
-            run = sweep.result(summary=summary)
+            run = sweep._repeat(summary)
         except UserError as error:
             yield Paragraph(f"This run cannot be shown: {error}")
         else:
@@ -143,7 +143,7 @@ def _configuration(sweep: Sweep, summary: Summary, answer: Answer) -> Answer:
         blocks += _distributions({summary: ""})
     settings = _settings(sweep, summary)
     try:
-        run = sweep.result(summary=summary)
+        run = sweep._repeat(summary)
     except UserError as error:
         blocks += [Paragraph(f"This run cannot be shown: {error}"), *settings]
     else:

@@ -13,12 +13,12 @@ from analysis.formatting import (
 )
 from analysis.measures.assumptions import bounds
 from analysis.measures.election_time import TIMES
-from analysis.measures.metrics import METRICS, Metrics, format_metric
+from analysis.measures.metrics import METRICS, Metrics, format_metric, list_headlines
 from analysis.render import LABELS, Block, Column, Section, Table
 from analysis.summary.runs import Runs
 from analysis.verdict import Verdict
 from protocols.api import SECOND
-from sim.trace.expectation import DETAIL, split_percentile
+from sim.trace.expectation import split_percentile
 from sim.trace.records import Violated
 
 _VIOLATIONS_MAX = 40
@@ -59,7 +59,7 @@ def _tabulate_checks(checks: Sequence[Check]) -> Table:
     columns = [Column(), Column(), Column("limit"), Column("observed", "number"), Column("kind")]
     rows = []
     for check in checks:
-        is_spared = check.outcome == "ok" and split_percentile(check.name)[0] in TIMES
+        is_spared = check.outcome == "ok" and split_percentile(check.name, METRICS)[0] in TIMES
         observed = format_observation(check) or ("no election" if is_spared else "-")
         rows.append([check.outcome, check.name, check.limit, observed, check.kind])
     return Table(columns, rows)
@@ -84,7 +84,7 @@ def _metrics(metrics: Metrics) -> Iterator[tuple[str, str]]:
 
 
 def _metrics_table(measured: Mapping[str, str], details: bool, with_definitions: bool) -> Table:
-    rows = [[name, text] for name, text in measured.items() if name.startswith(DETAIL) == details]
+    rows = [[name, text] for name, text in measured.items() if (name in list_headlines()) != details]
     if not with_definitions:
         return Table([Column(), _NUMBER], rows)
     defined = [[name, text, METRICS[name].doc if name in METRICS else ""] for name, text in rows]

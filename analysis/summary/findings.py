@@ -90,7 +90,7 @@ def _is_redundant(finding: Finding, found: Sequence[Finding], runs: Runs) -> boo
 
 def of_all_runs(runs: Runs) -> Iterator[Finding]:
     """Yield the findings that depend on how many runs have something, and the notes on the figures."""
-    if runs.values("period_s"):  # at least one run has finished
+    if runs.values("period"):  # at least one run has finished
         faults = group_by(runs.rows("faults"), itemgetter("fault")).values()
         random = [rows for rows in faults if any(row["random"] for row in rows)]
         yield from _find_late_first_leader(runs, 0 < len(random) == len(faults))
@@ -99,9 +99,9 @@ def of_all_runs(runs: Runs) -> Iterator[Finding]:
 
 def _find_late_first_leader(runs: Runs, are_all_random: bool) -> Iterator[Finding]:
     """Yield whether the first leader came too late for the faults."""
-    periods, early = runs.values("period_s"), runs.above_zero("detail.early_faults")
+    periods, early = runs.values("period"), runs.above_zero("early_faults")
     # After a warm-up the wait for a leader is downtime, and the run has a finding of its own.
-    skipped = {*_find_seeds_never_served(runs), *runs.above_zero("warm_up_s")}
+    skipped = {*_find_seeds_never_served(runs), *runs.above_zero("warm_up_length")}
     startups = {seed: time for seed, time in runs.values("startup_time").items() if seed not in skipped}
     slow = {seed: time for seed, time in startups.items() if time > periods[seed] / 2 > 0}
     if affected := slow | {seed: time for seed, time in startups.items() if seed in early}:
@@ -122,13 +122,13 @@ def _find_seeds_never_served(runs: Runs) -> set[int]:
 def _on_the_workload(runs: Runs, has_faults: bool) -> Iterator[Finding]:
     """Yield what the workload could and could not measure."""
     if runs.checks_writes:
-        yield Finding("client-timeout", {"timeout": runs.setting("timeout_s")})
+        yield Finding("client-timeout", {"timeout": runs.setting("client_deadline")})
     else:
         yield Finding("no-workload")
-    intervals = runs.values("detail.operations.interval").values()
-    if intervals and has_faults and fmean(intervals) > runs.setting("timeout_s"):
+    intervals = runs.values("operations.interval").values()
+    if intervals and has_faults and fmean(intervals) > runs.setting("client_deadline"):
         yield Finding("rare-requests", {"interval": fmean(intervals)})
-    interval = runs.setting("health_check_s")
+    interval = runs.setting("health_check_interval")
     if interval is None:  # there is no primary with replicas
         return
     changes = runs.rows("leader_changes")

@@ -23,7 +23,8 @@ def rows_of(metrics: Metrics, checks: Sequence[Check], names: Iterable[str], tab
     facts = metrics.facts
     start = facts.start
     fencing = "fenced" if start.fenced else "unfenced"
-    own = [check for check in checks if not split_percentile(check.name)[1]]  # a percentile is of all runs
+    # A percentile is of all runs.
+    own = [check for check in checks if not split_percentile(check.name, METRICS)[1]]
     findings = findings_of(metrics, own)
     main = find_main_reason(own, findings)
     run: Row = {
@@ -44,15 +45,15 @@ def rows_of(metrics: Metrics, checks: Sequence[Check], names: Iterable[str], tab
         "split_on_waking": facts.is_split_only_on_waking,
         "acts_alone": start.leaders_act_alone,
         "is_synchronous": start.is_synchronous,
-        "health_check_s": start.health_check_ns / 1e9 if start.replication and start.clients else None,
-        "start_s": None if start.time_of_day_ns is None else start.time_of_day_ns / 1e9,
-        "timeout_s": start.client_timeout_ns / 1e9,
-        "duration_s": facts.duration_ns / 1e9,
-        "warm_up_s": start.warm_up_ns / 1e9,
-        "period_end_s": facts.availability.to_ns / 1e9,
-        "period_s": facts.availability.period_ns / 1e9,
-        "delay_s": measure_delay_s(facts),
-        "overrun_s": measure_overrun_s(facts),
+        "health_check_interval": start.health_check_ns / 1e9 if start.replication and start.clients else None,
+        "time_of_day": None if start.time_of_day_ns is None else start.time_of_day_ns / 1e9,
+        "client_deadline": start.client_timeout_ns / 1e9,
+        "simulated_time": facts.duration_ns / 1e9,
+        "warm_up_length": start.warm_up_ns / 1e9,
+        "period_end": facts.availability.to_ns / 1e9,
+        "period": facts.availability.period_ns / 1e9,
+        "startup_delay": measure_delay_s(facts),
+        "overrun": measure_overrun_s(facts),
     }
     parts = [part for outage in facts.outages for part in outage.parts]
     for reason in OutageReason:

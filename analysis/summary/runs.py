@@ -242,7 +242,7 @@ class Runs:
         )
         for row in self._rows["outages"]:
             if not row["leader_change"] and cause_of(row) == cause:
-                outages.add(row["seed"], Observed(row["duration_s"], not row["recovered"]))
+                outages.add(row["seed"], Observed(row["length"], not row["recovered"]))
         yield outages
 
     @property
@@ -272,9 +272,9 @@ class Runs:
         rows = [self.distribution(metric, anomaly_title(metric), affected=True) for metric in ANOMALY_CODES]
         rows += [
             self.distribution("lost_write_period", "period of lost writes (RPO)", affected=True),
-            self.distribution("detail.writes.refused", "writes rejected by fencing", affected=True),
+            self.distribution("rejected_writes", "writes rejected by fencing", affected=True),
             self.distribution("acquire_time", "wait for a released lock"),
             self.distribution("failed_writes", "failed writes"),
-            self.distribution("detail.latency.p99", "write latency, p99 of a run"),
+            self.distribution("latency.p99", "write latency, p99 of a run"),
         ]
         return [row for row in rows if row.runs]

@@ -5,15 +5,14 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
-SUFFIXES = {
-    "": "",
-    "fraction": "",
-    "seconds": "_s",
-    "per_second": "_per_s",
-    "bytes": "_bytes",
-    "bits_per_second": "_bits_per_s",
+from analysis.measures.columns import CHECKS, RESULTS, TABLES, column_name
+
+UNITS = ("", "fraction", "seconds", "per_second", "bytes", "bits_per_second")
+"""The units of varied values. "" is a number or a boolean."""
+MEASURED = {column_name(name) for columns in (CHECKS, RESULTS, *TABLES.values()) for name in columns} - {
+    "latency"
 }
-"""The units of varied values, and how the name of a column ends for each. "" is a number or a boolean."""
+"""The columns that follow the varied settings. `latency` is only in tables that no sweep keeps."""
 SETTINGS = "settings"
 """The varied setting that tells apart results which come from separate calls. Its values name themselves."""
 NOT_VARIED = "not varied"
@@ -22,7 +21,7 @@ NUMBER_MAX = 2**63
 
 
 class Number(NamedTuple):
-    """A varied value that is a single quantity. Its unit is a key of `SUFFIXES`."""
+    """A varied value that is a single quantity. Its unit is one of `UNITS`."""
 
     value: float
     unit: str = ""
@@ -37,10 +36,19 @@ def cells(varied: Mapping[str, str], numbers: Mapping[str, Number]) -> dict[str,
     """Return the varied values of a configuration by column: as numbers if they have one, or else as text.
 
     >>> cells({"network.latency": "5ms", "title": "a"}, {"network.latency": Number(0.005, "seconds")})
-    {'vary.network.latency_s': 0.005, 'vary.title': 'a'}
+    {'network_latency': 0.005, 'title': 'a'}
     """
-    found: dict[str, float | str] = {}
-    for path, text in varied.items():
-        value, unit = numbers.get(path, (text, ""))
-        found[f"vary.{path}{SUFFIXES[unit]}"] = value
-    return found
+    return {
+        setting_column(path): numbers[path].value if path in numbers else text
+        for path, text in varied.items()
+    }
+
+
+def setting_column(path: str) -> str:
+    """Return the column of a varied setting. It has a prefix only if a table has its name already.
+
+    >>> setting_column("timeout"), setting_column("faults.0.for"), setting_column("start")
+    ('timeout', 'faults_0_for', 'scenario_start')
+    """
+    column = column_name(path)
+    return f"scenario_{column}" if column in MEASURED else column

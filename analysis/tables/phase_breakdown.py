@@ -39,19 +39,19 @@ def failover_phases(source: Source) -> pd.DataFrame:
         A DataFrame with one row per leader change, and these columns:
 
         {columns of key}
-        - `onset_s` (seconds), `cause` (string), `planned` (boolean), `new_leader` (string): as in
+        - `onset` (seconds), `cause` (string), `planned` (boolean), `new_leader` (string): as in
           `leader_changes`.
-        - `blocked_s` (seconds): the time in which nobody could be elected, which the other phases leave out.
-        - `detection_s` (seconds): until the first candidacy or, in a protocol without candidates, until the
-          next leader.
-        - `failed_rounds_s` (seconds): until the first candidacy in the winning term (split votes).
-        - `candidacy_s` (seconds): until the winner's own candidacy.
-        - `votes_s` (seconds): until the winner considered itself leader.
-        - `disk_s` (seconds): time waiting for disks, which is subtracted from `votes_s` and
-          `first_service_s`. Below trace level `full` it is NaN, and those two columns include it.
-        - `first_service_s` (seconds): until a new leader was effective.
-        - `client_discovery_s` (seconds): until the first success that a client saw.
-        - `total_s` (seconds): from the onset to the end of the last phase; NaN if it did not recover.
+        - `blocked_time` (seconds): while nobody could be elected, which the other phases leave out.
+        - `detection_time` (seconds): until the first candidacy or, in a protocol without candidates, until
+          the next leader.
+        - `failed_rounds_time` (seconds): until the first candidacy in the winning term (split votes).
+        - `candidacy_time` (seconds): until the winner's own candidacy.
+        - `votes_time` (seconds): until the winner considered itself leader.
+        - `disk_time` (seconds): time waiting for disks, which is subtracted from `votes_time` and
+          `first_service_time`. Below trace level `full` it is NaN, and those two columns include it.
+        - `first_service_time` (seconds): until a new leader was effective.
+        - `client_discovery_time` (seconds): until the first success that a client saw.
+        - `total_time` (seconds): from the onset to the end of the last phase; NaN if it did not recover.
         - `not_recovered` (boolean): whether the run ended before a new leader was effective.
 
     Raises:
@@ -60,14 +60,15 @@ def failover_phases(source: Source) -> pd.DataFrame:
     Example:
         >>> import leadersim
         >>> table = leadersim.failover_phases(leadersim.examples.three_elections())
-        >>> table[["cause", "detection_s", "votes_s", "total_s"]].round(3)
-           cause  detection_s  votes_s  total_s
+        >>> table[["cause", "detection_time", "votes_time", "total_time"]].round(3)
+           cause  detection_time  votes_time  total_time
         0  crash          0.2     0.05      0.3
         1  crash          NaN      NaN      NaN
     """
-    if isinstance(source, pd.DataFrame) and "client_discovery_s" in source.columns:
+    if isinstance(source, pd.DataFrame) and "client_discovery_time" in source.columns:
         require(
-            source, ["cause", "planned", "new_leader", "not_recovered", *(f"{phase}_s" for phase in PHASES)]
+            source,
+            ["cause", "planned", "new_leader", "not_recovered", *(f"{phase}_time" for phase in PHASES)],
         )
         return source
     return _phases(table(source, "leader_changes", _with_disk_waits))
@@ -84,8 +85,8 @@ def phases(source: Source, by: By = None) -> pd.DataFrame:
     Returns:
         A DataFrame with one row per group and phase. It has the columns of `by`, followed by:
 
-        - `phase` (string): a phase of `failover_phases`, without the suffix `_s`.
-        - `mean_s` (seconds): mean over the failovers that elected a leader and finished the phase.
+        - `phase` (string): a phase of `failover_phases`, without the suffix `_time`.
+        - `mean_time` (seconds): mean over the failovers that elected a leader and finished the phase.
         - `failovers` (integer): the number of failovers in that mean.
         - `not_recovered` (integer): failovers in which no new leader had served by the end of the run.
 
@@ -96,8 +97,8 @@ def phases(source: Source, by: By = None) -> pd.DataFrame:
     Example:
         >>> import leadersim
         >>> table = leadersim.phases(leadersim.examples.three_elections())
-        >>> table.query("failovers > 0")[["phase", "mean_s", "failovers", "not_recovered"]].round(3)
-                      phase  mean_s  failovers  not_recovered
+        >>> table.query("failovers > 0")[["phase", "mean_time", "failovers", "not_recovered"]].round(3)
+                      phase  mean_time  failovers  not_recovered
         0           blocked    0.00          1              1
         1         detection    0.20          1              1
         2     failed_rounds    0.00          1              1
@@ -108,12 +109,14 @@ def phases(source: Source, by: By = None) -> pd.DataFrame:
     """
 
     def rows_of(rows: pd.DataFrame) -> list[Row]:
-        durations = {phase: rows.loc[rows["new_leader"].notna(), f"{phase}_s"].dropna() for phase in PHASES}
+        durations = {
+            phase: rows.loc[rows["new_leader"].notna(), f"{phase}_time"].dropna() for phase in PHASES
+        }
         not_recovered = int(rows["not_recovered"].sum())
         return [
             {
                 "phase": phase,
-                "mean_s": values.mean(),
+                "mean_time": values.mean(),
                 "failovers": len(values),
                 "not_recovered": not_recovered,
             }
@@ -121,7 +124,7 @@ def phases(source: Source, by: By = None) -> pd.DataFrame:
         ]
 
     rows = failover_phases(source)
-    columns = {"phase": "string", "mean_s": "float64", "failovers": "int64", "not_recovered": "int64"}
+    columns = {"phase": "string", "mean_time": "float64", "failovers": "int64", "not_recovered": "int64"}
     return by_group(rows, phase_groups(rows, by), columns, rows_of)
 
 
@@ -137,28 +140,28 @@ def _with_disk_waits(run: Result) -> pd.DataFrame:
         return run.leader_changes.copy()
     waits, changes = DiskWaits(run.records, run.details), run.metrics.facts.leader_changes
     return run.leader_changes.assign(
-        votes_disk_s=series(map(waits.votes_ns, changes), "float") / 1e9,
-        service_disk_s=series(map(waits.first_service_ns, changes), "float") / 1e9,
+        votes_disk_time=series(map(waits.votes_ns, changes), "float") / 1e9,
+        service_disk_time=series(map(waits.first_service_ns, changes), "float") / 1e9,
     )
 
 
 def _phases(changes: pd.DataFrame) -> pd.DataFrame:
     """Compute the phases of leader changes, without the waits for disks where they are known."""
     changes = changes.reset_index(drop=True)
-    waits = changes.reindex(columns=["votes_disk_s", "service_disk_s"])
-    votes, service = waits["votes_disk_s"], waits["service_disk_s"]
+    waits = changes.reindex(columns=["votes_disk_time", "service_disk_time"])
+    votes, service = waits["votes_disk_time"], waits["service_disk_time"]
     # Rounding removes the error of the subtraction: times are whole nanoseconds.
-    first_service = (changes["onset_s"] + changes["failover_s"] - changes["elected_at_s"]).round(9)
-    return changes[[*run_columns(changes), "onset_s", "cause", "planned", "new_leader"]].assign(
-        blocked_s=changes["blocked_s"],
-        detection_s=changes["detection_s"],
-        failed_rounds_s=changes["failed_rounds_s"],
-        candidacy_s=changes["candidacy_s"],
-        votes_s=changes["votes_s"] - votes.fillna(0),
-        disk_s=votes.add(service, fill_value=0),
-        first_service_s=first_service - service.fillna(0),
-        client_discovery_s=(changes["answered_s"] - changes["failover_s"]).clip(lower=0),
-        total_s=changes[["answered_s", "failover_s"]].max(axis=1).where(changes["recovered"]),
+    first_service = (changes["onset"] + changes["failover_time"] - changes["elected_at"]).round(9)
+    return changes[[*run_columns(changes), "onset", "cause", "planned", "new_leader"]].assign(
+        blocked_time=changes["blocked_time"],
+        detection_time=changes["detection_time"],
+        failed_rounds_time=changes["failed_rounds_time"],
+        candidacy_time=changes["candidacy_time"],
+        votes_time=changes["votes_time"] - votes.fillna(0),
+        disk_time=votes.add(service, fill_value=0),
+        first_service_time=first_service - service.fillna(0),
+        client_discovery_time=(changes["answer_time"] - changes["failover_time"]).clip(lower=0),
+        total_time=changes[["answer_time", "failover_time"]].max(axis=1).where(changes["recovered"]),
         not_recovered=~changes["recovered"],
     )
 

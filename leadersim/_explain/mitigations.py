@@ -384,7 +384,7 @@ def likely_mitigations(incident: Result, scenario: Scenario) -> Iterator[Mitigat
         yield Mitigation(("protocol.reads=read_index",), "each read waits for a round of heartbeats")
     if incident.metrics["stale_writes"]:  # only fencing also prevents them under longer faults
         yield from fence(scenario)
-    if incident.metrics["detail.anomalies.jobs_missed"] and scenario.workload is not None:
+    if incident.metrics["anomalies.jobs_missed"] and scenario.workload is not None:
         catch_up_s = ceil(2 * (incident.metrics["longest_outage"] or 0))
         if getattr(scenario.workload.parameters, "catch_up", inf) < catch_up_s * SECOND:
             yield Mitigation((f"workload.catch_up={catch_up_s}s",), "overdue jobs start late")

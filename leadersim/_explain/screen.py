@@ -107,7 +107,7 @@ class Explained:
                 {
                     "set": list(mitigation.settings),
                     "runs": runs,
-                    "cost": {"text": mitigation.cost, "failover_s": mitigation.failover_s},
+                    "cost": {"text": mitigation.cost, "failover_time": mitigation.failover_s},
                 }
                 for mitigation, runs in diagnosis.mitigations.items()
             ],
@@ -115,7 +115,7 @@ class Explained:
                 {
                     "set": list(stopgap.settings),
                     "stretch": factor,
-                    "cost": {"text": stopgap.cost, "failover_s": stopgap.failover_s},
+                    "cost": {"text": stopgap.cost, "failover_time": stopgap.failover_s},
                 }
                 for stopgap, factor in diagnosis.stopgaps.items()
             ],
@@ -124,7 +124,7 @@ class Explained:
                     "set": list(change.settings),
                     "failures": failures,
                     "runs": runs,
-                    "cost": {"text": change.cost, "failover_s": change.failover_s},
+                    "cost": {"text": change.cost, "failover_time": change.failover_s},
                 }
                 for change, (failures, runs) in diagnosis.improvements.items()
             ],
@@ -132,7 +132,7 @@ class Explained:
             "minimal": self.story.minimal,
             "chain": [
                 {
-                    "at_s": step.at_ns / SECOND,
+                    "time": step.at_ns / SECOND,
                     "key": step.key,
                     "fields": dict(step.fields),
                     "raw": step.is_raw,

@@ -16,7 +16,7 @@ from sim.trace.expectation import VIOLATION_PREFIX
 from sim.trace.records import AnomalyDetected, Violated
 
 _OF_SPLIT_BRAIN = ("split_brain_incidents", "split_brain_time")
-_OF_CHANGES = ("leader_changes", "leadership_lost", "detail.leaderships", *TIMES)
+_OF_CHANGES = ("leader_changes", "leadership_lost", "leaderships", *TIMES)
 """The metrics that a leader change explains better than an outage does."""
 
 
@@ -48,7 +48,7 @@ def _harms(facts: Facts, name: str) -> Sequence[Subject] | None:
         return facts.of(Violated)
     if violations := [each for each in facts.of(Violated) if each.property == name]:
         return [each for each in violations if not each.broken_assumption] or violations
-    if name == "detail.anomalies":
+    if name == "anomalies":
         return facts.of(AnomalyDetected)
     if anomalies := [each for each in facts.of(AnomalyDetected) if anomaly_metric(each.anomaly) == name]:
         return anomalies

@@ -183,7 +183,7 @@ class FuzzResult(Judged, Displayed):
             "cases": stats.cases,
             "elections": stats.elections,
             "skipped": list(self.skipped),
-            "cpu_s": round(stats.cpu_s, 1),
+            "cpu_time": round(stats.cpu_s, 1),
             "continue": self.command,
             **self._answer().as_dict(),
             **self._of_a_service(),
@@ -207,9 +207,9 @@ class FuzzResult(Judged, Displayed):
             {"property": key[0], "reason": key[1], "cases": cases, "scenario": coverage.examples[key]}
             for key, cases in coverage.unguaranteed.items()
         ]
-        counts = {
+        counts = {"lease": coverage.lease_s} | {
             name: getattr(coverage, name)
-            for name in ("lease_s", "requests", "planned", "tried", "random", "tolerated", "has_terms")
+            for name in ("requests", "planned", "tried", "random", "tolerated", "has_terms")
         }
         return {
             "failures": failures,

@@ -366,7 +366,7 @@ def _outcome(summary: Summary) -> dict[str, Any]:
             {"code": code, "severity": finding.severity, "title": finding.title}
             for code, finding in serious.items()
         ],
-        "rejected_writes": sum(summary.values("detail.writes.refused").values()),
+        "rejected_writes": sum(summary.values("rejected_writes").values()),
         "values": [stale, split, downtime],
         "texts": [
             format_value(stale, "count"),

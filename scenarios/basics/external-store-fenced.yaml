@@ -10,6 +10,6 @@ workload: {name: external-store, rate: 20/s, work: 40ms, fenced: true}
 faults:
   - {every: 4s, until: 25s, pause: leader, for: 2s, description: pause before a write}
 # The run is meaningful only if stale writes reached the store and were rejected.
-preconditions: [leader_changes >= 1, detail.writes.refused >= 1]
+preconditions: [leader_changes >= 1, rejected_writes >= 1]
 expect:
   stale_writes: 0

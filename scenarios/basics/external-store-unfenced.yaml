@@ -18,4 +18,4 @@ expect:
   # flaw that the scenario demonstrates.
   stale_writes: ">= 1"
   split_brain_incidents: ">= 1"  # on waking
-  detail.writes.refused: 0
+  rejected_writes: 0

@@ -7,7 +7,7 @@ protocol: {name: raft, nodes: 5}
 network: {latency: {uniform: [1ms, 5ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: external-store, rate: 10/s, work: 20ms, fenced: false}
-preconditions: [detail.writes.accepted >= 500]
+preconditions: [accepted_writes >= 500]
 expect:
   # Without faults, the first leader stays in place for the whole run.
   leader_changes: 0

@@ -10,7 +10,7 @@ protocol: {name: raft, nodes: 5}
 network: {latency: {uniform: [1ms, 5ms]}}
 # With a separate store, `work` keeps the leader between a read and its write, where a pause does harm.
 workload: {name: database-primary, rate: 5/s, clients: 1, arrival: steady, work: 250ms}
-preconditions: [detail.operations.ok >= 1]
+preconditions: [operations.ok >= 1]
 expect:
   # Without faults, the first leader stays in place for the whole run.
   leader_changes: 0

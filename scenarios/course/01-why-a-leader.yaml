@@ -10,7 +10,7 @@ names: {r1: database}
 protocol: {name: lock-server, timeout: 3s}
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: distributed-lock, hold: [200ms, 400ms], resign: false}
-preconditions: [detail.writes.accepted >= 10]
+preconditions: [accepted_writes >= 10]
 expect:
   # Each update is written before the next one is read.
   lost_writes: 0

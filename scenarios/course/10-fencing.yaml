@@ -12,7 +12,7 @@ network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: external-store, rate: 2/s, work: 499ms, fenced: true}
 faults:
   - {at: 5.25s, pause: leader, for: 6s}
-preconditions: [detail.writes.refused >= 1]
+preconditions: [rejected_writes >= 1]
 expect:
   # The store has seen the successor's token before the old leader wakes up.
   stale_writes: 0

@@ -15,6 +15,6 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # An update takes longer than the gap between two, so the pause interrupts one.
-  detail.anomalies.updates_overwritten: ">= 1"
+  anomalies.updates_overwritten: ">= 1"
   stale_writes: ">= 1"
   lost_writes: ">= 1"

@@ -15,5 +15,5 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # Both leaders start the one job that the pause interrupted.
-  detail.anomalies.jobs_run_twice: 1
+  anomalies.jobs_run_twice: 1
   stale_writes: ">= 1"

@@ -15,6 +15,6 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # The holder is nearly always in the critical section, and stays there while it is paused.
-  detail.anomalies.two_in_critical_section: ">= 1"
+  anomalies.two_in_critical_section: ">= 1"
   stale_writes: ">= 1"
   lost_writes: ">= 1"

@@ -15,6 +15,6 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # TCP delivers what the old leader pushed to c1 and c2 once the partition has healed.
-  detail.anomalies.older_after_newer: ">= 1"
+  anomalies.older_after_newer: ">= 1"
   stale_writes: ">= 1"
   split_brain_time: "> 0s"

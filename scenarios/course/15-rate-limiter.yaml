@@ -15,6 +15,6 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # Each side has a client and a leader, which admits the whole limit.
-  detail.anomalies.admitted_over_limit: ">= 1"
+  anomalies.admitted_over_limit: ">= 1"
   stale_writes: ">= 1"
   split_brain_time: "> 0s"

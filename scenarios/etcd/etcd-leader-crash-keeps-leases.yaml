@@ -8,7 +8,7 @@ network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 faults:
   - {every: 8s, until: 35s, crash: service leader, restart_after: 4s}
-preconditions: [detail.leaderships >= 1]
+preconditions: [leaderships >= 1]
 expect:
   leader_changes: 0
   stale_leader_time: 0s

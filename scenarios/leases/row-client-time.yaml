@@ -11,8 +11,8 @@ faults:
   - {at: 8s, clock: {of: followers, step: 10s}}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.violations: 0
-  detail.violations.assumptions_broken: ">= 1"
+  violations: 0
+  violations.assumptions_broken: ">= 1"
   # Split brain lasts until the old holder's next renewal fails, up to 1 s later.
   split_brain_time: < 1.1s
   # Two jobs are due per second, so whether one causes a stale write depends on the seed.

@@ -12,4 +12,4 @@ expect:
   # The lock was taken at 2 min, so the next run is at 12 min.
   failover_time: [589s, 591s]
   # The runs at 3 min to 11 min.
-  detail.anomalies.jobs_missed: 9
+  anomalies.jobs_missed: 9

@@ -10,7 +10,7 @@ workload: {name: database-primary, rate: 20/s}
 faults:
   # At the start all histories are empty, so the highest server id wins: n3.
   - {at: 10s, partition: [[n1], [n3]], for: 15s, description: partition with n2 as a bridge}
-preconditions: [detail.leaderships >= 1]
+preconditions: [leaderships >= 1]
 expect:
   # n2 keeps following n3, which therefore keeps its quorum. The calibration (partial-connectivity) explains why.
   leader_changes: 0

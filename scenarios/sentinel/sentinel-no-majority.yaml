@@ -7,7 +7,7 @@ protocol: {name: redis-sentinel, down_after_milliseconds: 5s, sentinels: 2, quor
 workload: {name: database-primary, rate: 10/s, arrival: steady, clients: 1}
 faults:
   - {at: 10s, power_off: [n1, s1], restart_after: 30s}
-preconditions: [detail.leaderships >= 2]
+preconditions: [leaderships >= 2]
 expect:
   downtime: ">= 30s"  # until the master itself is back
   lost_writes: "> 90"  # and it has no snapshot of the first 10 s

@@ -24,4 +24,4 @@ stop_when: {event: leader_elected, term: ">= 3", lasting: 5ms}
 preconditions: [leader_changes >= 1]
 expect:
   # The survivors wait for at least one timeout, minus the time since their last heartbeat.
-  detail.gaps.claimed.longest: ">= 70ms"
+  gaps.claimed.longest: ">= 70ms"

@@ -12,4 +12,4 @@ expect:
   stale_leader_time: 0s
   # Sixty join one by one, and every join and the departure notify all waiters: 60 x 60 / 2 events, and as many
   # reads.
-  detail.messages: "> 8000"
+  messages: "> 8000"

@@ -11,5 +11,5 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   same_term: ">= 1"
-  detail.violations: ">= 1"
+  violations: ">= 1"
   split_brain_incidents: ">= 1"

@@ -59,7 +59,7 @@ CHECKED_ELSEWHERE = {
     "linearizability": (
         "The client history is linearizable: each operation appears to take effect at one instant between "
         "its call and its return (Herlihy and Wing, 1990). `fuzz` checks it where it is guaranteed. A run "
-        "finds stale reads, and checks the rest only with `expect: {detail.violations.linearizability: 0}`."
+        "finds stale reads, and checks the rest only with `expect: {violations.linearizability: 0}`."
     ),
 }
 """The properties that `sim.cluster.liveness`, `hosted_writes` and the analysis (linearizability) check."""

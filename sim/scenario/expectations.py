@@ -19,7 +19,6 @@ from sim.syntax.corrections import BadKey, OtherForm, WrongKey, suggest_value
 from sim.syntax.quantities import Syntax, describe
 from sim.syntax.vocabulary import find_meant
 from sim.trace.expectation import (
-    DETAIL,
     HIGHER_IS_BETTER,
     PERCENTILES,
     VIOLATION_PREFIX,
@@ -32,7 +31,7 @@ from sim.trace.expectation import (
 _OPERATOR = re.compile(r"\s*(==|!=|<=|>=|<|>)\s*(.*?)\s*")
 _LINE = re.compile(r"\s*([A-Za-z0-9_.-]+)\s*((?:==|!=|<=|>=|<|>).*)")
 _VIOLATION = re.escape(VIOLATION_PREFIX) + f"({'|'.join(PROPERTIES)})"
-_ANOMALY = f"{DETAIL}anomalies."
+_ANOMALY = "anomalies."
 
 SAFETY = "safety"
 """`expect: safety` requires only the protocol's own guarantees."""
@@ -42,7 +41,7 @@ def expand_safety(metrics: Mapping[str, MetricInfo]) -> dict[str, str]:
     """Return the entries that `expect: safety` stands for: it allows all that violates no guarantee."""
     harms = [name for name, metric in metrics.items() if metric.harm == name]
     violations = [VIOLATION_PREFIX + "stale_write", VIOLATION_PREFIX + "assumptions_broken"]
-    return dict.fromkeys([*harms, *violations, "not_recovered", "detail.missed_faults"], ">= 0")
+    return dict.fromkeys([*harms, *violations, "not_recovered", "missed_faults"], ">= 0")
 
 
 def read_expect(written: object, context: Context) -> tuple[Condition, ...]:
@@ -98,7 +97,7 @@ def _read_preconditions(written: object, context: Context) -> tuple[Condition, .
 def _read_conditions(
     name: str, written: object, line: int, metrics: Mapping[str, MetricInfo]
 ) -> Iterator[Condition]:
-    """Yield the conditions on one figure. `detail.violations.` may be followed by any invariant's name."""
+    """Yield the conditions on one figure. `violations.` may be followed by any invariant's name."""
     unit: MetricUnit
     if name.startswith(VIOLATION_PREFIX) and name not in metrics:
         invariant = name.removeprefix(VIOLATION_PREFIX)
@@ -187,7 +186,7 @@ def read_figure(name: str, metrics: Mapping[str, MetricInfo]) -> tuple[str, str]
     Raises:
         ValueError: There is no such metric or percentile. The message suggests one.
     """
-    metric, percentile = split_percentile(name)
+    metric, percentile = split_percentile(name, metrics)
     if metric in metrics:
         return metric, percentile
     base, _, suffix = name.rpartition(".")
@@ -199,22 +198,23 @@ def read_figure(name: str, metrics: Mapping[str, MetricInfo]) -> tuple[str, str]
         raise ValueError(f"'{name}' is a property; did you mean '{VIOLATION_PREFIX}{name}'?")
     if meant := _guess_figure(name, metrics):
         raise WrongKey(f"unknown metric '{name}'; did you mean '{meant}'?", meant)
-    prefixed = name if name.startswith(DETAIL) else DETAIL + name
-    candidates = sorted(known for known in metrics if known == prefixed or known.startswith(f"{prefixed}."))
+    candidates = sorted(known for known in metrics if known.startswith(f"{name}."))
     if 0 < len(candidates) <= 12:
         raise BadKey(f"unknown metric '{name}'; choose from {', '.join(candidates)}")
-    meant = find_meant(prefixed, metrics) if "." in name else ""
-    hint = f"did you mean '{meant}'?" if meant else "`leadersim show metrics` lists them"
-    raise BadKey(f"unknown metric '{name}'; {hint}")
+    raise BadKey(f"unknown metric '{name}'; `leadersim show metrics` lists them")
 
 
 def _guess_figure(name: str, metrics: Mapping[str, MetricInfo]) -> str:
     """Return the metric that a name such as "p99_failover" means, with its percentile; "" if none."""
-    if name.startswith(DETAIL) or DETAIL + name in metrics:
-        return ""
+    # It may have a needless prefix, or be written like its column.
+    name = name.removeprefix("detail.")
+    names = [*metrics, *(VIOLATION_PREFIX + each for each in PROPERTIES)]
+    by_column = {known.replace(".", "_"): known for known in names}
+    if meant := find_meant(name.replace(".", "_"), by_column):
+        return by_column[meant]
     words = re.split("[ ._-]", name)
     statistics = [word for word in words if re.fullmatch(r"p\d+|median|mean|max", word)]
-    main = [known for known in metrics if not known.startswith(DETAIL)]
+    main = [known for known in metrics if metrics[known].is_main]
     metric = find_meant("_".join(word for word in words if word not in statistics), main)
     if metric:
         return ".".join((metric, *statistics))

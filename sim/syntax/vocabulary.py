@@ -75,6 +75,8 @@ _SYNONYMS = {
     "leader_changes": "elections failovers",
     "availability": "uptime min_availability",
     "lost_writes": "data_loss",
+    "rejected_writes": "refused_writes writes_refused",
+    "accepted_writes": "writes_accepted",
     # Anomalies, as reports name them
     "jobs_run_twice": "duplicate_jobs",
     "jobs_missed": "missed_jobs",

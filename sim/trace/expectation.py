@@ -7,19 +7,15 @@ from __future__ import annotations
 
 import math
 import operator
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Literal
 
-DETAIL = "detail."
-"""The prefix of all metric names except the headline metrics."""
-VIOLATION_PREFIX = "detail.violations."
-"""The metric `detail.violations.<property>` counts the violations of any one property."""
+VIOLATION_PREFIX = "violations."
+"""The metric `violations.<property>` counts the violations of any one property."""
 PERCENTILES = {"p50": (0.5, 1), "p90": (0.9, 30), "p99": (0.99, 300), "max": (1.0, 1)}
 """The suffixes that name a percentile of a metric over the seeds: its probability, and the runs it needs."""
-HIGHER_IS_BETTER = (
-    "availability", "one_leader_share", "detail.operations", "detail.operations.ok", "detail.writes.accepted",
-)  # fmt: skip
+HIGHER_IS_BETTER = ("availability", "one_leader_share", "operations", "operations.ok", "accepted_writes")
 MetricUnit = Literal["seconds", "fraction", "count", "per_second", "bytes"]
 
 OPERATORS: dict[str, Callable[[float, float], bool]] = {
@@ -39,6 +35,7 @@ class MetricInfo:
     unit: MetricUnit
     doc: str
     harm: str = field(default="", kw_only=True)  # the metric that counts the harm which this one measures
+    is_main: bool = field(default=True, kw_only=True)  # the others are details, which may change
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,16 +85,17 @@ class Condition:
         return self.operator == ">=" and self.value <= 0
 
 
-def split_percentile(name: str) -> tuple[str, str]:
+def split_percentile(name: str, metrics: Mapping[str, MetricInfo]) -> tuple[str, str]:
     """Return the metric and the percentile in a name. The percentile is "" if the name has none.
 
-    The names of details may themselves end in `.p99` or `.max`, so only headline metrics take one.
+    The names of details may themselves end in `.p99` or `.max`, so only main metrics take one.
 
-    >>> split_percentile("failover_time.p99"), split_percentile("detail.latency.p99")
-    (('failover_time', 'p99'), ('detail.latency.p99', ''))
+    >>> metrics = {"failover_time": MetricInfo("seconds", "")}
+    >>> split_percentile("failover_time.p99", metrics), split_percentile("latency.p99", metrics)
+    (('failover_time', 'p99'), ('latency.p99', ''))
     """
     metric, _, suffix = name.rpartition(".")
-    if suffix in PERCENTILES and metric and not name.startswith(DETAIL):
+    if suffix in PERCENTILES and metric in metrics and metrics[metric].is_main:
         return metric, suffix
     return name, ""
 

@@ -58,7 +58,7 @@ BUILT_IN: dict[str, dict[str, str]] = {
         "refused_below_limit": "requests refused although no window of true time can have been full",
     },
 }
-"""The built-in workloads, each with the descriptions of its metrics `detail.anomalies.<name>`.
+"""The built-in workloads, each with the descriptions of its metrics `anomalies.<name>`.
 
 Each workload is defined in the module of the same name. A metric name with a dot is the mean or maximum of a
 duration. The others are counts.

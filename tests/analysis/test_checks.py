@@ -67,10 +67,10 @@ def violated(name: str, outside: str = "") -> Violated:
 
 def test_a_run_passes_if_all_its_conditions_hold() -> None:
     """The run passes, and its verdict has the measured values."""
-    found = verdict(preconditions="detail.leaderships >= 1", expect="detail.highest_term == 1")
+    found = verdict(preconditions="leaderships >= 1", expect="highest_term == 1")
 
     assert found.status == "pass"
-    assert observe(found, "detail.highest_term") == observe(found, "detail.leaderships") == ("ok", 1)
+    assert observe(found, "highest_term") == observe(found, "leaderships") == ("ok", 1)
 
 
 def test_a_stale_write_that_also_violates_a_property_is_one_finding() -> None:
@@ -85,29 +85,29 @@ def test_a_stale_write_that_also_violates_a_property_is_one_finding() -> None:
 
 def test_an_expectation_that_does_not_hold_fails() -> None:
     """The verdict has the condition, and the value that was measured."""
-    found = verdict(expect="detail.highest_term == 2")
+    found = verdict(expect="highest_term == 2")
 
     assert (found.status, list_reasons(found)) == ("fail", ("expectation-failed",))
-    assert observe(found, "detail.highest_term") == ("failed", 1)
+    assert observe(found, "highest_term") == ("failed", 1)
 
 
 def test_an_unmet_precondition_makes_a_run_inconclusive() -> None:
     """A precondition that does not hold makes a run inconclusive, unless it has failed."""
-    missed = verdict(preconditions="leader_changes >= 1", expect="detail.highest_term == 1")
+    missed = verdict(preconditions="leader_changes >= 1", expect="highest_term == 1")
 
     assert (missed.status, list_reasons(missed)) == ("inconclusive", ("precondition-failed",))
     assert observe(missed, "leader_changes") == ("unknown", 0)
-    assert verdict(preconditions="leader_changes >= 1", expect="detail.highest_term == 2").status == "fail"
-    assert verdict(preconditions="detail.latency.p50 < 1").status == "inconclusive"
+    assert verdict(preconditions="leader_changes >= 1", expect="highest_term == 2").status == "fail"
+    assert verdict(preconditions="latency.p50 < 1").status == "inconclusive"
 
 
 def test_an_expectation_that_compared_nothing_is_inconclusive() -> None:
     """Without a client, there is no latency to compare."""
-    found = verdict(expect="detail.latency.p99 < 1,detail.highest_term == 1")
+    found = verdict(expect="latency.p99 < 1,highest_term == 1")
 
     assert found.status == "inconclusive"
     assert list_reasons(found) == ("expectation-undecided",)
-    assert observe(found, "detail.latency.p99") == ("unknown", None)
+    assert observe(found, "latency.p99") == ("unknown", None)
 
 
 def test_a_violation_fails_the_run() -> None:
@@ -127,10 +127,10 @@ def test_a_violation_fails_the_run() -> None:
     ("expect", "status"),
     [
         ("", "fail"),
-        ("detail.violations == 0", "fail"),  # this counts only the violations within the assumptions
-        ("detail.violations.assumptions_broken == 0", "fail"),
-        ("detail.violations.assumptions_broken >= 1", EXPECTED),
-        ("detail.violations.assumptions_broken >= 0", EXPECTED),
+        ("violations == 0", "fail"),  # this counts only the violations within the assumptions
+        ("violations.assumptions_broken == 0", "fail"),
+        ("violations.assumptions_broken >= 1", EXPECTED),
+        ("violations.assumptions_broken >= 0", EXPECTED),
     ],
 )
 def test_a_harmful_violation_beyond_the_assumptions_is_unsafe(expect: str, status: str) -> None:
@@ -151,17 +151,17 @@ def test_expecting_violations_beyond_the_assumptions_allows_no_bug() -> None:
     """The same property was also violated while the assumptions held."""
     both = [violated("monotone_term"), violated("monotone_term", "lying fsync")]
 
-    assert verdict(*both, expect="detail.violations.assumptions_broken >= 1").status == "fail"
+    assert verdict(*both, expect="violations.assumptions_broken >= 1").status == "fail"
     assert list_reasons(verdict(*both))[0] == "invariant-violated"
 
 
 @pytest.mark.parametrize(
     ("name", "metric", "status"),
     [
-        ("election_safety", "detail.violations.election_safety", EXPECTED),
-        ("election_safety", "detail.violations", EXPECTED),
-        ("leader_completeness", "detail.violations.leader_completeness", EXPECTED),
-        ("convergence", "detail.violations.convergence", "pass"),  # liveness is not safety
+        ("election_safety", "violations.election_safety", EXPECTED),
+        ("election_safety", "violations", EXPECTED),
+        ("leader_completeness", "violations.leader_completeness", EXPECTED),
+        ("convergence", "violations.convergence", "pass"),  # liveness is not safety
     ],
 )
 def test_a_violation_that_is_demanded_does_not_fail(name: str, metric: str, status: str) -> None:
@@ -193,11 +193,9 @@ def test_one_demanded_violation_does_not_allow_another() -> None:
     """Each property is demanded by its own name, unless any violation will do."""
     both = [violated("election_safety"), violated("monotone_term")]
 
-    assert verdict(*both, expect="detail.violations.election_safety >= 1").status == "fail"
+    assert verdict(*both, expect="violations.election_safety >= 1").status == "fail"
     assert (
-        verdict(
-            *both, expect="detail.violations.election_safety >= 1,detail.violations.monotone_term >= 1"
-        ).status
+        verdict(*both, expect="violations.election_safety >= 1,violations.monotone_term >= 1").status
         == EXPECTED
     )
 
@@ -208,8 +206,8 @@ def test_expecting_one_harm_allows_no_other() -> None:
     lost = AnomalyTotal(50, "updates_lost", 1)
 
     assert verdict(*twin, expect="same_term >= 1").status == "fail"
-    assert verdict(*twin, expect="detail.violations.election_safety >= 1").status == "fail"
-    assert verdict(*twin, expect="same_term >= 1,detail.violations.election_safety >= 1").status == EXPECTED
+    assert verdict(*twin, expect="violations.election_safety >= 1").status == "fail"
+    assert verdict(*twin, expect="same_term >= 1,violations.election_safety >= 1").status == EXPECTED
     assert verdict(violated("log_matching"), lost, expect="lost_writes >= 1").status == "fail"
 
 
@@ -225,7 +223,7 @@ def test_a_limit_on_the_period_of_lost_writes_replaces_their_check_unless_it_is_
 
 def test_a_demanded_flaw_that_did_not_show_fails() -> None:
     """A scenario that is meant to show a flaw fails if the flaw does not occur."""
-    assert verdict(expect="detail.violations.election_safety >= 1").status == "fail"
+    assert verdict(expect="violations.election_safety >= 1").status == "fail"
 
 
 @pytest.mark.parametrize(
@@ -343,9 +341,7 @@ def test_a_workload_is_needed_only_for_faults_whose_harm_is_not_recorded(
     writes = 50 if "resources" in cluster else 0
     result = run(recorded(*SERVICE, *faults, *FAILOVER, **cluster), writes_accepted=writes)
 
-    assert (
-        judge(Metrics(result), [], [line("downtime < 1"), line("detail.missed_faults >= 0")]).status == status
-    )
+    assert judge(Metrics(result), [], [line("downtime < 1"), line("missed_faults >= 0")]).status == status
 
 
 def test_a_condition_on_no_metric_is_refused() -> None:
@@ -358,10 +354,10 @@ def test_a_condition_on_no_metric_is_refused() -> None:
     ("demand", "status"),
     [
         ("", "fail"),
-        ("detail.leaderships >= 1", "fail"),
+        ("leaderships >= 1", "fail"),
         ("same_term > 0", "fail"),
         ("same_term > 0,split_brain_time > 0", EXPECTED),
-        ("detail.violations.election_safety >= 1", "fail"),  # this run has no such record
+        ("violations.election_safety >= 1", "fail"),  # this run has no such record
     ],
 )
 def test_damage_fails_a_run_unless_it_is_expected(demand: str, status: str) -> None:

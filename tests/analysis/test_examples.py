@@ -48,7 +48,7 @@ def test_table_function_documents_every_column(name: str) -> None:
     function = getattr(tables, name)
     options: dict[str, list[str]] = {"by": []} if name == "phases" else {}
     source = [three_elections()] if name != "messages" else [split_brain()]
-    columns = {column.removesuffix(".at_least") for column in function(source, **options).columns}
+    columns = {column.removesuffix("_at_least") for column in function(source, **options).columns}
 
     assert columns - documented(function) == set()
 
@@ -62,6 +62,6 @@ def test_result_table_documents_exactly_its_columns(name: str) -> None:
 
 
 def documented(table: object) -> set[str]:
-    """Return the columns that a docstring lists with a unit or type, as in "- `from_s` (seconds): ..."."""
+    """Return the columns that a docstring lists with a unit or type, as in "- `start` (seconds): ..."."""
     heads = re.findall(r"^ *- (`.*?\)):", table.__doc__ or "", re.MULTILINE)
     return {name for head in heads for name in re.findall(r"`([\w.]+)`(?=,| \()", head)}

@@ -58,10 +58,10 @@ def test_three_digits_never_uses_an_exponent(value: float, expected: str) -> Non
         ("availability", 0.9953, "99.53%"),
         ("operations", 12_345, "12,345"),
         ("messages_per_second", 812.4, "812/s"),
-        ("detail.bytes", 1_234_567, "1.23MB"),
-        ("detail.bytes", 999, "999B"),
-        ("detail.violations.election_safety", 2, "2"),
-        ("detail.latency.p50", None, "-"),
+        ("bytes", 1_234_567, "1.23MB"),
+        ("bytes", 999, "999B"),
+        ("violations.election_safety", 2, "2"),
+        ("latency.p50", None, "-"),
     ],
 )
 def test_metric_is_shown_in_its_unit(name: str, value: float | None, expected: str) -> None:

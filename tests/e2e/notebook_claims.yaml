@@ -3,7 +3,7 @@
 1-which-protocol:
   each of six faults: election.shape == split_brain.shape == availability.shape == (6, 4)
   The lease and ZooKeeper need a little less than one timeout: >-
-    (share := tabulate(timeouts, "election_s", "vary.timeout_s").div([2, 4, 8], axis=0))
+    (share := tabulate(timeouts, "election_time", "timeout").div([2, 4, 8], axis=0))
     [["lease", "zookeeper"]].stack().between(2 / 3, 1).all()
   adds about a quarter of the timeout: 1 / 6 < share.eval("raft - (lease + zookeeper) / 2").mean() < 1 / 3
   After a pause, fencing rejected writes of all three: rejected.loc["paused-leader", three].gt(0).all()
@@ -12,9 +12,9 @@
   accepts stale writes from all three: stale.loc["stale_writes", three].gt(0).all()
   CheckQuorum is often too late: overlap.split_brain_runs["CheckQuorum"] >= 4
   in time in every run, at the price of more downtime: >-
-    overlap.split_brain_runs["leader lease"] == 0 and overlap.downtime_s.idxmax() == "leader lease"
+    overlap.split_brain_runs["leader lease"] == 0 and overlap.downtime.idxmax() == "leader lease"
   allows for a drift of 0.1%, and has split brain at 10%: >-
-    (split := tabulate(drift, "split_brain_runs", "vary.drift")).lease[0.1] > split.lease[0] == 0
+    (split := tabulate(drift, "split_brain_runs", "drift")).lease[0.1] > split.lease[0] == 0
     and leadersim.load("partitioned-leader", protocol="lease").protocol.parameters.rate_bound == 0.001
   none at 10%, but has some at 30%: split.zookeeper[0.3] > split.zookeeper[0.1] == 0
   overlaps even without drift: split.raft[0] > 0
@@ -23,24 +23,24 @@
 
 2-first-run:
   0.22 s after the crash, and 0.31 s after the partition: >-
-    failovers.set_index("cause").answered_s.round(2).to_dict() == {"crash": 0.22, "partition": 0.31}
+    failovers.set_index("cause").answer_time.round(2).to_dict() == {"crash": 0.22, "partition": 0.31}
   Most of that time was spent waiting: >-
-    leadersim.failover_phases(result).eval("detection_s + failed_rounds_s").gt(failovers.answered_s / 2).all()
+    leadersim.failover_phases(result).eval("detection_time + failed_rounds_time").gt(failovers.answer_time / 2).all()
   mainly because the fault was detected later, and the clients were slower: >-
-    set(leadersim.failover_phases(result).loc[:, "detection_s":"client_discovery_s"].diff().iloc[1].nlargest(2).index)
-    == {"detection_s", "client_discovery_s"}
+    set(leadersim.failover_phases(result).loc[:, "detection_time":"client_discovery_time"].diff().iloc[1].nlargest(2).index)
+    == {"detection_time", "client_discovery_time"}
   its first round of voting elected nobody: result.leaderships.term.diff()[1:].tolist() == [1, 2]
   until the partition healed, 1.7 s after its successor was elected: >-
-    round(result.leaderships.to_s[1], 1) == 8 and round(result.metrics["stale_leader_time"], 1) == 1.7
+    round(result.leaderships.end[1], 1) == 8 and round(result.metrics["stale_leader_time"], 1) == 1.7
   a stale leader but not split brain: result.split_brain.empty
   Each fault cost one election and one outage: failovers.cause.tolist() == result.outages.cause.tolist() == ["crash", "partition"]
   add up to 0.5 s, which is an availability of 95%: >-
-    round(result.outages.duration_s.sum(), 1) == 0.5 and round(result.metrics["availability"], 2) == 0.95
+    round(result.outages.length.sum(), 1) == 0.5 and round(result.metrics["availability"], 2) == 0.95
 
 3-how-long:
   the fastest, with a median of 0.17 s: times["50%"].idxmin() == "[150ms, 300ms]" and round(times["50%"].min(), 2) == 0.17
   The narrow range detects the crash sooner: >-
-    (phases := leadersim.phases(sweep, by=timeout).pivot(index=timeout, columns="phase", values="mean_s"))
+    (phases := leadersim.phases(sweep, by=timeout).pivot(index=timeout, columns="phase", values="mean_time"))
     .detection.idxmin() == "[150ms, 155ms]"
   split the vote: phases.failed_rounds["[150ms, 155ms]"] > 0.15
   its slowest election took more than 2 s: times["max"]["[150ms, 155ms]"] > 2
@@ -56,23 +56,23 @@
   With the Raft log that is harmless: log.split_brain.empty and not log.violations
   accepts 58 stale writes: store.metrics["stale_writes"] == 58
   a pause that outlasts the lease causes one stale write: >-
-    (stale := pauses.runs.pivot_table("stale_writes", "vary.faults.0.for_s", "vary.workload.fenced"))
+    (stale := pauses.runs.pivot_table("stale_writes", "faults_0_for", "workload_fenced"))
     .loc[[6, 8], False].round().eq(1).all()
-  harmless only because the lease survives it: pauses.runs.query("`vary.faults.0.for_s` == 2").leader_changes.eq(0).all()
+  harmless only because the lease survives it: pauses.runs.query("`faults_0_for` == 2").leader_changes.eq(0).all()
   A 4 s pause is sometimes enough: 0 < stale.loc[4, False] < 1
   With fencing there are no stale writes: stale[True].eq(0).all()
   Within the bound of 1% there is no overlap: >-
-    (overlap := clocks.configurations.set_index("vary.drift").split_brain_max_s)[0.01] == 0 and overlap.iloc[1:].gt(0).all()
+    (overlap := clocks.configurations.set_index("drift").split_brain_time_max)[0.01] == 0 and overlap.iloc[1:].gt(0).all()
   for about 2.5 s at a drift of 25%: abs(overlap[0.25] - 2.5) < 0.1
 
 5-choosing-timeouts:
   The shortest timeout is the fastest at 1 ms and 15 ms: >-
-    (means := grid.runs.pivot_table("failover_time", "vary.timeout_s", "vary.latency_s"))
+    (means := grid.runs.pivot_table("failover_time", "timeout", "latency"))
     .idxmin()[[0.001, 0.015]].eq(0.05).all()
   in most runs no leader lasts long enough to commit anything: >-
-    (cell := grid.runs.groupby(["vary.timeout_s", "vary.latency_s"]).get_group((0.05, 0.04)))
+    (cell := grid.runs.groupby(["timeout", "latency"]).get_group((0.05, 0.04)))
     .availability.median() == 0
-  most of its failovers never ended: cell["failover_time.at_least"].notna().mean() > 0.5
+  most of its failovers never ended: cell["failover_time_at_least"].notna().mean() > 0.5
   150 ms is the best of the three: means[0.04].idxmin() == 0.15
   each of the five stalls replaces a healthy leader. The longer timeouts tolerate them all: changes.leader_changes.tolist() == [5, 0, 0]
 
@@ -85,7 +85,7 @@
   Only the version with votes never had two leaders in one term: unsafe.index[unsafe.sum(axis=1) == 0].tolist() == ["voted"]
   The crash alone would have revealed neither bug: unsafe.crash.eq(0).all()
   for up to 48 ms when the one-way link heals: >-
-    round(overlap.mute["voted"], 3) == 0.048 and leadersim.run(mute, protocol="voted").split_brain.from_s.min() >= 2
+    round(overlap.mute["voted"], 3) == 0.048 and leadersim.run(mute, protocol="voted").split_brain.start.min() >= 2
 
 7-a-year:
   The short freeze is downtime, but the leader keeps its lease: once.loc["short-freeze"].round().tolist() == [0, 10, 0, 0]
@@ -110,8 +110,8 @@
   about 2 s without a leader: round(means.downtime["careful_service:SPEC"]) == 2
 
 9-lost-writes:
-  promote a replica after 6 s: round(result.leaderships.from_s[1] - 10) == 6
-  for about 10 s after the partition has healed: 9 < result.leaderships.to_s[0] - 18 < 11
+  promote a replica after 6 s: round(result.leaderships.start[1] - 10) == 6
+  for about 10 s after the partition has healed: 9 < result.leaderships.end[0] - 18 < 11
   188 confirmed writes, those of almost 19 s: result.metrics["lost_writes"] == 188 and 18.5 < result.metrics["lost_write_period"] < 19
   Asking the sentinels halves the loss: 0.4 < means.lost_writes["ask-sentinels"] / means.lost_writes["plain"] < 0.6
   limits it to the writes of about 3 s: round(means.lost_writes["min-replicas"] / 10) == 3

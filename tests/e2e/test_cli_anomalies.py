@@ -29,7 +29,7 @@ def test_json_has_anomalies_bounds_and_cause() -> None:
     pause = next(bound for bound in found["assumptions"] if bound["bound"] == "pause")
 
     assert found["metrics"]["stale_writes"] == 0
-    assert found["metrics"]["detail.writes.refused"] >= 1
+    assert found["metrics"]["rejected_writes"] >= 1
     assert (pause["assumed"], pause["measured"], pause["exceeded_by"], pause["unit"]) == (0, 4, 4, "s")
     assert {each["property"] for each in found["violations"]} == {"exclusive_leadership"}
     assert all(each["broken_assumption"].startswith("pause: ") for each in found["violations"])
@@ -55,7 +55,7 @@ def test_workloads_are_listed_with_what_they_measure() -> None:
     listed = {each["name"]: each for each in json.loads(done.stdout)}
 
     assert set(listed) >= {"database-primary", "job-scheduler", "distributed-lock", "config-updates"}
-    assert "detail.anomalies.jobs_run_twice" in listed["job-scheduler"]["metrics"]
+    assert "anomalies.jobs_run_twice" in listed["job-scheduler"]["metrics"]
     interval = next(each for each in listed["job-scheduler"]["parameters"] if each["name"] == "interval")
     assert (interval["default"], interval["unit"]) == ("500ms", "duration")
 

@@ -129,7 +129,7 @@ def test_json_and_files_agree(toy: Path, tmp_path: Path) -> None:
 @pytest.mark.slow
 def test_replay_command_replays(toy: Path) -> None:
     """The command that a failure prints gives the same digest, quotes and overrides included."""
-    failed = leadersim("run", toy, "--json", "--seed", "5", "--set", "expect={detail.violations: 3}")
+    failed = leadersim("run", toy, "--json", "--seed", "5", "--set", "expect={violations: 3}")
     assert failed.returncode == 1
     command = failed.stderr.splitlines()[-1].removeprefix("replay: leadersim ")
     script = f"exec '{sys.executable}' -m leadersim {command} --json"
@@ -187,7 +187,7 @@ def test_closed_pipe_keeps_the_verdict(toy: Path) -> None:
     reader, writer = os.pipe()
     os.close(reader)
     done = subprocess.run(
-        [sys.executable, "-m", "leadersim", "run", str(toy), "--set", "expect={detail.violations: 3}"],
+        [sys.executable, "-m", "leadersim", "run", str(toy), "--set", "expect={violations: 3}"],
         cwd=ROOT, env=environment(), stdout=writer, stderr=subprocess.PIPE, text=True, check=False,
     )  # fmt: skip
     os.close(writer)

@@ -145,7 +145,7 @@ def test_rows_are_the_same_for_any_number_of_jobs(
         assert done.returncode == 0, done.stderr
     one = content(tmp_path / "1")
 
-    assert [(row["vary.network.loss"], row["seed"]) for row in one["runs"]] == [
+    assert [(row["network_loss"], row["seed"]) for row in one["runs"]] == [
         (loss, seed) for loss in (0, 0.02) for seed in range(5, 15)
     ]
     assert one == content(tmp_path / "2")

@@ -166,7 +166,7 @@ def test_own_protocol_is_sent_and_fuzzed_as_here_although_a_worker_is_killed(
             sys.modules.pop(module, None)
         done = leadersim("fuzz", "my_spec:SPEC", "--cases", str(cases), "--json", *where, folder=tmp_path)
         assert done.returncode == 3, done.stderr  # too few test cases to pass
-        return json.loads(done.stdout) | {"cpu_s": None}
+        return json.loads(done.stdout) | {"cpu_time": None}
 
     cluster.scale(2)
     before_call(2, lambda _: cluster.scale(1), monkeypatch)

@@ -169,7 +169,7 @@ def test_explain_blames_a_new_fault_and_tunes_a_new_lease_protocol(
     )
     monkeypatch.setitem(registry._registered, "sessions", spec)
     pause = {"at": "10s", "migrate": "leader", "for": "25s"}
-    blocks = {"duration": "60s", "protocol": {"name": "sessions"}, "expect": {"detail.leaderships": "<= 1"}}
+    blocks = {"duration": "60s", "protocol": {"name": "sessions"}, "expect": {"leaderships": "<= 1"}}
 
     assert status(["explain", scenario_file(tmp_path, pause, **blocks), "--json"]) == 0
     output = json.loads(capsys.readouterr().out)

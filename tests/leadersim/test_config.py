@@ -153,7 +153,7 @@ def test_varied_durations_are_labelled_as_in_a_file() -> None:
 
     runs = leadersim.sweep(scenario, seeds=1, vary=vary).runs
 
-    assert runs["vary.protocol.election_timeout"].tolist() == ["[0.5s, 1s]"]
+    assert runs["protocol_election_timeout"].tolist() == ["[0.5s, 1s]"]
 
 
 def test_data_files_are_found_from_another_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

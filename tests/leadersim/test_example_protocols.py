@@ -57,7 +57,7 @@ def test_the_lease_is_acquired_although_replies_are_slower_than_the_polling() ->
     """The round trip takes 1.2 s, and a contender asks every second."""
     scenario = {"duration": "5s", "protocol": name_of(lease), "network": {"latency": "600ms"}}
 
-    assert leadersim.run(scenario).metrics["detail.leaderships"] == 1
+    assert leadersim.run(scenario).metrics["leaderships"] == 1
 
 
 def test_a_late_grant_does_not_shorten_the_lease() -> None:

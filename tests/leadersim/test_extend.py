@@ -47,7 +47,7 @@ def test_the_page_does_what_it_says(scenario: str) -> None:
     assert starts == [(6, "n1"), (11, "n2"), (16, "n3")]
     assert begun == [(5, "rolling_restart")]
     assert ended == [(20, "rolling_restart")]
-    assert (result.metrics["detail.operations.ok"] or 0) > 1000
+    assert (result.metrics["operations.ok"] or 0) > 1000
     assert run(scenario).digest == result.digest
 
 

@@ -18,7 +18,7 @@ SCENARIO = "duration: 2s\nprotocol: raft\nexpect: {%s: == 2s}\n"
 PROGRAM = '''
 from analysis.measures.metrics import metric
 
-@metric("detail.run_duration", unit="seconds", label="length")
+@metric("run_duration", unit="seconds", label="length", is_main=False)
 def run_duration(facts):
     """Simulated duration of the run."""
     return facts.duration_ns / 1e9
@@ -36,17 +36,17 @@ assert [row[compared["columns"].index("length mean")] for row in compared["rows"
 
 assert status(["show", "metrics"]) == 0
 assert status(["run", "own.yaml", "--verbose"]) == 0
-assert status(["run", "own.yaml", "--set", "expect.detail.run_duration=< 2s"]) == 1
+assert status(["run", "own.yaml", "--set", "expect.run_duration=< 2s"]) == 1
 assert status(["run", "own.yaml", "--seeds", "2", "--jobs", "1", "--out", "sweep"]) == 0
-assert leadersim.read("sweep").table("runs")["detail.run_duration"].tolist() == [2.0, 2.0]
-assert leadersim.run("own.yaml").metrics["detail.run_duration"] == 2.0
+assert leadersim.read("sweep").table("runs")["run_duration"].tolist() == [2.0, 2.0]
+assert leadersim.run("own.yaml").metrics["run_duration"] == 2.0
 '''
 
 
 @pytest.mark.slow
 def test_one_function_is_listed_checked_and_tabulated(tmp_path: Path) -> None:
     """The metric is in the three main tables, `show metrics`, `run --verbose`, `expect:` and sweeps."""
-    (tmp_path / "own.yaml").write_text(SCENARIO % "detail.run_duration", encoding="utf-8")
+    (tmp_path / "own.yaml").write_text(SCENARIO % "run_duration", encoding="utf-8")
     program = f"import os, sys; sys.path.insert(0, os.getcwd()); os.chdir({str(tmp_path)!r})\n{PROGRAM}"
     root = Path(__file__).parents[2]
     done = subprocess.run(
@@ -55,7 +55,7 @@ def test_one_function_is_listed_checked_and_tabulated(tmp_path: Path) -> None:
     assert done.returncode == 0, done.stderr
     words = " ".join(done.stdout.split())
     assert "simulated duration of the run" in words
-    assert "detail.run_duration == 2s" in words
+    assert "run_duration == 2s" in words
 
 
 def test_a_name_cannot_be_declared_twice() -> None:

@@ -51,7 +51,7 @@ def test_e01_and_e02_tutorials_elect_several(kind: str, file: str) -> None:
     scenario = scenario_file(file)
     found = [run(load(scenario, ["expect={}"], name)) for name in ("etcd", f"etcd-naive-{kind}")]
 
-    assert [count(each, "detail.stale_leaders") for each in found] == [0, 1]
+    assert [count(each, "stale_leaders") for each in found] == [0, 1]
     assert [bool(each.verdict.violations) for each in found] == [False, True]
 
 

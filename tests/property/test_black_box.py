@@ -147,7 +147,7 @@ def check_startup(written: Written, result: Result, box: BlackBox) -> None:
     """The first leader is ready between the first claim and the first confirmation."""
     if result.metrics["startup_time"] is not None:
         assert box.elections[0].at_ns <= box.startup_ns
-    assert not (result.operations.query("outcome == 'ok'").completed_at_s < box.startup_ns / 1e9).any()
+    assert not (result.operations.query("outcome == 'ok'").completed_at < box.startup_ns / 1e9).any()
 
 
 def check_split_brain(written: Written, result: Result, box: BlackBox) -> None:
@@ -169,8 +169,8 @@ def check_number_of_changes(written: Written, result: Result, box: BlackBox) -> 
     After the duration, a run only completes the changes that have begun.
     """
     later = sorted({each.at_ns for each in box.elections if each.at_ns <= box.start.duration_ns})[1:]
-    changes = result.leader_changes.dropna(subset="elected_at_s")
-    listed = [(round(row["elected_at_s"] * 1e9), row["new_leader"]) for row in changes.to_dict("records")]
+    changes = result.leader_changes.dropna(subset="elected_at")
+    listed = [(round(row["elected_at"] * 1e9), row["new_leader"]) for row in changes.to_dict("records")]
 
     assert len(set(listed)) == len(listed)
     assert set(listed) <= {(each.at_ns, each.node) for each in box.elections[1:]}
@@ -184,13 +184,13 @@ def check_every_change_is_timed(written: Written, result: Result, box: BlackBox)
     for change in result.leader_changes.to_dict("records"):
         old = (change["old_leader"], change["old_term"])
         led_ns = next(each.at_ns for each in box.elections if (each.node, each.term) == old)
-        assert led_ns / 1e9 - ROUNDING_S <= change["onset_s"] <= box.end_ns / 1e9
+        assert led_ns / 1e9 - ROUNDING_S <= change["onset"] <= box.end_ns / 1e9
         if change["recovered"]:
-            whole_s = pytest.approx(change["elected_at_s"] - change["onset_s"], abs=ROUNDING_S)
-            assert change["election_s"] == whole_s
-            assert 0 <= change["blocked_s"] <= change["election_s"] <= change["failover_s"]
+            whole_s = pytest.approx(change["elected_at"] - change["onset"], abs=ROUNDING_S)
+            assert change["election_time"] == whole_s
+            assert 0 <= change["blocked_time"] <= change["election_time"] <= change["failover_time"]
         else:
-            assert change["failover_at_least_s"] >= 0
+            assert change["failover_time_at_least"] >= 0
 
 
 def check_election_after_a_halt(written: Written, result: Result, box: BlackBox) -> None:
@@ -204,9 +204,9 @@ def check_election_after_a_halt(written: Written, result: Result, box: BlackBox)
         return
     if box.seconds(lambda period: len(period.leaders), fault.at_ns, successor.at_ns) > 0:
         return  # it resumed first, and the oracle cannot know whether the pause cost it the leadership
-    change = result.leader_changes.set_index("elected_at_s").loc[successor.at_ns / 1e9]
+    change = result.leader_changes.set_index("elected_at").loc[successor.at_ns / 1e9]
 
-    assert change["election_s"] == pytest.approx((successor.at_ns - fault.at_ns) / 1e9, abs=ROUNDING_S)
+    assert change["election_time"] == pytest.approx((successor.at_ns - fault.at_ns) / 1e9, abs=ROUNDING_S)
 
 
 def check_downtime(written: Written, result: Result, box: BlackBox) -> None:
@@ -260,8 +260,8 @@ def check_outages(written: Written, result: Result, box: BlackBox) -> None:
     for client, failures in box.failures.items():
         for from_ns, to_ns in failures:
             if to_ns - from_ns > box.start.client_timeout_ns and from_ns < counted[1]:
-                begun = outages.from_s <= from_ns / 1e9 + ROUNDING_S
-                assert (begun & (outages.to_s >= to_ns / 1e9 - ROUNDING_S)).any(), (client, from_ns, to_ns)
+                begun = outages.start <= from_ns / 1e9 + ROUNDING_S
+                assert (begun & (outages.end >= to_ns / 1e9 - ROUNDING_S)).any(), (client, from_ns, to_ns)
 
 
 def check_confirmations(written: Written, result: Result, box: BlackBox) -> None:
@@ -317,7 +317,7 @@ def test_clock_step_of_a_millisecond_changes_no_figure(number: int) -> None:
     assert {name: stepped.metrics[name] for name in FIGURES} == {
         name: result.metrics[name] for name in FIGURES
     }
-    assert list(stepped.leader_changes.onset_s) == list(result.leader_changes.onset_s)
+    assert list(stepped.leader_changes.onset) == list(result.leader_changes.onset)
 
 
 def failover_by_time_from_fault(number: int, silence: Entry) -> float | None:
@@ -325,11 +325,11 @@ def failover_by_time_from_fault(number: int, silence: Entry) -> float | None:
     draw = drawn("silenced", number)
     result, box = observed(draw.scenario([timed(draw, silence, 1, 3)]))
     fault_s = box.faults[0].at_ns / 1e9
-    changes = [row for row in result.leader_changes.to_dict("records") if row["elected_at_s"] > fault_s]
+    changes = [row for row in result.leader_changes.to_dict("records") if row["elected_at"] > fault_s]
     if not changes or not changes[0]["recovered"]:
         return None
     first = changes[0]
-    return float(first["failover_s"] / (first["onset_s"] + first["failover_s"] - fault_s))
+    return float(first["failover_time"] / (first["onset"] + first["failover_time"] - fault_s))
 
 
 @pytest.mark.parametrize("silence", SILENCES, ids=["loss", "latency"])

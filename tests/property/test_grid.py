@@ -181,8 +181,8 @@ def check_election(cell: Cell, result: Result, box: BlackBox) -> None:
     elected_s = next(led.at_ns for led in box.elections if led.at_ns > STRIKE_NS) / 1e9
     change = result.leader_changes.iloc[0]
 
-    assert change["onset_s"] == pytest.approx(STRIKE_NS / 1e9, abs=ROUNDING_S)
-    assert change["election_s"] == pytest.approx(elected_s - STRIKE_NS / 1e9, abs=ROUNDING_S)
+    assert change["onset"] == pytest.approx(STRIKE_NS / 1e9, abs=ROUNDING_S)
+    assert change["election_time"] == pytest.approx(elected_s - STRIKE_NS / 1e9, abs=ROUNDING_S)
 
 
 def check_stale_reads(cell: Cell, result: Result, box: BlackBox) -> None:
@@ -196,7 +196,7 @@ def check_admissions(cell: Cell, result: Result, box: BlackBox) -> None:
     """Admissions are counted in windows of true time."""
     if cell.use_case == "rate-limiter":
         least, most = black_box.bound_admissions_over_limit(box)
-        assert least <= get_figure(result, "detail.anomalies.admitted_over_limit") <= most
+        assert least <= get_figure(result, "anomalies.admitted_over_limit") <= most
 
 
 def check_verdict(cell: Cell, result: Result, box: BlackBox) -> None:

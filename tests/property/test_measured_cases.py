@@ -31,7 +31,7 @@ def digits(value: float | None, count: int = 3) -> float:
 def test_earlier_crash_does_not_hide_the_failover_of_a_slow_network() -> None:
     result = run("crash-then-slow-network")
 
-    assert [digits(each) for each in result.leader_changes.failover_s] == [1.39, 20.5]
+    assert [digits(each) for each in result.leader_changes.failover_time] == [1.39, 20.5]
     assert result.verdict.status == "fail"
 
 
@@ -54,8 +54,8 @@ def test_shares_are_columns_of_a_sweep() -> None:
 def test_change_at_the_end_of_the_only_fault_has_a_time_and_that_cause() -> None:
     (change,) = run("etcd-one-link").leader_changes.to_dict("records")
 
-    assert change["onset_s"] == pytest.approx(70, abs=1)  # within an election timeout of the end
-    assert change["failover_s"] > 0
+    assert change["onset"] == pytest.approx(70, abs=1)  # within an election timeout of the end
+    assert change["failover_time"] > 0
     assert change["cause"] == "partition"
 
 
@@ -127,5 +127,5 @@ def test_tiny_loss_leaves_the_election_time_after_a_stalled_disk(seed: int) -> N
     lossless = run("stalled-disk-and-tiny-loss", {"network.loss": "0%"}, seed).leader_changes
 
     assert list(lossy.cause) == list(lossless.cause) == ["disk"]
-    assert list(lossy.onset_s) == list(lossless.onset_s)
-    assert list(lossy.election_s) == pytest.approx(list(lossy.elected_at_s - lossless.onset_s))
+    assert list(lossy.onset) == list(lossless.onset)
+    assert list(lossy.election_time) == pytest.approx(list(lossy.elected_at - lossless.onset))

@@ -50,7 +50,7 @@ def test_drifting_clock_does_not_move_the_onset_before_the_latency() -> None:
         "{at: 5s, degrade: {from: leader, latency: 2s}, for: 1h}",
     )
 
-    assert run(f"faults: [{drift}, {latency}]").leader_changes.onset_s[0] == 5
+    assert run(f"faults: [{drift}, {latency}]").leader_changes.onset[0] == 5
 
 
 @pytest.mark.parametrize("at_s", [12.2, 13])
@@ -58,7 +58,7 @@ def test_crash_that_the_leader_survived_is_not_charged(at_s: float) -> None:
     result = leadersim.run(CASES / "healed-fault-is-charged.yaml", overrides={"faults.1.at": f"{at_s}s"})
     (change,) = result.leader_changes.to_dict("records")
 
-    assert change["onset_s"] == at_s
+    assert change["onset"] == at_s
     assert change["cause"] == "degrade"
 
 
@@ -66,7 +66,7 @@ def test_crash_that_the_leader_survived_is_not_charged(at_s: float) -> None:
 def test_winners_of_one_bully_election_do_not_replace_each_other(latency: str) -> None:
     fault = "faults: [{at: 5s, degrade: {latency: 60s}, for: 1h}]"
     result = run("protocol: bully", f"network: {{latency: {latency}}}", fault)
-    (election_s,) = result.leader_changes.election_s
+    (election_s,) = result.leader_changes.election_time
 
     assert 0.6 <= election_s <= 0.71  # failure_timeout and answer_timeout, less at most one heartbeat
 

@@ -47,7 +47,7 @@ def assert_undamaged(result: leadersim.Result) -> None:
         "leadership_lost",
         "stale_leader_time",
         "failed_writes",
-        "detail.anomalies",
+        "anomalies",
     ):
         assert not metrics[name], name
 

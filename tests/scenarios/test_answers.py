@@ -73,7 +73,7 @@ def etcd(tick: float, heard: Sequence[float], trip: float) -> Times:
 def test_etcd_on_one_site() -> None:
     """etcd 3.5 with three members loses its leader: how long?"""
     found = failovers(page("etcd", "etcd.yaml"))
-    assert same([each["election_s"] for each in found], etcd(0.1, [0.0005, 0.0005], 0.0005), besides=0.02)
+    assert same([each["election_time"] for each in found], etcd(0.1, [0.0005, 0.0005], 0.0005), besides=0.02)
 
 
 @pytest.mark.slow
@@ -93,7 +93,7 @@ def test_etcd_over_three_regions() -> None:
     calculated = {old: etcd(0.2, [trip(old, a), trip(old, b)], trip(a, b)) for old, (a, b) in others.items()}
     found = failovers(scenario)
     expected = np.concatenate([calculated[each["old_leader"]] for each in found])
-    assert same([each["election_s"] for each in found], expected, besides=0.05)
+    assert same([each["election_time"] for each in found], expected, besides=0.05)
 
 
 def kubernetes(lease: float) -> Times:
@@ -120,7 +120,7 @@ def test_kubernetes_frozen_for_20_s() -> None:
     calculated = kubernetes(15)
     early = float(np.mean(calculated < 20))  # replaced before it woke up
 
-    assert same([run.outages.iloc[0]["duration_s"] for run in runs], np.minimum(calculated, 20), besides=0.2)
+    assert same([run.outages.iloc[0]["length"] for run in runs], np.minimum(calculated, 20), besides=0.2)
     split_brain_times = [
         float(run.metrics["split_brain_time"] or 0) for run in runs if run.metrics["stale_writes"]
     ]
@@ -164,7 +164,7 @@ def test_the_failover_of_each_protocol_takes_the_calculated_time(protocol: str) 
         "faults": [{"at": at, "crash": "leader"}],
     }  # fmt: skip
     found = failovers(scenario)
-    assert same([each["failover_s"] for each in found], calculated[protocol], besides=0.02)
+    assert same([each["failover_time"] for each in found], calculated[protocol], besides=0.02)
 
 
 def test_overlapping_leaders_are_reported_without_writes() -> None:

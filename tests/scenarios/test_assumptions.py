@@ -52,7 +52,7 @@ def test_stale_reads_fail_a_run_beyond_the_assumptions_which_are_named() -> None
 
     assert list_reasons(result.verdict) == ("stale-read",)
     assert {violation.property for violation in result.violations} >= {"read_lease", "linearizability"}
-    assert result.metrics["detail.violations"] == 0
+    assert result.metrics["violations"] == 0
     assert finding_of(result.summary, "reads-not-guaranteed").fields["measured"] == "50%"
 
 
@@ -121,14 +121,14 @@ def test_a_fenced_zookeeper_passes_under_a_pause() -> None:
     pause = "faults=[{at: 10s, pause: leader, for: 20s}]"
     result = run(SLOW_SESSION, pause, "workload={name: external-store, rate: 2/s, fenced: true}")
 
-    assert result.metrics["detail.violations.exclusive_leadership"] == 1
+    assert result.metrics["violations.exclusive_leadership"] == 1
     assert result.verdict.status == "pass"
 
 
 def test_liveness_is_not_demanded_where_it_is_not_guaranteed() -> None:
     result = run("{duration: 60s, protocol: shedlock, liveness: {heal_at: 30s, within: 1s}}", MUST_TOLERATE)
 
-    assert result.metrics["detail.violations.convergence"] is None
+    assert result.metrics["violations.convergence"] is None
 
 
 def test_drift_is_named_even_if_the_settings_give_no_guarantee() -> None:

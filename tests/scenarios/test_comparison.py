@@ -53,7 +53,7 @@ def test_all_three_need_fencing_with_an_external_store_but_rafts_log_does_not(
         unfenced = simulate("paused-leader", protocol, fault | {"workload.fenced": False}, seeds=2)
 
         assert unfenced.runs_with("stale_writes")
-        assert fenced.runs_with("detail.writes.refused")
+        assert fenced.runs_with("rejected_writes")
         assert fenced.runs_with("stale_writes") == 0
     own_log = simulate("paused-leader", OWN_LOG, fault)
     assert (own_log.status, own_log.setting("fencing"), own_log.runs_with("lost_writes")) == ("pass", "", 0)

@@ -135,10 +135,10 @@ def test_a_percentile_of_a_time_that_was_still_growing_is_unknown() -> None:
 @pytest.mark.parametrize(
     ("expected", "lines"),
     [
-        ("fail", [BUSY, PAUSE, "expect: {detail.violations.stale_write: <= 9}"]),
+        ("fail", [BUSY, PAUSE, "expect: {violations.stale_write: <= 9}"]),
         ("fail", [BUSY, PAUSE, "expect: {stale_writes.p50: '>= 0'}"]),
         ("unsafe_as_expected", [BUSY, PAUSE, "expect: {stale_writes: <= 9}"]),
-        ("inconclusive", ["faults: [{rate: 1/year, crash: leader}]", "expect: {detail.missed_faults: < 1}"]),
+        ("inconclusive", ["faults: [{rate: 1/year, crash: leader}]", "expect: {missed_faults: < 1}"]),
         ("inconclusive", ["network: {loss: 0.001%}", "expect: {election_time: < 1ms}"]),
     ],
 )
@@ -152,7 +152,7 @@ def test_the_extension_adds_the_leader_changes_of_a_fault_but_no_writes() -> Non
     metrics = leadersim.run(scenario("protocol: {name: raft, timeout: 1s}", FENCED, faults)).metrics
 
     assert (metrics["leader_changes"], metrics["outages"], metrics["downtime"]) == (1, 1, 0)
-    assert metrics["detail.writes.accepted"] == 2 * 20
+    assert metrics["accepted_writes"] == 2 * 20
 
 
 ADVICE: dict[str, tuple[int, *tuple[str, ...]]] = {
@@ -180,7 +180,7 @@ ADVICE: dict[str, tuple[int, *tuple[str, ...]]] = {
         1,
         "workload: job-scheduler",
         PAUSE,
-        "expect: {stale_writes: '>= 0', detail.anomalies.jobs_run_twice: 0}",
+        "expect: {stale_writes: '>= 0', anomalies.jobs_run_twice: 0}",
     ),
     "slow network": (1, "network: {latency: 200ms}", "duration: 5s", "expect: {availability: '>= 99%'}"),
     "loss and a deviation": (0, "network: {loss: 5%}", "duration: 5s", "expect: {availability: '>= 50%'}"),
@@ -191,7 +191,7 @@ ADVICE: dict[str, tuple[int, *tuple[str, ...]]] = {
         1,
         "workload: {name: job-scheduler, catch_up: 5s}",
         "faults: [{at: 19s, crash: contenders, for: 15s}]",
-        "expect: {detail.anomalies.jobs_missed: <= 5}",
+        "expect: {anomalies.jobs_missed: <= 5}",
     ),
     "unfinished outage": (1, "faults: [{at: 19s, crash: leader}]", "expect: {downtime: < 2s}"),
 }

@@ -52,7 +52,7 @@ def results(name: str) -> list[Result]:
     return [leadersim.run(scenario_file(name) if made is None else made(seed), seed=seed) for seed in SEEDS]
 
 
-def lengths_s(name: str, planned: bool, column: str = "failover_s") -> list[list[float]]:
+def lengths_s(name: str, planned: bool, column: str = "failover_time") -> list[list[float]]:
     """Return a column of the planned or the unplanned leader changes of each run."""
     found = [result.leader_changes for result in results(name)]
     return [run[column][run["planned"] == planned].tolist() for run in found]
@@ -93,7 +93,7 @@ def test_a_partitioned_holder_serves_for_most_of_the_failover() -> None:
     """The holder's next renewal is due within 2 s, and it works until that has failed for 10 s."""
     failovers, downtimes = (
         np.array(lengths_s("kubernetes, holder partitioned", False, column))
-        for column in ("failover_s", "downtime_s")
+        for column in ("failover_time", "downtime")
     )
 
     assert failovers - downtimes == pytest.approx(11, abs=1.01)
@@ -117,8 +117,8 @@ def test_only_observers_learn_of_the_next_leader() -> None:
         for observe in (True, False)
     )
 
-    assert observed["announced_s"].item() == pytest.approx(observed["election_s"].item(), abs=0.02)
-    assert np.isnan(unobserved["announced_s"].item())
+    assert observed["announcement_time"].item() == pytest.approx(observed["election_time"].item(), abs=0.02)
+    assert np.isnan(unobserved["announcement_time"].item())
 
 
 def test_a_frozen_holder_is_a_second_leader_only_when_it_wakes_up() -> None:

@@ -61,6 +61,6 @@ def test_overlap_is_the_difference_of_the_clocks(of: str, rate: float) -> None:
     assert result.metrics["leader_changes"] == 1
     assert measured is not None
     assert max(0, expected - 0.014) <= measured <= max(0, expected)
-    assert result.metrics["detail.violations"] == 0
-    assert (result.metrics["detail.violations.assumptions_broken"] == 1) == (measured > 0)
+    assert result.metrics["violations"] == 0
+    assert (result.metrics["violations.assumptions_broken"] == 1) == (measured > 0)
     assert not measured or abs(rate) > BOUND

@@ -118,7 +118,7 @@ def test_the_followers_are_never_all_contenders_between_two_holders() -> None:
 def test_a_fault_waits_for_the_leader_of_the_servers() -> None:
     crashes = "faults: [{at: 1s, crash: service leader}, {at: 1.01s, crash: service leader}]"
 
-    assert run("zookeeper, servers: 5", crashes).metrics["detail.missed_faults"] == 0
+    assert run("zookeeper, servers: 5", crashes).metrics["missed_faults"] == 0
 
 
 @pytest.mark.parametrize("side", ["leader", "minority with the leader"])
@@ -151,7 +151,7 @@ def test_a_wait_neither_shortens_nor_merges_faults_unnoticed(faults: str, reason
 def test_a_fault_waits_for_the_only_server() -> None:
     faults = "faults: [{at: 1s, crash: s1, for: 200ms}, {at: 1.1s, pause: service leader, for: 1ms}]"
 
-    assert run("lease", faults).metrics["detail.missed_faults"] == 0
+    assert run("lease", faults).metrics["missed_faults"] == 0
 
 
 @pytest.mark.parametrize("protocol", ["lease", "kubernetes", "lock-server", "redlock", "zookeeper", "etcd"])
@@ -236,14 +236,14 @@ def test_reads_have_no_part_in_the_figures_of_writes() -> None:
     keys = "network: {latency: 10ms}, workload: {name: database-primary, rate: 5/s, reads: 80%}"
     metrics = run(protocol, keys + ", client_timeout: 30ms").metrics
 
-    assert metrics["detail.latency.p50"] == 4 * 0.01  # a read crosses two links
+    assert metrics["latency.p50"] == 4 * 0.01  # a read crosses two links
     assert metrics["failed_writes"] == 1
 
 
 def test_nothing_of_the_first_election_counts_after_a_warm_up() -> None:
     protocol = {"name": "raft", "election_timeout": "150ms..160ms"}
     scenario = {"duration": "20s", "protocol": protocol, "network": {"latency": "15ms"}}
-    names = "detail.split_votes", "detail.gaps.effective", "detail.gaps.claimed.total"
+    names = "split_votes", "gaps.effective", "gaps.claimed.total"
 
     cold, warm = leadersim.run(scenario), leadersim.run(scenario | {"warm_up": "20s"})
 
@@ -261,7 +261,7 @@ def test_the_hand_overs_of_the_warm_up_do_not_dilute_their_mean() -> None:
     keys = "workload: distributed-lock, faults: [{at: 1s, power_off: leader}], duration: 6s, warm_up: "
     short, long = (run("zookeeper", keys + warm_up).metrics for warm_up in ("2s", "30s"))
 
-    name = "detail.anomalies.hand_over.mean"
+    name = "anomalies.hand_over.mean"
     assert long[name] == pytest.approx(short[name], rel=0.3)
 
 
@@ -279,8 +279,6 @@ def test_a_release_during_a_brief_pause_of_the_server_is_no_leader_change() -> N
 )
 def test_a_wait_that_never_ends_is_a_lower_bound(workload: str, wait: str, limit: str, outcome: str) -> None:
     keys = f"workload: {workload}, faults: [{{at: 1s, crash: contenders}}]"
-    (check,) = list_expected(
-        run("lease", f"{keys}, expect: {{detail.anomalies.{wait}.max: {limit}}}").verdict
-    )
+    (check,) = list_expected(run("lease", f"{keys}, expect: {{anomalies.{wait}.max: {limit}}}").verdict)
 
     assert check.outcome == outcome

@@ -67,7 +67,7 @@ def test_a_leader_whose_peers_are_down_has_not_lost_contact() -> None:
 def test_a_crash_of_the_liveness_phase_is_the_onset() -> None:
     result = run(RAFT, "6s", liveness={"heal_at": "2s", "within": "3s", "crash": "leader"})
 
-    assert result.leader_changes["onset_s"].tolist() == [2]
+    assert result.leader_changes["onset"].tolist() == [2]
 
 
 def test_a_leader_that_resumes_its_term_is_not_credited_with_the_answer_of_its_successor() -> None:

@@ -35,10 +35,10 @@ def test_every_other_read_is_linearizable(reads: str) -> None:
     assert verdicts(reads) == [Linearizable] * len(SEEDS)
 
 
-@pytest.mark.parametrize("metric", ["detail.violations.linearisability", "linearizability"])
+@pytest.mark.parametrize("metric", ["violations.linearisability", "linearizability"])
 def test_a_misnamed_expectation_is_refused(metric: str) -> None:
     """Nothing violates a property that does not exist, so the run would pass."""
-    with pytest.raises(ScenarioError, match=r"did you mean '(detail\.violations\.)?linearizability'"):
+    with pytest.raises(ScenarioError, match=r"did you mean '(violations\.)?linearizability'"):
         load(scenario_file("cut-off-leader-unsafe-lease"), [f"expect={{{metric}: 0}}"])
 
 
@@ -47,7 +47,7 @@ def test_explain_does_not_blame_raft_for_the_reads_that_its_settings_allow(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr("leadersim._explain.explanation.diagnose", partial(diagnose, budget_s=0.3))
-    expect = "expect={detail.violations.linearizability: 0}"
+    expect = "expect={violations.linearizability: 0}"
     found = explain(load(scenario_file("cut-off-leader-unsafe-lease"), [expect]), jobs=1).as_dict()
 
     assert found["finding"]["code"] == "expectation-failed"
@@ -56,6 +56,6 @@ def test_explain_does_not_blame_raft_for_the_reads_that_its_settings_allow(
 
 
 def test_a_precondition_has_the_history_checked_too() -> None:
-    overrides = ["expect={}", "preconditions=[detail.violations.linearizability == 0]"]
+    overrides = ["expect={}", "preconditions=[violations.linearizability == 0]"]
 
     assert run(scenario_file("cut-off-leader-read-index"), overrides=overrides).verdict.status == "pass"

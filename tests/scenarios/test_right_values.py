@@ -32,7 +32,7 @@ PER_RUN = {
     "downtime": "downtime",
     "split_brain": "split_brain_time",
     "stale_leader": "stale_leader_time",
-    "rejected_writes": "detail.writes.refused",
+    "rejected_writes": "rejected_writes",
     "stale_writes": "stale_writes",
     "lost_writes": "lost_writes",
 }
@@ -82,12 +82,13 @@ def changes_by_fault(summary: Summary) -> list[Written]:
         if from_last_contact:
             entry["from_last_contact"] = True
         for name in ("election", "election_at_least", "blocked", "failover", "failover_at_least"):
-            if values := [row[f"{name}_s"] for row in rows if row[f"{name}_s"] is not None]:
+            column = name.replace("_at", "_time_at") if name.endswith("_at_least") else f"{name}_time"
+            if values := [row[column] for row in rows if row[column] is not None]:
                 entry[name] = p50(values)
         if entry.get("blocked") == 0:
             del entry["blocked"]
         if fault is None:
-            entry["downtime"] = p50(row["downtime_s"] for row in rows)
+            entry["downtime"] = p50(row["downtime"] for row in rows)
         entries.append(entry)
     return entries
 
@@ -181,7 +182,7 @@ def test_compare_measures_an_isolated_holder_by_the_wait_for_its_successor() -> 
     by_protocol = {summary.protocol: summary for summary in sweep.summaries}
 
     # ZooKeeper's session lasts 10 s, Kubernetes' lease 15 s, and the others 30 s.
-    assert sweep.configurations.set_index("protocol")["downtime_s"].idxmin() == "zookeeper"
+    assert sweep.configurations.set_index("protocol")["downtime"].idxmin() == "zookeeper"
     assert round(fmean(by_protocol["lock-server"].values("downtime").values()), 1) == 26.2
     assert p50(swept(ISOLATED, 20).values("failover_time").values()) == 17.1
 
@@ -228,7 +229,7 @@ def test_random_faults_cost_raft_less_than_a_lease() -> None:
     raft = {"name": "raft", "check_quorum": True, "leader_lease_timeout": "120ms"}  # against split brain
     sweep = leadersim.compare(scenario(RANDOM), {"kubernetes": "kubernetes", "raft": raft}, seeds=5, jobs=1)
 
-    assert sweep.configurations.set_index("protocol")["downtime_s"].idxmin() == "raft"
+    assert sweep.configurations.set_index("protocol")["downtime"].idxmin() == "raft"
     assert sweep.summary.status == "pass"
 
 
@@ -249,7 +250,7 @@ def test_random_fault_that_never_hits_is_inconclusive(tmp_path: Path) -> None:
 # Percentiles ----------------------------------------------------------------------------------------
 
 
-def times_after(summary: Summary, fault: int, column: str = "election_s") -> list[float]:
+def times_after(summary: Summary, fault: int, column: str = "election_time") -> list[float]:
     """Return one time of each change after a fault, in ascending order."""
     return sorted(row[column] for row in summary.rows("leader_changes") if row["fault"] == fault)
 
@@ -297,7 +298,7 @@ def test_handovers_are_not_pooled_with_failures() -> None:
     expect = {"failover_time.p50": "> 0.9s", "handover_time.max": "< 0.1s"}
     scenario = {"duration": "42s", "protocol": "etcd-cluster", "faults": faults, "expect": expect}
     summary = swept(scenario | {"accept": ["instant-stop"]}, 10)
-    failovers, handovers = (times_after(summary, fault, "failover_s") for fault in (0, 1))
+    failovers, handovers = (times_after(summary, fault, "failover_time") for fault in (0, 1))
 
     assert len(failovers) == 10 < len(handovers)
     assert measured(summary) == {"failover_time.p50": failovers[4], "handover_time.max": handovers[-1]}

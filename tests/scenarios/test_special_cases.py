@@ -22,7 +22,7 @@ def test_a_successor_that_no_client_uses_does_not_extend_the_run() -> None:
     result = run(SENTINEL, "60s", {"at": "20s", **CUT_OFF}, workload="database-primary")
 
     assert result.records[-1].at_ns == 60e9
-    assert result.metrics["split_brain_time"] == pytest.approx(60 - result.leader_changes.elected_at_s[0])
+    assert result.metrics["split_brain_time"] == pytest.approx(60 - result.leader_changes.elected_at[0])
 
 
 def test_writes_that_are_lost_during_the_extension_are_not_failures_of_earlier_requests() -> None:
@@ -76,7 +76,7 @@ def test_restarting_an_isolated_leader_does_not_end_its_replacement(protocol: An
     alone = run(protocol, "20s", isolation).metrics["election_time"]
     restarted = run(protocol, "20s", isolation, restart)
 
-    assert restarted.leader_changes.election_s.tolist() == [alone]
+    assert restarted.leader_changes.election_time.tolist() == [alone]
 
 
 @pytest.mark.parametrize("at", ["29.9s", "30s"])
@@ -85,7 +85,7 @@ def test_a_short_fault_just_before_a_crash_does_not_take_its_place(at: str) -> N
 
     (change,) = run("kubernetes", "60s", blip, crash).leader_changes.itertuples()
 
-    assert (change.cause, change.onset_s) == ("crash", 30)
+    assert (change.cause, change.onset) == ("crash", 30)
 
 
 def test_a_long_fault_before_a_crash_keeps_the_onset() -> None:
@@ -99,7 +99,7 @@ def test_a_long_fault_before_a_crash_keeps_the_onset() -> None:
         "kubernetes", "60s", isolation, {"at": "39s", "power_off": "leader"}
     ).leader_changes.itertuples()
 
-    assert (change.cause, change.onset_s) == ("isolate", 30)
+    assert (change.cause, change.onset) == ("isolate", 30)
 
 
 def test_a_long_outage_is_not_blamed_on_the_short_failover_that_began_it() -> None:
@@ -130,7 +130,7 @@ def test_a_standby_database_grants_no_lease_before_it_is_promoted() -> None:
 
     (change,) = run(protocol, "130s", cut).leader_changes.itertuples()
 
-    assert (change.onset_s, change.blocked_s) == (55, 60)
+    assert (change.onset, change.blocked_time) == (55, 60)
 
 
 @pytest.mark.parametrize(("lock_at_most_for", "missed"), [("30s", 0), ("150s", 2)])
@@ -141,7 +141,7 @@ def test_a_lost_unlock_costs_only_the_runs_that_it_blocks(lock_at_most_for: str,
 
     metrics = run(protocol, "300s", cut).metrics
 
-    assert metrics["detail.anomalies.jobs_missed"] == missed
+    assert metrics["anomalies.jobs_missed"] == missed
     assert metrics["leader_changes"] == (1 if missed else 0)
     assert bool(metrics["downtime"]) == bool(missed)
 
@@ -189,4 +189,4 @@ def test_an_hourly_job_misses_the_runs_at_which_its_database_is_down() -> None:
 
     result = leadersim.run({"duration": "5h", "protocol": protocol, "faults": faults})
 
-    assert result.metrics["detail.anomalies.jobs_missed"] == 2
+    assert result.metrics["anomalies.jobs_missed"] == 2

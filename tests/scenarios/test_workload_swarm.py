@@ -88,7 +88,7 @@ def seeds_with_anomalies(seeds: range) -> list[int]:
     found = []
     for seed in seeds:
         anomalies, result = count_anomalies(seed, True)
-        stale = result.metrics["detail.violations.fencing"] or result.metrics["stale_writes"]
+        stale = result.metrics["violations.fencing"] or result.metrics["stale_writes"]
         if anomalies or stale:
             found.append(seed)
     return found

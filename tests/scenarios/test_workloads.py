@@ -74,8 +74,8 @@ def test_every_workload_runs_on_every_protocol(protocol: str, fenced: bool) -> N
         spec = workloads.get(workload)
         anomalies = [anomaly_metric(name) for name in spec.anomalies if ANOMALIES[name].unit == "count"]
 
-        assert (result.metrics["detail.writes.accepted"] or 0) > 5, (protocol, workload)
-        assert not result.metrics["detail.writes.refused"], (protocol, workload)
+        assert (result.metrics["accepted_writes"] or 0) > 5, (protocol, workload)
+        assert not result.metrics["rejected_writes"], (protocol, workload)
         assert all(result.metrics[name] is not None for name in anomalies), (protocol, workload)
         assert result.metrics[anomaly_metric(SPLIT_BRAIN_ANOMALY[workload])] == 0, (protocol, workload)
         assert (result.metrics["availability"] or 0) > 0, (protocol, workload)
@@ -96,7 +96,7 @@ def test_paused_leader_causes_anomalies_unless_it_is_fenced(protocol: str, workl
     def done(fenced: bool) -> tuple[Any, Any]:
         described = scenario(protocol, workload, fenced, PAUSES, duration="30s")
         metrics = run(described, seed=5).metrics
-        return metrics[anomaly_metric(SPLIT_BRAIN_ANOMALY[workload])], metrics["detail.writes.accepted"]
+        return metrics[anomaly_metric(SPLIT_BRAIN_ANOMALY[workload])], metrics["accepted_writes"]
 
     (anomalies, accepted), (fenced_anomalies, fenced_accepted) = done(False), done(True)
     assert anomalies >= 1
@@ -116,8 +116,8 @@ def test_holder_that_resigns_hands_the_lock_over(protocol: str) -> None:
     result = run(described, seed=2)
 
     assert len(result.leaderships) > 3
-    assert (result.metrics["detail.anomalies"], result.metrics["detail.violations"]) == (0, 0)
-    assert 0 < (result.metrics["detail.anomalies.hand_over.mean"] or 0) < 5
+    assert (result.metrics["anomalies"], result.metrics["violations"]) == (0, 0)
+    assert 0 < (result.metrics["anomalies.hand_over.mean"] or 0) < 5
 
 
 def test_all_anomalies_are_documented_and_belong_to_a_workload() -> None:
@@ -153,7 +153,7 @@ def test_explain_advises_a_scheduler_to_catch_up_on_the_jobs_of_a_failover() -> 
 @pytest.mark.parametrize(("interval", "status"), [("1s", "pass"), ("1h", "inconclusive")])
 def test_no_job_ran_twice_proves_nothing_if_no_job_ran(interval: str, status: str) -> None:
     workload = {"name": "job-scheduler", "interval": interval}
-    expect = {"detail.anomalies.jobs_run_twice": 0}
+    expect = {"anomalies.jobs_run_twice": 0}
 
     result = run({"duration": "5s", "protocol": "lease", "workload": workload, "expect": expect})
 
@@ -169,8 +169,8 @@ def test_a_limiter_that_counts_in_memory_gives_each_leader_a_whole_budget(
 
     result = run({"duration": "9s", "protocol": "raft", "workload": workload, "faults": faults})
 
-    assert result.metrics["detail.writes.accepted"] == admitted
-    assert bool(result.metrics["detail.anomalies.admitted_over_limit"]) is not reload_counts
+    assert result.metrics["accepted_writes"] == admitted
+    assert bool(result.metrics["anomalies.admitted_over_limit"]) is not reload_counts
 
 
 @pytest.mark.parametrize(
@@ -178,7 +178,7 @@ def test_a_limiter_that_counts_in_memory_gives_each_leader_a_whole_budget(
 )
 def test_a_slow_leader_does_not_pass_a_limit_that_a_fast_one_breaks(workload: str, metric: str) -> None:
     scenario = {"duration": "20s", "protocol": "raft", "workload": workload}
-    expect = {"expect": {f"detail.anomalies.{metric}": 0}}
+    expect = {"expect": {f"anomalies.{metric}": 0}}
 
     bound, fast = (
         run({**scenario, **expect, "clocks": {"drift": drift}}) for drift in ("10%", {"contenders": "10%"})
@@ -198,7 +198,7 @@ def test_a_schedule_is_off_by_the_drift_since_the_end_of_the_warm_up(
 
     result = run({**scenario, "clocks": {"drift": drift}})
 
-    assert result.metrics[f"detail.anomalies.{metric}.max"] == pytest.approx(0.1, abs=0.01)
+    assert result.metrics[f"anomalies.{metric}.max"] == pytest.approx(0.1, abs=0.01)
 
 
 def test_an_outage_that_is_longer_than_the_duration_is_explained() -> None:
@@ -227,7 +227,7 @@ def test_a_limit_is_met_if_nothing_unseen_could_break_it(
     parts: dict[str, object], anomaly: str, limit: object
 ) -> None:
     """ShedLock's jobs reach no store, an allowance always holds, and 1 % of 5 s is far from a second."""
-    expect = {f"detail.anomalies.{anomaly}": limit}
+    expect = {f"anomalies.{anomaly}": limit}
     verdict = run({"duration": "5s", "protocol": "lease", "expect": expect, **parts}).verdict
 
     assert [check.outcome for check in list_expected(verdict)] == ["ok"]

@@ -137,7 +137,7 @@ def toys(number: int) -> list[FakeScenario]:
     return [FakeScenario(seed=seed) for seed in range(number)]
 
 
-NO_VIOLATION = Condition("detail.violations", "==", 0, "0")
+NO_VIOLATION = Condition("violations", "==", 0, "0")
 TWO_CHANGES = Condition("leader_changes", ">=", 2, ">= 2")
 
 

@@ -384,9 +384,7 @@ def test_a_leader_that_acknowledges_before_it_commits_is_found_out() -> None:
     alone_with_client = load(scenario_file("etcd-cut-off-acknowledges-nothing"), like_etcd, alone)
     verdict = run(alone_with_client, seed=1).verdict
     assert verdict.status == "fail"
-    assert "detail.operations.ok" in [
-        each.name for each in list_expected(verdict) if each.outcome == "failed"
-    ]
+    assert "operations.ok" in [each.name for each in list_expected(verdict) if each.outcome == "failed"]
 
 
 def shortened(whole: Experiment) -> Experiment:

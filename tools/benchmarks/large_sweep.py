@@ -10,9 +10,9 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 
 from analysis import tables
+from analysis.sweep_files import schema
 from analysis.tables import per_run
 from leadersim._sweep import plan
-from leadersim._sweep.store import schema
 
 RUNS, PARTS = 10_000, 20
 SIZES = {
@@ -28,7 +28,6 @@ def analyse(folder: Path) -> None:
     """Read the tables of the sweep, and compute everything that the analysis offers for one."""
     frames = {name: per_run.table(folder, name) for name in SIZES}
     assert sum(map(len, frames.values())) == sum(SIZES.values())
-    tables.durations(frames["leader_changes"])
     tables.phases(tables.failover_phases(frames["leader_changes"]))
 
 
@@ -48,7 +47,7 @@ def values(name: str, kind: pa.DataType, seeds: Any, part: int, rng: Any) -> Any
     if name == "verdict":
         return ["pass"] * rows
     if pa.types.is_list(kind):
-        return [["n1", "n2"] if name == "nodes" else [1, 2]] * rows
+        return [["n1", "n2"] if name == "leaders" else [1, 2]] * rows
     if pa.types.is_string(kind):
         return rng.choice(["n1", "n2", "n3"], rows)
     if pa.types.is_boolean(kind):
@@ -56,7 +55,7 @@ def values(name: str, kind: pa.DataType, seeds: Any, part: int, rng: Any) -> Any
     if pa.types.is_integer(kind):
         return rng.integers(0, 9, rows)
     lengths = rng.random(rows) if name in ("availability", "failed_writes") else rng.exponential(0.3, rows)
-    return np.where(rng.random(rows) < 0.05, np.nan, lengths) if name == "failover_s" else lengths
+    return np.where(rng.random(rows) < 0.05, np.nan, lengths) if name == "failover_time" else lengths
 
 
 def write(folder: Path) -> None:

@@ -12,6 +12,7 @@ from typing import Any
 
 import click
 
+from analysis.measures.metrics import list_headlines
 from leadersim._cli import COMMANDS, cli
 from leadersim._cli.commands.show import TOPICS
 from leadersim._run.loading import json_schema
@@ -196,6 +197,7 @@ def describe_metrics() -> Iterator[str]:
     """Yield every name that `expect:` and `--json` know."""
     yield "# Metrics and properties\n"
     yield "These are the names of the metrics in `expect:`, in `--json` output and in tables."
+    yield "In the name of a column, each dot becomes an underscore."
     yield "[How results are measured](../concepts/measure.md) explains how they relate to each other."
     for heading, detailed in (("Main metrics", False), ("Detailed metrics", True)):
         yield f"\n## {heading}\n"
@@ -204,7 +206,7 @@ def describe_metrics() -> Iterator[str]:
             yield 'them only on request, as in `sweep.table("runs")`.\n'
         yield start_table("metric", "unit", "meaning")
         for each in TOPICS["metrics"].items():
-            if each["name"].startswith("detail.") == detailed:
+            if (each["name"] in list_headlines()) != detailed:
                 yield f"| `{each['name']}` | {each['unit']} | {format_cell(each['doc'])} |"
     yield "\n## Properties\n\nThese are the invariants and liveness properties that runs are checked for.\n"
     yield start_table("property", "meaning")

@@ -7,5 +7,5 @@ workload: {name: external-store, rate: 2/s, fenced: true}
 faults:
   - {at: 5s, partition: [leader, others], for: 7s}
 # The captions of the animation rely on these.
-preconditions: [leader_changes >= 1, detail.writes.refused >= 1]
+preconditions: [leader_changes >= 1, rejected_writes >= 1]
 expect: {leader_changes: 1, split_brain_incidents: 1, stale_writes: 0}

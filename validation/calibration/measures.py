@@ -67,7 +67,7 @@ def _is_news(record: Record, term: int) -> bool:
 
 def leader_overlap_ms(result: Result) -> float:
     """Return the longest time for which two nodes thought at once that they lead."""
-    return (result.metrics["detail.stale_leaders.longest"] or 0) * 1000
+    return (result.metrics["stale_leaders.longest"] or 0) * 1000
 
 
 # While links are cut -------------------------------------------------------------------------------

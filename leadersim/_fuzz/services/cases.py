@@ -132,7 +132,7 @@ class ServiceCases:
             fault |= {"lose": kind}
         earlier = [self._crash] if at_ns >= self.crash_ns else []
         case = self._case([*earlier, fault], whole_seconds(at_ns + duration_ns + MS))
-        return case | {"preconditions": ["detail.missed_faults == 0"]}
+        return case | {"preconditions": ["missed_faults == 0"]}
 
     def random(self, number: int, at_requests: Sequence[Case]) -> Case:
         """Return the random case with this number."""

@@ -56,13 +56,18 @@ def drawn(ax: Axes, label: str) -> list[Any]:
 
 
 def test_the_frame_has_a_row_for_each_configuration(sweep: Sweep) -> None:
-    table: Any = sweep.configurations.set_index(["protocol", f"vary.{LATENCY}_s"])
+    table: Any = sweep.configurations.set_index(["protocol", "network_latency"])
     steady, lease = table.loc[("Steady", 0.02)], table.loc[("Lease", 0.02)]
 
-    assert steady[["election_min_s", "election_s", "election_max_s", "downtime_s"]].tolist() == [2, 3, 4, 3]
+    assert steady[["election_time_min", "election_time", "election_time_max", "downtime"]].tolist() == [
+        2,
+        3,
+        4,
+        3,
+    ]
     assert (steady["availability"], steady["unsafe"]) == (pytest.approx(6 / 9), False)
-    assert (lease["unsafe"], lease["split_brain_s.at_least"]) == (True, 2)
-    assert np.isnan(lease["split_brain_s"])
+    assert (lease["unsafe"], lease["split_brain_time_at_least"]) == (True, 2)
+    assert np.isnan(lease["split_brain_time"])
 
 
 def test_the_plot_has_the_three_results_in_the_order_of_the_values(sweep: Sweep) -> None:

@@ -206,7 +206,7 @@ network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: database-primary, rate: 100/s, clients: 6, reads: 50%, keys: 1}
 faults:
   - {at: 4s, partition: [[leader, c1], [others, c2, c3, c4, c5, c6]], for: 4s}
-expect: {detail.violations.linearizability: 0}
+expect: {violations.linearizability: 0}
 """
 """Many writes with unknown outcomes overlap. A search for a linearization gave up on the seeds 3 and 5."""
 SHORT = {

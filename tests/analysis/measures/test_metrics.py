@@ -55,11 +55,11 @@ EVENTS: list[Record] = [
 SECONDS = {
     "startup_time": 10, "downtime": 27,
     "split_brain_time": 0,
-    "stale_leader_time": 17, "detail.stale_leaders.longest": 17,
-    "detail.gaps.effective.longest": 17, "detail.gaps.effective.total": 37,
-    "detail.gaps.claimed.longest": 10, "detail.gaps.claimed.total": 16,
-    "detail.gaps.with_majority": 27, "detail.gaps.no_majority": 10,
-    "detail.latency.p50": 1, "detail.latency.p99": 9, "detail.latency.longest": 9,
+    "stale_leader_time": 17, "stale_leaders.longest": 17,
+    "gaps.effective.longest": 17, "gaps.effective.total": 37,
+    "gaps.claimed.longest": 10, "gaps.claimed.total": 16,
+    "gaps.with_majority": 27, "gaps.no_majority": 10,
+    "latency.p50": 1, "latency.p99": 9, "latency.longest": 9,
 }  # fmt: skip
 """In units of the run. The system is out 0-10, 40-57 and 90-100, in the last without a quorum."""
 NUMBERS = {
@@ -67,15 +67,15 @@ NUMBERS = {
     "outages": 2, "leadership_lost": 2, "recovery_timeouts": 0,
     "no_leader_share": 0.3, "one_leader_share": 0.7, "split_brain_share": 0,
     "messages_per_second": 5e8,
-    "not_recovered": 1, "detail.split_votes": 0,
-    "leader_changes": 1, "detail.leaderships": 2, "detail.highest_term": 3,
-    "detail.stale_leaders": 1, "detail.writes.accepted": 7, "detail.writes.refused": 1,
-    "detail.gaps.effective": 3, "detail.gaps.claimed": 2,
-    "detail.operations": 5, "detail.operations.ok": 3, "detail.operations.fail": 1,
-    "detail.operations.info": 1, "detail.operations.attempts": 8,
-    "detail.messages": 50, "detail.bytes": 900, "detail.disk_syncs": 7,
-    "detail.violations": 1, "detail.violations.assumptions_broken": 1,
-    "detail.violations.convergence": 1, "detail.violations.log_matching": 2,
+    "not_recovered": 1, "split_votes": 0,
+    "leader_changes": 1, "leaderships": 2, "highest_term": 3,
+    "stale_leaders": 1, "accepted_writes": 7, "rejected_writes": 1,
+    "gaps.effective": 3, "gaps.claimed": 2,
+    "operations": 5, "operations.ok": 3, "operations.fail": 1,
+    "operations.info": 1, "operations.attempts": 8,
+    "messages": 50, "bytes": 900, "disk_syncs": 7,
+    "violations": 1, "violations.assumptions_broken": 1,
+    "violations.convergence": 1, "violations.log_matching": 2,
 }  # fmt: skip
 
 
@@ -118,14 +118,14 @@ def test_all_names_of_the_catalogue_and_the_violated_properties_are_there() -> N
     """In the order of the catalogue; each can be computed."""
     found = dict(measured())
 
-    assert list(found) == [*METRICS, "detail.violations.convergence", "detail.violations.log_matching"]
+    assert list(found) == [*METRICS, "violations.convergence", "violations.log_matching"]
     assert len(measured()) == len(found)
 
 
 def test_a_metric_has_the_type_of_its_unit() -> None:
     """Counts and bytes are int, never None (but damage is, without a store); others float or None."""
     for name, value in measured().items():
-        if name.startswith("detail.anomalies.") or name in ("stale_writes", "stale_reads"):
+        if name.startswith("anomalies.") or name in ("stale_writes", "stale_reads"):
             assert value is None
             continue
         unit = METRICS[name].unit if name in METRICS else "count"
@@ -139,19 +139,19 @@ def test_a_run_without_a_leader_is_all_downtime() -> None:
 
     assert nothing == {
         "stale_reads",
-        *(name for name in METRICS if name.startswith("detail.latency.")),
-        *(name for name in METRICS if name.startswith("detail.operations")),
-        "detail.writes.refused",  # no store
-        "detail.bytes",  # nobody asked the messages for their sizes
-        *(name for name in METRICS if name.startswith("detail.anomalies")),  # no workload
+        *(name for name in METRICS if name.startswith("latency.")),
+        *(name for name in METRICS if name.startswith("operations")),
+        "rejected_writes",  # no store
+        "bytes",  # nobody asked the messages for their sizes
+        *(name for name in METRICS if name.startswith("anomalies")),  # no workload
         *("failover_time", "election_time", "handover_time", "startup_time"),
         *("acquire_time", "longest_outage"),
         *("stale_writes", "lost_writes", "lost_write_period", "failed_writes"),
     }
     assert (found["downtime"], found["availability"]) == (1e-7, 0)
-    assert (found["leader_changes"], found["not_recovered"], found["detail.highest_term"]) == (0, 1, 0)
-    assert (found["detail.gaps.effective"], found["detail.gaps.with_majority"]) == (1, 1e-7)
-    assert (found["detail.stale_leaders.longest"], found["stale_leader_time"]) == (0, 0)
+    assert (found["leader_changes"], found["not_recovered"], found["highest_term"]) == (0, 1, 0)
+    assert (found["gaps.effective"], found["gaps.with_majority"]) == (1, 1e-7)
+    assert (found["stale_leaders.longest"], found["stale_leader_time"]) == (0, 0)
 
 
 def test_a_run_of_no_length_has_no_shares_and_rates() -> None:
@@ -165,7 +165,7 @@ def test_the_interval_between_requests_is_that_of_one_client() -> None:
     """Two clients send five requests in 100 units."""
     found = Metrics(run(recorded(*EVENTS, clients="kl"), tally=tally()))
 
-    assert found["detail.operations.interval"] == 40e-9
+    assert found["operations.interval"] == 40e-9
 
 
 @pytest.mark.parametrize(
@@ -198,9 +198,9 @@ def test_unknown_names_are_refused() -> None:
     """A property that was not violated is 0 if it was checked; anything else must be in the catalogue."""
     found = measured()
 
-    assert (found["detail.violations.election_safety"], found["detail.violations.fencing"]) == (0, None)
+    assert (found["violations.election_safety"], found["violations.fencing"]) == (0, None)
     with pytest.raises(KeyError):
-        found["detail.latency.p42"]
+        found["latency.p42"]
 
 
 def test_metrics_are_computed_only_when_asked_for() -> None:
@@ -209,7 +209,7 @@ def test_metrics_are_computed_only_when_asked_for() -> None:
 
     assert found["leader_changes"] == 1
     with pytest.raises(AttributeError):
-        found["detail.operations"]
+        found["operations"]
 
 
 def test_at_least_bounds_what_is_censored() -> None:
@@ -217,7 +217,7 @@ def test_at_least_bounds_what_is_censored() -> None:
     found = Metrics(run(recorded()))
 
     assert found.at_least("startup_time") == 1e-7
-    assert found.at_least("detail.latency.p99") is None
+    assert found.at_least("latency.p99") is None
     assert measured().at_least("startup_time") is None
 
 

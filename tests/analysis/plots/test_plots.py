@@ -45,7 +45,7 @@ def line(ax: Axes) -> tuple[list[Any], list[Any]]:
 def table(**columns: Any) -> pd.DataFrame:
     """Return eight runs: two protocols, two losses, two seeds."""
     rows = [
-        {"scenario": "s", "protocol": protocol, "vary.network.loss": loss, "seed": seed}
+        {"scenario": "s", "protocol": protocol, "network_loss": loss, "seed": seed}
         for protocol in ("raft", "zab")
         for loss in ("0%", "5%")
         for seed in (1, 2)
@@ -155,7 +155,7 @@ def test_heat_map_finds_what_was_varied() -> None:
     """Two losses from left to right, two protocols from top to bottom, means in the cells."""
     ax = plots.heat_map(table(**{"availability": [0.5, 1.0, 0.2, 0.4, 1, 1, 0, 0]}), "availability")
 
-    assert (ax.get_xlabel(), ax.get_ylabel()) == ("loss", "protocol")
+    assert (ax.get_xlabel(), ax.get_ylabel()) == ("network_loss", "protocol")
     assert {"75%", "30%", "100%", "0%"} <= set(texts(ax))
     with pytest.raises(UserError, match="no column 'nothing'"):
         plots.heat_map(table(downtime=1.0), "nothing")
@@ -163,7 +163,7 @@ def test_heat_map_finds_what_was_varied() -> None:
 
 def test_heat_map_does_not_average_around_a_censored_run() -> None:
     """One of the first cell's two runs did not recover, so the other's 7 s are not its mean."""
-    runs = table(failover_time=[None, 7, *[1] * 6], **{"failover_time.at_least": [5, *[None] * 7]})
+    runs = table(failover_time=[None, 7, *[1] * 6], **{"failover_time_at_least": [5, *[None] * 7]})
 
     assert [text.get_text() for text in plots.heat_map(runs).texts] == ["unfinished", "1s", "1s", "1s"]
 

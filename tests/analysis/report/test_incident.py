@@ -56,10 +56,10 @@ def test_the_page_has_the_users_names_and_one_duration_for_an_outage() -> None:
     )
     assert page.conclusion is not None
     assert {"bank-gateway", "payouts-0,"} <= set(page.conclusion.text.split())
-    assert format_seconds(run.leader_changes["election_s"].iloc[-1]) not in text
+    assert format_seconds(run.leader_changes["election_time"].iloc[-1]) not in text
     *_, downtime, remarks = build_drawing(run.metrics)["outages"][-1]
-    assert downtime == format_seconds(last["to_s"] - last["from_s"])
-    assert remarks.startswith(format_seconds(back_s - last["from_s"]))
+    assert downtime == format_seconds(last["end"] - last["start"])
+    assert remarks.startswith(format_seconds(back_s - last["start"]))
 
 
 @pytest.mark.slow
@@ -70,7 +70,7 @@ def test_the_picture_the_table_and_the_events_have_the_same_downtimes(number: in
     """Each has the downtime of each outage once, and a reason only with the part that it accounts for."""
     run = leadersim.run(generated.mixed(number))
     outages, page = run.outages.to_dict("records"), page_of(run)
-    expected = [format_seconds(outage["downtime_s"]) for outage in outages]
+    expected = [format_seconds(outage["downtime"]) for outage in outages]
     bands = [band[3:] for band in build_drawing(run.metrics)["outages"] if band[3]]
     effects = [effect for event in events(run.metrics.facts) for effect in event.effects]
 
@@ -82,8 +82,8 @@ def test_the_picture_the_table_and_the_events_have_the_same_downtimes(number: in
     for _, shown, cause in outage_rows(page):
         assert any(shown == downtime and cause.endswith(remarks) for downtime, remarks in bands)
     for outage, (_, remarks) in zip(outages, bands, strict=True):
-        if " of it " in remarks and outage["reason_downtime_s"] < 0.9 * outage["downtime_s"]:
-            assert remarks.startswith(format_seconds(outage["reason_downtime_s"]))
+        if " of it " in remarks and outage["reason_downtime"] < 0.9 * outage["downtime"]:
+            assert remarks.startswith(format_seconds(outage["reason_downtime"]))
 
 
 def test_no_serious_finding_is_folded_away() -> None:
@@ -160,7 +160,7 @@ def test_an_effect_is_not_told_before_its_cause() -> None:
     run = leadersim.run({"duration": "30s", "protocol": "lease", "faults": [fault]})
     first = events(run.metrics.facts, brief=True)[0]
 
-    assert run.leader_changes["last_contact_s"].iloc[0] < 12
+    assert run.leader_changes["last_contact"].iloc[0] < 12
     assert (first.at_ns, bool(first.effects)) == (12 * S, True)
 
 

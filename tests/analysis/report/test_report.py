@@ -50,7 +50,7 @@ def test_a_report_has_the_verdict_the_evidence_and_the_replay_command(result: Re
 
     assert report([result]) == page  # no time of day, no numbers that change
     assert f'class="conclusion {result.verdict.status}"' in page
-    assert "detail.gaps.effective.longest" in page
+    assert "gaps.effective.longest" in page
     assert result.replay.startswith("leadersim run leader-crash --seed 1 --set ")
     assert result.replay in page
     assert result.digest in page
@@ -203,9 +203,9 @@ def test_an_outage_that_did_not_end_has_only_a_lower_bound_in_the_lanes() -> Non
 def test_metrics_are_shown_in_their_units() -> None:
     """The page formats each metric in its unit."""
     told = [
-        format_metric("detail.latency.p50", 0.25),
+        format_metric("latency.p50", 0.25),
         format_metric("availability", 0.5),
-        format_metric("detail.messages", 12345),
+        format_metric("messages", 12345),
     ]
 
     assert told == ["250ms", "50%", "12,345"]

@@ -196,7 +196,7 @@ def test_the_shares_of_leaders_are_shown_wherever_split_brain_occurred() -> None
 
 def test_the_violation_that_fails_a_run_decides_its_verdict() -> None:
     """An earlier one that the scenario expects does not hide it."""
-    allowed = Condition("detail.violations.log_matching", ">=", 1, ">= 1")
+    allowed = Condition("violations.log_matching", ">=", 1, ">= 1")
     both = [Violated(8 * S, name, ("n1",), "x", "") for name in ("log_matching", "monotone_term")]
     deciding = replace(ten_seconds(*both), expect=(allowed,)).summary._main_finding
 
@@ -350,6 +350,6 @@ def test_downtime_that_two_changes_share_is_told_once() -> None:
     run = ten_seconds(*failover(None), *deposed, Led(7 * S, "n3", 3), Served(8 * S, "n3", 3))
     first, second = events(run.metrics.facts)
 
-    assert (run.leader_changes["downtime_s"].tolist(), run.metrics["downtime"]) == ([4, 3], 4)
+    assert (run.leader_changes["downtime"].tolist(), run.metrics["downtime"]) == ([4, 3], 4)
     assert f"downtime {format_seconds(4)}" in first.effects
     assert not any("downtime" in effect or "outage" in effect for effect in second.effects)

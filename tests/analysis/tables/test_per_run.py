@@ -29,40 +29,40 @@ from tests.support.paths import ROOT
 
 COLUMNS = {
     "leader_changes": {
-        "onset_s": "float64", "last_contact_s": "float64", "from_last_contact": "bool",
+        "onset": "float64", "last_contact": "float64", "from_last_contact": "bool",
         "fault": "Int64", "cause": "string", "planned": "bool",
         "old_leader": "string", "old_term": "Int64", "new_leader": "string", "new_term": "Int64",
-        "elected_at_s": "float64", "election_s": "float64", "blocked_s": "float64", "failover_s": "float64",
-        "downtime_s": "float64", "recovered": "bool",
-        "election_at_least_s": "float64", "failover_at_least_s": "float64",
-        "detection_s": "float64", "failed_rounds_s": "float64", "candidacy_s": "float64",
-        "votes_s": "float64", "announced_s": "float64", "answered_s": "float64",
+        "elected_at": "float64", "election_time": "float64", "blocked_time": "float64",
+        "failover_time": "float64", "downtime": "float64", "recovered": "bool",
+        "election_time_at_least": "float64", "failover_time_at_least": "float64",
+        "detection_time": "float64", "failed_rounds_time": "float64", "candidacy_time": "float64",
+        "votes_time": "float64", "announcement_time": "float64", "answer_time": "float64",
     },
     "leaderships": {
-        "node": "string", "term": "Int64", "from_s": "float64", "to_s": "float64", "duration_s": "float64",
+        "node": "string", "term": "Int64", "start": "float64", "end": "float64", "length": "float64",
         "ended_by": "string",
     },
     "split_brain": {
-        "from_s": "float64", "to_s": "float64", "duration_s": "float64", "recovered": "bool",
-        "nodes": "object", "terms": "object",
+        "start": "float64", "end": "float64", "length": "float64", "recovered": "bool",
+        "leaders": "object", "terms": "object",
         "fault": "Int64", "cause": "string", "stale_writes": "Int64", "rejected_writes": "Int64",
     },
     "outages": {
-        "from_s": "float64", "to_s": "float64", "duration_s": "float64", "unserved": "float64",
-        "downtime_s": "float64", "recovered": "bool", "fault": "Int64", "cause": "string",
-        "leader_change": "bool", "reason": "string", "reason_downtime_s": "float64",
+        "start": "float64", "end": "float64", "length": "float64", "unserved": "float64",
+        "downtime": "float64", "recovered": "bool", "fault": "Int64", "cause": "string",
+        "leader_change": "bool", "reason": "string", "reason_downtime": "float64",
     },
     "operations": {
-        "invoked_at_s": "float64", "completed_at_s": "float64", "latency_s": "float64", "client": "string",
+        "invoked_at": "float64", "completed_at": "float64", "latency": "float64", "client": "string",
         "serial": "Int64", "command": "object", "outcome": "string", "value": "object", "attempts": "Int64",
         "node": "string", "term": "Int64",
     },
     "messages": {
-        "sent_at_s": "float64", "at_s": "float64", "latency_s": "float64", "source": "string",
+        "sent_at": "float64", "time": "float64", "latency": "float64", "source": "string",
         "target": "string", "type": "string", "outcome": "string", "fields": "object",
     },
     "events": {
-        "at_s": "float64", "at_ns": "Int64", "kind": "string", "node": "string", "term": "Int64",
+        "time": "float64", "time_ns": "Int64", "kind": "string", "node": "string", "term": "Int64",
         "values": "object",
     },
 }  # fmt: skip
@@ -103,10 +103,10 @@ def test_columns_and_types_are_the_same_with_and_without_rows(name: str) -> None
 def test_a_leader_change_without_a_fault_has_its_times() -> None:
     """a has its last contact at 18 s. b overtakes it at 20 s, and is ready a second later."""
     assert busy().leader_changes.iloc[0].dropna().to_dict() == {
-        "onset_s": 18, "last_contact_s": 18, "from_last_contact": True, "cause": "none", "planned": False,
-        "old_leader": "a", "old_term": 1, "new_leader": "b", "new_term": 2, "elected_at_s": 20,
-        "election_s": 2, "blocked_s": 0, "failover_s": 3, "downtime_s": 1, "recovered": True,
-        "detection_s": 2,
+        "onset": 18, "last_contact": 18, "from_last_contact": True, "cause": "none", "planned": False,
+        "old_leader": "a", "old_term": 1, "new_leader": "b", "new_term": 2, "elected_at": 20,
+        "election_time": 2, "blocked_time": 0, "failover_time": 3, "downtime": 1, "recovered": True,
+        "detection_time": 2,
     }  # fmt: skip
 
 
@@ -116,14 +116,15 @@ def test_leader_changes_are_in_seconds() -> None:
     both = {"from_last_contact": False, "cause": "crash", "planned": False}
 
     assert complete == both | {
-        "onset_s": 10, "fault": 0, "old_leader": "n1", "old_term": 1, "new_leader": "n2", "new_term": 2,
-        "elected_at_s": 10.25, "election_s": 0.25, "blocked_s": 0, "failover_s": 0.28, "downtime_s": 0.28,
-        "recovered": True, "detection_s": 0.2, "failed_rounds_s": 0, "candidacy_s": 0, "votes_s": 0.05,
-        "announced_s": 0.26, "answered_s": 0.3, "last_contact_s": 10,
+        "onset": 10, "fault": 0, "old_leader": "n1", "old_term": 1, "new_leader": "n2", "new_term": 2,
+        "elected_at": 10.25, "election_time": 0.25, "blocked_time": 0, "failover_time": 0.28,
+        "downtime": 0.28, "recovered": True,
+        "detection_time": 0.2, "failed_rounds_time": 0, "candidacy_time": 0, "votes_time": 0.05,
+        "announcement_time": 0.26, "answer_time": 0.3, "last_contact": 10,
     }  # fmt: skip
     assert censored == both | {
-        "onset_s": 25, "fault": 1, "old_leader": "n2", "old_term": 2, "blocked_s": 5, "downtime_s": 5,
-        "recovered": False, "election_at_least_s": 5, "failover_at_least_s": 5, "last_contact_s": 25,
+        "onset": 25, "fault": 1, "old_leader": "n2", "old_term": 2, "blocked_time": 5, "downtime": 5,
+        "recovered": False, "election_time_at_least": 5, "failover_time_at_least": 5, "last_contact": 25,
     }  # fmt: skip
 
 
@@ -131,8 +132,8 @@ def test_intervals_are_in_seconds() -> None:
     """a leads from 6 s to 25 s, and b from 20 s to the end. A write stalls b from 28 s to 29 s."""
     found = busy()
 
-    assert found.leaderships["duration_s"].tolist() == [19, 10]
-    assert found.outages[["from_s", "duration_s", "recovered"]].values.tolist()[-1] == [28, 1, True]
+    assert found.leaderships["length"].tolist() == [19, 10]
+    assert found.outages[["start", "length", "recovered"]].values.tolist()[-1] == [28, 1, True]
 
 
 def test_operations_are_in_order_of_invocation() -> None:
@@ -140,8 +141,8 @@ def test_operations_are_in_order_of_invocation() -> None:
     table = busy().operations
 
     assert table["serial"].tolist() == [1, 2]
-    assert table["latency_s"].fillna(-1).tolist() == [2, -1]
-    assert table["completed_at_s"].isna().tolist() == [False, True]
+    assert table["latency"].fillna(-1).tolist() == [2, -1]
+    assert table["completed_at"].isna().tolist() == [False, True]
     assert table["command"].tolist() == [("put", "x", 1), ("get", "x")]
 
 
@@ -149,7 +150,7 @@ def test_messages_have_a_latency_if_they_arrived() -> None:
     """One that was lost has none, and is listed all the same."""
     table = busy().messages
 
-    assert table["latency_s"].fillna(-1).tolist() == [1, -1]
+    assert table["latency"].fillna(-1).tolist() == [1, -1]
     assert table["outcome"].tolist() == ["delivered", "lost"]
     assert table["fields"].tolist() == [{"term": 1}] * 2
 
@@ -160,10 +161,10 @@ def test_events_merge_trace_events_and_details() -> None:
     found.records.insert(-1, Violated(26 * SECOND, "fencing", ("r",), "x", ""))
     table = found.events
 
-    assert table["at_ns"].is_monotonic_increasing
+    assert table["time_ns"].is_monotonic_increasing
     assert len(table) == len(found.records) + len(found.details)
     violation = table[table["kind"] == "violated"].iloc[0]
-    assert (violation["at_s"], pd.isna(violation["node"]), pd.isna(violation["term"])) == (26, True, True)
+    assert (violation["time"], pd.isna(violation["node"]), pd.isna(violation["term"])) == (26, True, True)
     assert violation["values"] == {
         "property": "fencing", "nodes": ("r",), "evidence": "x", "broken_assumption": "",
     }  # fmt: skip

@@ -31,16 +31,16 @@ def test_every_second_is_in_one_phase() -> None:
     """A failed round in term 2 from 12 to 16; in term 3, c sets out before b, who wins."""
     row = failover(*ELECTED, details=[])
 
-    assert [row[f"{phase}_s"] for phase in PHASES if phase != "disk"] == [0, 2, 4, 1, 3, 4, 5]
-    assert pd.isna(row["disk_s"])
-    assert row["total_s"] == 19
+    assert [row[f"{phase}_time"] for phase in PHASES if phase != "disk"] == [0, 2, 4, 1, 3, 4, 5]
+    assert pd.isna(row["disk_time"])
+    assert row["total_time"] == 19
 
 
 def test_blocked_time_is_a_phase_of_its_own() -> None:
     """There is no majority from 10.5 to 11.5, which would otherwise be detection."""
     row = failover(*crash(10 * S + S // 2, "c"), Started(11 * S + S // 2, "c", 1), *ELECTED, details=[])
 
-    assert (row["blocked_s"], row["detection_s"], row["total_s"]) == (1, 1, 19)
+    assert (row["blocked_time"], row["detection_time"], row["total_time"]) == (1, 1, 19)
 
 
 def test_disks_on_the_path_are_split_off() -> None:
@@ -54,10 +54,10 @@ def test_disks_on_the_path_are_split_off() -> None:
     ]  # fmt: skip
     row = failover(*ELECTED, details=details)
 
-    assert row["disk_s"] == pytest.approx(1.5 + 2)
-    assert row["votes_s"] == pytest.approx(3 - 1.5)
-    assert row["first_service_s"] == pytest.approx(4 - 2)
-    assert sum(row[f"{phase}_s"] for phase in PHASES) == row["total_s"]
+    assert row["disk_time"] == pytest.approx(1.5 + 2)
+    assert row["votes_time"] == pytest.approx(3 - 1.5)
+    assert row["first_service_time"] == pytest.approx(4 - 2)
+    assert sum(row[f"{phase}_time"] for phase in PHASES) == row["total_time"]
 
 
 def test_a_crash_ends_what_was_being_written() -> None:
@@ -74,7 +74,7 @@ def test_failover_that_is_not_over_is_open() -> None:
 
     assert rows["not_recovered"].tolist() == [False, True]
     assert means["not_recovered"].unique().tolist() == [1]
-    assert means.set_index("phase")["mean_s"]["detection"] == pytest.approx(0.2)
+    assert means.set_index("phase")["mean_time"]["detection"] == pytest.approx(0.2)
 
 
 def test_run_without_failovers_has_empty_phases() -> None:
@@ -83,5 +83,5 @@ def test_run_without_failovers_has_empty_phases() -> None:
 
     assert (len(found), list(found.columns)) == (
         0,
-        ["protocol", "phase", "mean_s", "failovers", "not_recovered"],
+        ["protocol", "phase", "mean_time", "failovers", "not_recovered"],
     )

@@ -47,14 +47,14 @@ LIVENESS = {"liveness": {"heal_at": "1s", "within": "1s", "steady": "500ms"}}
 @pytest.mark.parametrize(
     ("metric", "without", "with_it"),
     [
-        ("detail.violations.majority_vote", {"protocol": "bully"}, {}),
-        ("detail.violations.fencing", STORE, FENCED),
-        ("detail.violations.stale_write", {}, STORE),
-        ("detail.violations.answer_order", {}, CLIENTS),
-        ("detail.violations.convergence", LIVENESS | {"stop_when": {"event": "leader_elected"}}, LIVENESS),
-        ("detail.violations.durable_term", {}, {"faults": [CRASH]}),
-        ("detail.operations.fail", {}, CLIENTS),
-        ("detail.writes.refused", {}, FENCED),
+        ("violations.majority_vote", {"protocol": "bully"}, {}),
+        ("violations.fencing", STORE, FENCED),
+        ("violations.stale_write", {}, STORE),
+        ("violations.answer_order", {}, CLIENTS),
+        ("violations.convergence", LIVENESS | {"stop_when": {"event": "leader_elected"}}, LIVENESS),
+        ("violations.durable_term", {}, {"faults": [CRASH]}),
+        ("operations.fail", {}, CLIENTS),
+        ("rejected_writes", {}, FENCED),
     ],
 )
 def test_a_count_is_zero_only_if_something_was_counted(
@@ -96,7 +96,7 @@ def test_what_a_scenario_asks_for_must_take_place(more: dict[str, Any], reason: 
     assert (summary._main_finding and summary._main_finding.code) == reason
 
 
-@pytest.mark.parametrize("metric", ["detail.gaps.effective.longest", "detail.gaps.no_majority"])
+@pytest.mark.parametrize("metric", ["gaps.effective.longest", "gaps.no_majority"])
 def test_an_interval_that_has_not_ended_is_only_a_lower_bound(metric: str) -> None:
     expect = {"not_recovered": ">= 0", metric: "< 1h"}
     faults = [{"at": "1s", "crash": "all"}, {"at": "1s", "crash": "all", "restart_after": "500ms"}]

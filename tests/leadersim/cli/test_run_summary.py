@@ -100,15 +100,15 @@ def test_expectations_are_shown_with_what_was_measured() -> None:
     expect = (
         NO_VIOLATION,
         Condition("election_time", "<", 1.0, "< 1s"),
-        Condition("detail.latency.p50", "<", 1.0, "< 1s"),
+        Condition("latency.p50", "<", 1.0, "< 1s"),
     )
     of = result(injected_crash(), preconditions=(TWO_CHANGES,), expect=expect)
     lines = squeezed(shown(of))
 
     assert "unknown leader_changes >= 2 1 precondition" in lines
-    assert "ok detail.violations 0 0 expect" in lines
+    assert "ok violations 0 0 expect" in lines
     assert "failed election_time < 1s 2s expect" in lines
-    assert "unknown detail.latency.p50 < 1s - expect" in lines
+    assert "unknown latency.p50 < 1s - expect" in lines
 
 
 def test_violation_is_shown_with_evidence_and_replay() -> None:
@@ -147,7 +147,7 @@ def test_metrics_that_were_not_measured_are_left_out() -> None:
     """No client took part, so there is nothing of theirs."""
     lines = squeezed(shown(result()))
 
-    assert {"detail.leaderships 2", "leader_changes 1"} <= set(lines)
+    assert {"leaderships 2", "leader_changes 1"} <= set(lines)
     assert not [line for line in lines if line.startswith("failed_writes")]
 
 

@@ -210,9 +210,7 @@ def test_every_metric_is_listed(capsys: Capture) -> None:
     """The list includes the family of metrics whose names depend on the invariants."""
     assert status(words("show metrics --json")) == 0
     found = {each["name"]: each["unit"] for each in json.loads(capsys.readouterr().out)}
-    assert found == {name: each.unit for name, each in METRICS.items()} | {
-        "detail.violations.<property>": "count"
-    }
+    assert found == {name: each.unit for name, each in METRICS.items()} | {"violations.<property>": "count"}
 
 
 def test_a_violation_can_be_looked_up(capsys: Capture) -> None:

@@ -61,7 +61,7 @@ def test_a_limit_on_lost_leaders_fails_the_short_timeout(path: str) -> None:
 def test_the_timeout_that_survives_the_hang_has_the_longer_failover(path: str) -> None:
     """A successor waits for the lease, which was renewed at most a retry period before the crash."""
     changes = leadersim.compare(path, vary={"timeout": ["15s", "60s"]}, seeds=2, jobs=1).leader_changes
-    elections = changes.query("cause == 'crash'").groupby("vary.timeout_s")["election_s"]
+    elections = changes.query("cause == 'crash'").groupby("timeout")["election_time"]
 
     assert elections.max()[15] < 60 - 8 <= elections.min()[60]
 

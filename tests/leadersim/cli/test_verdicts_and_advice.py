@@ -127,7 +127,7 @@ def test_the_output_of_json_is_not_taken_for_a_scenario(
 def test_the_events_say_when_an_isolated_leader_gave_up() -> None:
     """The leader renews every 2 s, and gives up 4 s after its first failed attempt began."""
     result = leadersim.run(CRASH | {"faults": [{"at": "5s", "isolate": "leader", "for": "20s"}]})
-    went_on_s = result.leaderships["to_s"][0] - 5
+    went_on_s = result.leaderships["end"][0] - 5
 
     assert 4 <= went_on_s <= 6.1
     assert f"stopped leading after {went_on_s:.1f} s" in " ".join(result.as_markdown().split())

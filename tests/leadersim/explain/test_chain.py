@@ -408,7 +408,7 @@ def test_a_late_vote_for_an_old_term_is_shown(monkeypatch: pytest.MonkeyPatch) -
 
 
 def test_a_late_configuration_is_told_in_words_with_the_reason_for_its_delay() -> None:
-    chain = chain_of("14-configuration", "detail.anomalies.older_after_newer")
+    chain = chain_of("14-configuration", "anomalies.older_after_newer")
 
     assert keys(chain)[-3:] == ["write-retransmitted", "stale-write", "older-configuration"]
     assert re.match(r"c\d applied an older configuration from n\d", chain[-1].text)
@@ -422,7 +422,7 @@ def test_a_missed_job_is_told_when_it_was_due() -> None:
         workload: {name: job-scheduler, interval: 1s, catch_up: 2s}
         faults: [{at: 4500ms, crash: contenders, restart_after: 10s}]
         """,
-        "detail.anomalies.jobs_missed",
+        "anomalies.jobs_missed",
     )
 
     assert only(chain, "job-due").at_ns == 5 * SECOND

@@ -70,7 +70,7 @@ def test_the_pause_was_necessary_and_the_cut_was_not(
 def test_leaving_a_fault_out_ends_no_other_one(incident: str, capsys: pytest.CaptureFixture[str]) -> None:
     """A partition from the start prevents any leader. The pause that is listed after it is not needed."""
     faults = "faults=[{at: 0s, isolate: servers}, {at: 5s, pause: n1, for: 1s}]"
-    expect = "expect={detail.leaderships: '>= 1'}"
+    expect = "expect={leaderships: '>= 1'}"
 
     assert status(["explain", incident, "--set", faults, "--set", expect, "--json"]) == 0
     assert [part["necessary"] for part in json.loads(capsys.readouterr().out)["faults"]] == [True, False]
@@ -220,7 +220,7 @@ def test_the_answer_names_every_necessary_fault(incident: str, capsys: pytest.Ca
     """Three leaderships need both crashes of the leader."""
     faults = "faults=[{at: 20s, crash: leader}, {at: 80s, crash: leader}]"
 
-    assert status(["explain", incident, "--set", faults, "--set", "expect={detail.leaderships: '<= 2'}"]) == 0
+    assert status(["explain", incident, "--set", faults, "--set", "expect={leaderships: '<= 2'}"]) == 0
     conclusion = " ".join(capsys.readouterr().out.partition("CONCLUSION")[2].split())
     assert "(fault 1) and process crash of the leader (fault 2)" in conclusion
 

@@ -353,7 +353,7 @@ def test_a_node_that_is_there_once_or_not_at_all_is_tried() -> None:
 def test_linearizability_is_checked_if_a_scenario_expects_it() -> None:
     """etcd's lease reads: a leader that is cut off answers with what others have replaced."""
     file = ROOT / "tests/data/scenarios/calibration/stale-lease-read.yaml"
-    expected = "detail.violations.linearizability"
+    expected = "violations.linearizability"
     stale = leadersim.run(file, overrides=[f"expect={{{expected}: 0}}"])
     safe = leadersim.run(file, overrides=[f"expect={{{expected}: 0}}", "protocol.reads=log"])
 

@@ -15,7 +15,7 @@ from tests.support.verdicts import list_failed_properties, list_reasons
 
 pytestmark = pytest.mark.slow
 CASES = "tests.leadersim.hosted.cases"
-OVERLAPS = "detail.anomalies.two_in_critical_section"
+OVERLAPS = "anomalies.two_in_critical_section"
 LASTING = ["plain", "native", "coroutine", "generator", "future", "recursion", "threads"]
 CUT = {"at": "6.9s", "isolate": "n1", "for": "3s"}
 
@@ -173,7 +173,7 @@ def test_a_run_that_ends_before_a_late_request_arrives_says_so() -> None:
     to_server = run("stores:REDIS", {"kind": "redis"}, faults=[{"at": "6.9s", "isolate": "n1"}])
     for_call = run("jobs:SPEC", {"form": "instant"}, faults=[{"at": "0.9s", "isolate": "n1"}])
 
-    assert [each.metrics["detail.at_end.pending_writes"] for each in (to_server, for_call)] == [1, 1]
+    assert [each.metrics["at_end.pending_writes"] for each in (to_server, for_call)] == [1, 1]
 
 
 def test_a_server_whose_requests_are_seen_is_not_believed_to_be_fenced() -> None:
@@ -186,7 +186,7 @@ def test_a_server_whose_requests_are_seen_is_not_believed_to_be_fenced() -> None
     assert redis.verdict.status == "fail"
     assert redis.metrics["stale_writes"] == 1
     assert own.verdict.status == "pass"
-    assert own.metrics["detail.writes.refused"] == 1
+    assert own.metrics["rejected_writes"] == 1
 
 
 def test_an_election_on_a_listed_server_is_refused() -> None:
@@ -209,7 +209,7 @@ def test_a_request_on_its_way_to_a_server_is_pending_although_the_scenario_is_fe
     faults = [{"at": "6.9s", "isolate": "n1"}]
     result = run("stores:REDIS", {"kind": "redis"}, faults=faults, workload={"fenced": True})
 
-    assert result.metrics["detail.at_end.pending_writes"] == 1
+    assert result.metrics["at_end.pending_writes"] == 1
 
 
 def test_etcd_closes_a_connection_without_keep_alive() -> None:

@@ -46,7 +46,7 @@ def test_leaders_of_different_terms_may_overlap(tcp: bool) -> None:
 
     assert result.metrics["split_brain_incidents"]
     assert result.verdict.violations == ()
-    assert result.metrics["detail.violations.exclusive_leadership"] is None, "it was not checked"
+    assert result.metrics["violations.exclusive_leadership"] is None, "it was not checked"
 
 
 @pytest.mark.parametrize(

@@ -69,7 +69,7 @@ def test_a_library_fails_over_and_keeps_the_writes_of_its_clients() -> None:
         "duration": "12s",
         "workload": {"name": "database-primary", "rate": "10/s", "clients": 1, "reads": 0.5, "keys": 1},
         "faults": [{"at": "4s", "crash": "leader", "for": "3s"}],
-        "expect": {"detail.violations.linearizability": 0, "leader_changes": 1},
+        "expect": {"violations.linearizability": 0, "leader_changes": 1},
     }
 
     result = leadersim.run(scenario(CORRECT, **keys))

@@ -108,15 +108,15 @@ def test_an_example_with_other_settings_is_no_lesson() -> None:
 
 def test_a_leader_prevents_lost_updates(student: Student) -> None:
     before, after = (student.metrics("01-why-a-leader", step) for step in ("before", "after"))
-    kept = after["detail.writes.accepted"] - after["lost_writes"]
+    kept = after["accepted_writes"] - after["lost_writes"]
 
     assert student.harms("01-why-a-leader", "before") == set()
     assert after["split_brain_time"] > 0
     check_answer(
         "01-why-a-leader",
         {
-            "faster": kept > 2 * before["detail.writes.accepted"],
-            "rejected": after["detail.writes.refused"] > 0,
+            "faster": kept > 2 * before["accepted_writes"],
+            "rejected": after["rejected_writes"] > 0,
             "lost": after["lost_writes"] > 0,
         },
     )
@@ -173,7 +173,7 @@ def test_all_lead_with_the_recipe_of_the_tutorials(student: Student) -> None:
     before, after = (student.metrics("05-etcd-recipe", step) for step in ("before", "after"))
     leaders = len({each.node for each in after.facts.leaderships if each.to_ns >= after.facts.duration_ns})
 
-    assert (before["detail.leaderships"], before["split_brain_time"]) == (1, 0)
+    assert (before["leaderships"], before["split_brain_time"]) == (1, 0)
     check_answer("05-etcd-recipe", {"one": leaders == 1, "two": leaders == 2, "three": leaders == 3})
 
 
@@ -218,7 +218,7 @@ def test_a_slow_clock_outlasts_the_lease(student: Student) -> None:
 
 def fate_of_the_old_write(metrics: Any) -> dict[str, bool]:
     """Return what became of the write that a leader had prepared before its pause."""
-    accepted, rejected = metrics["stale_writes"], metrics["detail.writes.refused"]
+    accepted, rejected = metrics["stale_writes"], metrics["rejected_writes"]
     return {"dropped": accepted + rejected == 0, "rejected": rejected > 0, "accepted": accepted > 0}
 
 
@@ -238,7 +238,7 @@ def test_fencing_rejects_the_write_and_leaves_the_outage(student: Student) -> No
 
     assert before["stale_writes"] == 1
     assert after["stale_writes"] == 0
-    assert after["detail.writes.refused"] == 1
+    assert after["rejected_writes"] == 1
     is_true = fate_of_the_old_write(after)
     assert not is_true.pop("accepted")
     is_true["sooner"] = after["downtime"] != pytest.approx(before["downtime"], abs=0.01)  # a round trip
@@ -247,12 +247,12 @@ def test_fencing_rejects_the_write_and_leaves_the_outage(student: Student) -> No
 
 def test_an_old_primary_overwrites_acknowledged_updates(student: Student) -> None:
     after = student.metrics("11-database-primary")
-    overwritten, lost = after["detail.anomalies.updates_overwritten"], after["lost_writes"]
+    overwritten, lost = after["anomalies.updates_overwritten"], after["lost_writes"]
 
     check_answer(
         "11-database-primary",
         {
-            "nothing": after["detail.writes.refused"] > 0,
+            "nothing": after["rejected_writes"] > 0,
             "unacknowledged": overwritten > lost == 0,
             "acknowledged": lost > 0,
         },
@@ -261,7 +261,7 @@ def test_an_old_primary_overwrites_acknowledged_updates(student: Student) -> Non
 
 def test_the_interrupted_job_runs_twice(student: Student) -> None:
     after = student.metrics("12-job-scheduler")
-    missed, twice = after["detail.anomalies.jobs_missed"], after["detail.anomalies.jobs_run_twice"]
+    missed, twice = after["anomalies.jobs_missed"], after["anomalies.jobs_run_twice"]
 
     check_answer("12-job-scheduler", {"never": missed > 0, "once": missed + twice == 0, "twice": twice == 1})
 
@@ -272,7 +272,7 @@ def test_a_paused_holder_overwrites_the_edits_of_the_next(student: Student) -> N
     check_answer(
         "13-distributed-lock",
         {
-            "untouched": after["detail.anomalies.two_in_critical_section"] == 0,
+            "untouched": after["anomalies.two_in_critical_section"] == 0,
             "overwritten": after["stale_writes"] > 0 and after["lost_writes"] > 0,
             "discarded": after["stale_writes"] == 0,
         },
@@ -291,7 +291,7 @@ def test_old_configurations_arrive_after_the_partition(student: Student) -> None
         {
             "ordered": not harmed,
             "reordered": harmed >= {"c1", "c2"},
-            "nothing": after["detail.anomalies.staleness.max"] >= 4.5,
+            "nothing": after["anomalies.staleness.max"] >= 4.5,
         },
     )
 
@@ -315,7 +315,7 @@ def test_each_use_has_its_own_harm(student: Student, name: str, cured: str) -> N
 def test_the_second_rate_limiter_admits_the_limit_again(student: Student) -> None:
     """The limit is five a second, and the first and last second of the split brain may be incomplete."""
     after = student.metrics("15-rate-limiter")
-    excess = after["detail.anomalies.admitted_over_limit"]
+    excess = after["anomalies.admitted_over_limit"]
 
     assert excess / 5 == pytest.approx(after["split_brain_time"], abs=2)
     check_answer(

@@ -80,21 +80,21 @@ def test_ambiguous_requests_are_refused(options: dict[str, Any]) -> None:
 
 
 @pytest.mark.parametrize(
-    ("path", "values", "suffix", "cells"),
+    ("path", "values", "cells"),
     [
-        ("network.latency", ["500us", "20ms", "1s"], "_s", [0.0005, 0.02, 1.0]),
-        ("faults.1.clock.rate", ["0%", "-100ppm", "-5%"], "", [0.0, -0.0001, -0.05]),
-        ("workload.rate", ["30/min", "2/s"], "_per_s", [0.5, 2.0]),
-        ("protocol.nodes", [3, 10], "", [3, 10]),
-        ("protocol.pre_vote", [True, False], "", [True, False]),
-        ("network.latency", ["9ms", {"uniform": ["1ms", "5ms"]}], "", ["9ms", "{uniform: [1ms, 5ms]}"]),
+        ("network.latency", ["500us", "20ms", "1s"], [0.0005, 0.02, 1.0]),
+        ("faults.1.clock.rate", ["0%", "-100ppm", "-5%"], [0.0, -0.0001, -0.05]),
+        ("workload.rate", ["30/min", "2/s"], [0.5, 2.0]),
+        ("protocol.nodes", [3, 10], [3, 10]),
+        ("protocol.pre_vote", [True, False], [True, False]),
+        ("network.latency", ["9ms", {"uniform": ["1ms", "5ms"]}], ["9ms", "{uniform: [1ms, 5ms]}"]),
     ],
 )
 def test_quantities_are_numbers_in_the_unit_of_their_column(
-    path: str, values: list[Any], suffix: str, cells: list[Any]
+    path: str, values: list[Any], cells: list[Any]
 ) -> None:
     found = [
-        each.columns[f"vary.{path}{suffix}"]
+        each.columns[path.replace(".", "_")]
         for each in plan(TOY, seeds=1, vary={path: values}).configurations
     ]
 
@@ -112,8 +112,8 @@ def test_labels_and_numbers_survive_saving_and_ranges_keep_their_order(tmp_path:
     files = pd.read_parquet(tmp_path / "runs")
 
     pd.testing.assert_frame_equal(saved.configurations, made.configurations)
-    assert saved.runs["vary.protocol.election_timeout"].sort_values().unique().tolist() == ranges
-    assert (set(files["protocol"]), set(files["vary.network.latency_s"])) == ({"A", "B"}, {0.001})
+    assert saved.runs["protocol_election_timeout"].sort_values().unique().tolist() == ranges
+    assert (set(files["protocol"]), set(files["network_latency"])) == ({"A", "B"}, {0.001})
     assert saved.plot(x="protocol").get_yticklabels()[1].get_text() == "B"
     assert leadersim.compare(TOY, {"A": "raft", "B": Raft(nodes=5)}, resume=True, **options).summary.runs == 4
     with pytest.raises(UserError, match="cannot be resumed"):

@@ -65,7 +65,7 @@ def test_a_repeated_run_is_a_duplicate_job(at_least: str, duplicates: int) -> No
         }
     )
 
-    assert result.metrics["detail.anomalies.jobs_run_twice"] == duplicates
+    assert result.metrics["anomalies.jobs_run_twice"] == duplicates
 
 
 def test_a_redis_that_restarts_lets_the_next_run_overlap() -> None:
@@ -95,7 +95,7 @@ def missed(*faults: dict[str, Any], workload: str | None = None, **settings: Any
     values = {"duration": "10min", "protocol": {"name": "shedlock", **settings}, "faults": [*faults]}
     if workload is not None:
         values["workload"] = workload
-    return leadersim.run(values).metrics["detail.anomalies.jobs_missed"]
+    return leadersim.run(values).metrics["anomalies.jobs_missed"]
 
 
 @pytest.mark.parametrize("workload", [None, "external-store"])

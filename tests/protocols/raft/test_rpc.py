@@ -186,4 +186,4 @@ def test_heartbeats_find_a_connection_while_the_disk_is_stalled() -> None:
         {"duration": "13s", "protocol": "hashicorp-raft", "workload": "database-primary", "faults": faults}
     )
 
-    assert result.metrics["detail.leaderships"] == 1
+    assert result.metrics["leaderships"] == 1

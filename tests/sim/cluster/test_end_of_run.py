@@ -79,7 +79,7 @@ def test_a_run_goes_on_while_its_effective_leader_is_impaired() -> None:
     """The holder still writes to its store at 5 s. Its lease of 15 s was last renewed after 2 s."""
     cut = {"at": "4s", "partition": [["leader"], ["servers"]]}
     reason, at_s, result = ended(cut, protocol={"name": "kubernetes"}, workload=WITH_STORE)
-    (elected_at_s,) = result.leader_changes["elected_at_s"]
+    (elected_at_s,) = result.leader_changes["elected_at"]
 
     assert reason == "duration"
     assert at_s == math.ceil(elected_at_s)

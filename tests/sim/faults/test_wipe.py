@@ -195,7 +195,7 @@ def test_a_new_leader_with_a_lower_token_is_not_stale(fenced: bool) -> None:
 
     assert list(result.leaderships["term"])[:3] == [1, 2, 1]
     assert result.metrics["stale_writes"] == 0
-    assert (result.metrics["detail.writes.refused"] or 0) <= 2 * 10 * fenced, "not those of the extended run"
+    assert (result.metrics["rejected_writes"] or 0) <= 2 * 10 * fenced, "not those of the extended run"
     assert ("tokens-started-again" in codes(result)) == fenced
 
 

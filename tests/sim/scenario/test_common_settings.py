@@ -98,7 +98,7 @@ def test_a_timeout_is_neither_raised_nor_rounded(protocol: str, timeout: str, re
 
 def test_a_comparison_goes_on_after_a_refusal_but_not_after_a_typing_error() -> None:
     result = leadersim.compare(LEASE, ["lease", "etcd"], vary={"timeout": ["1s", "2s"]}, seeds=1)
-    assert result.runs[["protocol", "vary.timeout_s"]].values.tolist() == [
+    assert result.runs[["protocol", "timeout"]].values.tolist() == [
         ["lease", 1],
         ["lease", 2],
         ["etcd", 2],

@@ -123,7 +123,7 @@ def test_a_value_for_some_nodes_delays_only_those(setting: str) -> None:
 
     def is_elected(slow: str) -> bool:
         scenario = leadersim.loads("{duration: 2s, protocol: raft}", overrides=[f"{setting}={{{slow}: 1h}}"])
-        return bool(leadersim.run(scenario).metrics["detail.leaderships"])
+        return bool(leadersim.run(scenario).metrics["leaderships"])
 
     assert is_elected("n1..n2")
     assert not is_elected("n1..n3")
@@ -181,7 +181,7 @@ def test_a_missing_server_gets_the_words_that_are_valid_in_its_place(protocol: s
 def test_the_title_of_an_anomaly_leads_to_its_metric(anomaly: str) -> None:
     title = catalogue()[CODE_OF_ANOMALY[anomaly]].title.replace(" ", "_")
     (problem,) = refuse(f"expect: {{{title}: 0}}").problems
-    assert problem.corrected_line == f"expect: {{detail.anomalies.{anomaly}: 0}}"
+    assert problem.corrected_line == f"expect: {{anomalies.{anomaly}: 0}}"
 
 
 def test_a_very_long_key_is_not_searched_for_two_regions() -> None:

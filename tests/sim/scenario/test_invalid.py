@@ -23,12 +23,12 @@ from tests.sim.scenario.test_loading import SMALL, problems, wrong
             "x.yaml:6:26: expect.leader_changes: found '1s', expected an integer",
         ),
         (
-            "expect: {detail.latency.p50: < 1}",
-            "x.yaml:6:30: expect.detail.latency.p50: found '1', expected a duration",
+            "expect: {latency.p50: < 1}",
+            "x.yaml:6:23: expect.latency.p50: found '1', expected a duration",
         ),
         (
-            "expect: {detail.latency.p50: 5%}",
-            "x.yaml:6:30: expect.detail.latency.p50: found '5%', expected a duration",
+            "expect: {latency.p50: 5%}",
+            "x.yaml:6:23: expect.latency.p50: found '5%', expected a duration",
         ),
         (
             "expect: {availability: '> 0.9'}",
@@ -39,9 +39,9 @@ from tests.sim.scenario.test_loading import SMALL, problems, wrong
         ("expect: {leader_changes: [1, 2, 3]}", "expect.leader_changes: found a list of 3, expected a range"),
         (
             "expect: {latency: < 1s}",
-            "choose from detail.latency.longest, detail.latency.p50, detail.latency.p99",
+            "choose from latency.longest, latency.p50, latency.p99",
         ),
-        ("expect: {violations.Safety: 0}", "expect.violations.Safety: unknown metric"),
+        ("expect: {violations.Safety: 0}", "expect.violations.Safety: unknown property"),
         ("expect: [leader_changes]", "x.yaml:6:9: expect: found a list of 1, expected a mapping"),
         (
             "preconditions: [leader_changes]",

@@ -84,15 +84,15 @@ stop_after_faults: 5s
 client_timeout: 500ms
 tie_break: seeded
 must_tolerate: {clock_rate: 200ppm, pause: 1s, delay: 100ms}
-preconditions: [leader_changes >= 2, "detail.gaps.effective.longest > 1s"]
+preconditions: [leader_changes >= 2, "gaps.effective.longest > 1s"]
 expect:
   same_term: 0
   leader_changes: 1..3
-  detail.leaderships: [1, 30]
+  leaderships: [1, 30]
   election_time: < 1s
   failed_writes: "<= 5%"
   messages_per_second: < 1000/s
-  detail.violations.election_safety: 0
+  violations.election_safety: 0
 """
 
 

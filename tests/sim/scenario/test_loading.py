@@ -219,11 +219,11 @@ def test_expectations() -> None:
         "  election_time: < 1s\n"
         "  availability: '>= 95%'\n"
         "  leader_changes: 1..3\n"
-        "  detail.latency.p50: [1ms, 2ms]\n"
-        "  detail.leaderships: ['>= 1', '!= 7']\n"
-        "  detail.bytes: < 1MB\n"
+        "  latency.p50: [1ms, 2ms]\n"
+        "  leaderships: ['>= 1', '!= 7']\n"
+        "  bytes: < 1MB\n"
         "  messages_per_second: < 100/s\n"
-        "  detail.violations.election_safety: '>= 1'\n"
+        "  violations.election_safety: '>= 1'\n"
     )
 
     assert conditions.preconditions == (Condition("leader_changes", ">=", 2.0, ">= 2", 6),)
@@ -233,13 +233,13 @@ def test_expectations() -> None:
         Condition("availability", ">=", 0.95, ">= 95%", 10),
         Condition("leader_changes", ">=", 1.0, ">= 1", 11),
         Condition("leader_changes", "<=", 3.0, "<= 3", 11),
-        Condition("detail.latency.p50", ">=", 0.001, ">= 1ms", 12),
-        Condition("detail.latency.p50", "<=", 0.002, "<= 2ms", 12),
-        Condition("detail.leaderships", ">=", 1.0, ">= 1", 13),
-        Condition("detail.leaderships", "!=", 7.0, "!= 7", 13),
-        Condition("detail.bytes", "<", 1e6, "< 1MB", 14),
+        Condition("latency.p50", ">=", 0.001, ">= 1ms", 12),
+        Condition("latency.p50", "<=", 0.002, "<= 2ms", 12),
+        Condition("leaderships", ">=", 1.0, ">= 1", 13),
+        Condition("leaderships", "!=", 7.0, "!= 7", 13),
+        Condition("bytes", "<", 1e6, "< 1MB", 14),
         Condition("messages_per_second", "<", 100.0, "< 100/s", 15),
-        Condition("detail.violations.election_safety", ">=", 1.0, ">= 1", 16),
+        Condition("violations.election_safety", ">=", 1.0, ">= 1", 16),
     )
 
 

@@ -24,27 +24,27 @@ LIVENESS = "liveness: {heal_at: 1s, within: 1s}"
 def test_an_unchecked_property_is_refused(
     protocol: str, more: str, name: str, reason: str, block: str
 ) -> None:
-    condition = block.format(f"detail.violations.{name}")
+    condition = block.format(f"violations.{name}")
 
     with pytest.raises(ScenarioError, match=reason):
         leadersim.loads(f"protocol: {protocol}\nduration: 3s\n{more}\n{condition}")
 
 
 def test_checked_properties_and_mere_permissions_are_accepted() -> None:
-    expect = "{detail.violations.convergence: 0, detail.violations.log_matching: 0, "
-    expect += "detail.violations.token_order: '>= 0'}"
+    expect = "{violations.convergence: 0, violations.log_matching: 0, "
+    expect += "violations.token_order: '>= 0'}"
 
     assert len(leadersim.loads(f"protocol: raft\nduration: 3s\n{LIVENESS}\nexpect: {expect}").expect) == 3
 
 
 def test_a_run_without_invariants_does_not_meet_a_condition_on_them() -> None:
-    scenario = {"protocol": "raft", "duration": "1s", "expect": {"detail.violations.election_safety": 0}}
+    scenario = {"protocol": "raft", "duration": "1s", "expect": {"violations.election_safety": 0}}
 
     assert leadersim.run(scenario).verdict.status == "pass"
     assert leadersim.run(scenario, trace="off").verdict.status == "inconclusive"
 
 
-@pytest.mark.parametrize("total", ["detail.violations", "detail.violations.assumptions_broken"])
+@pytest.mark.parametrize("total", ["violations", "violations.assumptions_broken"])
 def test_no_total_of_violations_is_zero_without_invariants(total: str) -> None:
     scenario = {"protocol": "raft", "duration": "1s", "expect": {total: 0}}
 

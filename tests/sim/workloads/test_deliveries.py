@@ -35,7 +35,7 @@ def test_a_scheduler_is_down_until_true_time_has_caught_up_with_the_jobs_that_ra
     metrics = run(CASES / "scheduler-idle-two-minutes.yaml").metrics
 
     assert metrics["downtime"] == pytest.approx(190 - 61, abs=1)
-    assert metrics["detail.anomalies.early_starts"] == len(range(40, 181, 10))
+    assert metrics["anomalies.early_starts"] == len(range(40, 181, 10))
 
 
 def test_subscribers_that_receive_nothing_are_not_served() -> None:
@@ -94,11 +94,11 @@ def test_jobs_with_a_steady_offset_are_only_anomalies(offset: str, anomaly: str)
     metrics = simulate("job-scheduler", clocks={"offset": offset}).metrics
 
     assert metrics["downtime"] == 0
-    assert metrics["detail.anomalies.jobs_missed"] == 0
-    assert metrics[f"detail.anomalies.{anomaly}_start.max"] == pytest.approx(
+    assert metrics["anomalies.jobs_missed"] == 0
+    assert metrics[f"anomalies.{anomaly}_start.max"] == pytest.approx(
         3600 if offset == "-1h" else 5, abs=0.01
     )
-    assert metrics[f"detail.anomalies.{anomaly}_starts"]
+    assert metrics[f"anomalies.{anomaly}_starts"]
 
 
 @pytest.mark.parametrize("rate", ["-20%", "-50%"])
@@ -107,7 +107,7 @@ def test_jobs_at_a_steady_slower_pace_are_only_late(rate: str) -> None:
     metrics = simulate(workload, change_clock("15s", rate=rate), duration="100s").metrics
 
     assert metrics["downtime"] == 0
-    assert metrics["detail.anomalies.late_starts"]
+    assert metrics["anomalies.late_starts"]
 
 
 def test_jobs_at_less_than_half_the_pace_leave_downtime() -> None:
@@ -134,7 +134,7 @@ def test_a_latency_of_100_ms_does_no_harm(workload: str, protocol: object) -> No
     metrics = simulate(workload, protocol=protocol, network={"latency": "100ms"}).metrics
 
     assert metrics["downtime"] == 0
-    assert metrics["detail.anomalies"] == 0
+    assert metrics["anomalies"] == 0
 
 
 @WORKLOADS
@@ -142,7 +142,7 @@ def test_ordinary_clocks_do_no_harm(workload: str) -> None:
     metrics = simulate(workload, change_clock(rate="100ppm"), clocks={"offset": "5ms"}).metrics
 
     assert metrics["downtime"] == 0
-    assert metrics["detail.anomalies"] == 0
+    assert metrics["anomalies"] == 0
 
 
 # The limit, in true time -------------------------------------------------------------------------
@@ -154,7 +154,7 @@ def test_two_leaders_exceed_the_limit_although_their_clocks_show_different_windo
     box = black_box.BlackBox([*result.records, *result.details], 0, "rate-limiter", SECOND, limit=10)
     least, most = black_box.bound_admissions_over_limit(box)
 
-    assert 0 < least <= (result.metrics["detail.anomalies.admitted_over_limit"] or 0) <= most
+    assert 0 < least <= (result.metrics["anomalies.admitted_over_limit"] or 0) <= most
 
 
 def test_a_retry_does_not_spend_the_budget_again() -> None:
@@ -178,14 +178,14 @@ def test_a_fast_clock_admits_too_much() -> None:
     """It has 24 windows in 20 s. The position of the windows may account for one of them."""
     metrics = simulate("rate-limiter", change_clock(rate="+20%")).metrics
 
-    assert metrics["detail.anomalies.admitted_over_limit"] == pytest.approx(35, abs=5)
+    assert metrics["anomalies.admitted_over_limit"] == pytest.approx(35, abs=5)
 
 
 def test_a_slow_clock_only_refuses_needlessly() -> None:
     metrics = simulate("rate-limiter", change_clock(rate="-30%")).metrics
 
-    assert metrics["detail.anomalies.refused_below_limit"]
-    assert metrics["detail.anomalies.admitted_over_limit"] == 0
+    assert metrics["anomalies.refused_below_limit"]
+    assert metrics["anomalies.admitted_over_limit"] == 0
     assert metrics["downtime"] == 0
 
 
@@ -201,7 +201,7 @@ def test_the_configurations_of_one_leader_are_applied_in_order(trouble: dict[str
     metrics = simulate({"name": "config-updates", "interval": "50ms"}, **trouble).metrics
 
     assert metrics["leader_changes"] == 0
-    assert metrics["detail.anomalies.older_after_newer"] == 0
+    assert metrics["anomalies.older_after_newer"] == 0
 
 
 def test_refusals_in_the_extension_of_a_run_are_not_counted() -> None:
@@ -209,7 +209,7 @@ def test_refusals_in_the_extension_of_a_run_are_not_counted() -> None:
     scenario = {"duration": "4s", "protocol": LEASE | {"ttl": "2s"}, "workload": "rate-limiter"}
     result = run(scenario | {"faults": [{"at": "2s", "crash": "r1"}]})
 
-    assert 0 < (result.metrics["detail.anomalies.refused_below_limit"] or 0) <= 20
+    assert 0 < (result.metrics["anomalies.refused_below_limit"] or 0) <= 20
 
 
 # Long intervals ----------------------------------------------------------------------------------
@@ -228,7 +228,7 @@ def test_windows_that_a_clock_repeats_are_downtime_in_full(at: str, step_s: int)
 def test_requests_are_not_over_the_limit_before_the_clock_steps() -> None:
     anomalies = simulate(LONG_WINDOW, change_clock("55s", step="-1h"), duration="60s").anomalies
 
-    assert anomalies[anomalies.anomaly == "admitted_over_limit"].at_s.min() > 55
+    assert anomalies[anomalies.anomaly == "admitted_over_limit"].time.min() > 55
 
 
 def test_a_clock_step_after_the_last_job_decides_no_limit() -> None:

@@ -47,7 +47,7 @@ def test_write_arrives_after_the_partition_and_a_run_that_ends_before_is_inconcl
     short, long = isolated(name, "15s", faults=[FOR_GOOD]), isolated(name, "15s")
 
     assert short.metrics["stale_writes"] == long.metrics["split_brain_time"] == 0
-    assert short.metrics["detail.at_end.pending_writes"] == (long.metrics["stale_writes"] or 0) > 0
+    assert short.metrics["at_end.pending_writes"] == (long.metrics["stale_writes"] or 0) > 0
     assert "stale-writes-pending" in codes(short) - codes(long)
     assert short.status == "inconclusive"
     assert "stale-write" in list_reasons(long.verdict)
@@ -59,14 +59,14 @@ def test_fenced_store_rejects_the_late_write_and_needs_no_warning(name: str) -> 
 
     assert "stale-writes-pending" not in codes(short)
     assert long.verdict.status == "pass"
-    assert (long.metrics["detail.writes.refused"] or 0) > 0
+    assert (long.metrics["rejected_writes"] or 0) > 0
 
 
 @pytest.mark.parametrize(("end", "stale"), [("crash", 1), ("power_off", 0)])
 def test_write_outlives_its_process_but_not_its_machine(end: str, stale: int) -> None:
     faults = [ISOLATION, {"at": "5500ms", end: "leader"}]
 
-    assert isolated(faults=[FOR_GOOD, faults[1]]).metrics["detail.at_end.pending_writes"] == stale
+    assert isolated(faults=[FOR_GOOD, faults[1]]).metrics["at_end.pending_writes"] == stale
     assert isolated(faults=faults).metrics["stale_writes"] == stale
 
 
@@ -74,7 +74,7 @@ def test_write_outlives_its_process_but_not_its_machine(end: str, stale: int) ->
 def test_closed_connection_is_given_up_as_on_linux(length: str, stale: int) -> None:
     result = isolated(duration="120s", faults=[{**ISOLATION, "for": length}])
 
-    assert (result.metrics["stale_writes"], result.metrics["detail.at_end.pending_writes"]) == (stale, 0)
+    assert (result.metrics["stale_writes"], result.metrics["at_end.pending_writes"]) == (stale, 0)
 
 
 def test_write_that_has_arrived_is_not_pending_although_it_was_never_acknowledged() -> None:
@@ -106,7 +106,7 @@ def test_timeouts_allow_for_a_slow_network() -> None:
         duration="40s", faults=[], protocol={"name": "raft", "nodes": 1}, network={"latency": "3s"}
     )
 
-    assert (result.metrics["detail.writes.accepted"] or 0) >= 10 * (40 - 1 - 9)
+    assert (result.metrics["accepted_writes"] or 0) >= 10 * (40 - 1 - 9)
 
 
 def test_stale_writes_can_be_allowed_without_being_required() -> None:

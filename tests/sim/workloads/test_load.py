@@ -68,7 +68,7 @@ def test_a_leaders_commands_on_one_key_neither_wait_for_nor_overwrite_each_other
     result = run(workload=DATABASE | {"keys": 1, "work": "200ms"})
 
     assert result.metrics["availability"] == 1
-    assert result.metrics["detail.anomalies.updates_overwritten"] == 0
+    assert result.metrics["anomalies.updates_overwritten"] == 0
 
 
 def test_an_outage_of_the_store_leaves_no_backlog() -> None:

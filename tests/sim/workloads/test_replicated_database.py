@@ -52,7 +52,7 @@ def test_clients_stop_writing_after_three_unanswered_health_checks() -> None:
     result = leadersim.run(scenario({"at": "5s", "pause": "s1", "for": "8s"}, health_check="1s"))
     first = result.outages.iloc[0]
     assert first.cause == "pause"
-    assert 8 <= first.from_s <= 9.2
+    assert 8 <= first.start <= 9.2
 
 
 def test_clients_on_the_majority_side_have_an_outage_until_the_promotion() -> None:
@@ -107,9 +107,9 @@ def test_a_client_that_is_cut_off_alone_does_not_stall_the_primary() -> None:
     """
     alone = {"at": "1s", "partition": [["c1"], ["n1", "n2", "s1"]], "for": "12s"}
     result = leadersim.run(scenario(alone, rate="0.5/s", arrival="poisson"), trace="full")
-    served = result.operations.query("client == 'c1' and outcome == 'ok' and invoked_at_s > 1")
-    to_s = served.completed_at_s.min()
-    (early,) = result.outages.query("from_s < 13")[["from_s", "to_s", "downtime_s"]].values.tolist()
+    served = result.operations.query("client == 'c1' and outcome == 'ok' and invoked_at > 1")
+    to_s = served.completed_at.min()
+    (early,) = result.outages.query("start < 13")[["start", "end", "downtime"]].values.tolist()
     assert early == pytest.approx([1, to_s, (to_s - 1) / 2], abs=1e-9)  # times are whole nanoseconds
 
 

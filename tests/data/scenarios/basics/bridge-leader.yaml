@@ -9,10 +9,10 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 8s, bridge: leader, for: 8s}
-preconditions: [detail.operations.ok >= 1]
+preconditions: [operations.ok >= 1]
 expect:
   # Followers never talk to each other while there is a leader, so every link in use is intact.
-  detail.leaderships: 1
+  leaderships: 1
   leader_changes: 0
   outages: 0
   failed_writes: "<= 10%"

@@ -13,5 +13,5 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # The third server forms a majority with either of the others.
-  detail.gaps.no_majority: 0s
+  gaps.no_majority: 0s
 liveness: {heal_at: 19s, within: 5s}

@@ -19,7 +19,7 @@ faults:
     times: 20
     crash: that node
     restart_after: 20ms
-preconditions: [detail.leaderships >= 2]
+preconditions: [leaderships >= 2]
 expect:
   # A vote is sent only once it is durable, so no server votes twice in a term.
   same_term: 0

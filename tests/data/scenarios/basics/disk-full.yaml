@@ -15,4 +15,4 @@ expect:
   leader_changes: 1
   # At 50 writes/s the leader writes, and dies, within 200 ms. A normal election follows; see initial-election.
   election_time: < 1.7s
-  detail.gaps.no_majority: 0s
+  gaps.no_majority: 0s

@@ -9,9 +9,9 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 8s, partition: [[n1, n2], [n3, n4]], for: 5s}
-preconditions: [detail.operations.info >= 1]
+preconditions: [operations.info >= 1]
 expect:
   # A majority of four is three, so neither side elects a leader, and the old leader commits nothing.
   stale_leader_time: 0s
-  detail.gaps.no_majority: ">= 5s"
+  gaps.no_majority: ">= 5s"
   availability: "<= 75%"

@@ -14,7 +14,7 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # Only two servers are affected, and a majority is connected throughout.
-  detail.gaps.no_majority: 0s
+  gaps.no_majority: 0s
   # Only one of ten links flaps, so the cluster can elect a leader that does not depend on it.
   failed_writes: "<= 40%"
 liveness: {heal_at: 19s, within: 5s}

@@ -9,11 +9,11 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 7s..9s, isolate: leader, direction: in, for: 5s}
-preconditions: [detail.operations.info >= 1]
+preconditions: [operations.info >= 1]
 expect:
   # Without CheckQuorum, Raft makes no progress until the partition heals: the leader gets no replies but keeps
   # sending heartbeats, which prevent the followers from campaigning.
   leader_changes: 0
-  detail.gaps.with_majority: ">= 5s"
+  gaps.with_majority: ">= 5s"
   # Requests made in the first 4 s of the partition time out after 1 s.
   failed_writes: ">= 15%"

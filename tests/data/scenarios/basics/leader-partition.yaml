@@ -14,6 +14,6 @@ expect:
   stale_leader_time: [3.5s, 5.1s]
   # The old leader commits nothing, so c1's requests in the first 4 s time out after 1 s. That leaves about 100
   # commands with an unknown outcome.
-  detail.operations.info: ">= 50"
+  operations.info: ">= 50"
   # c1 has half of the load and loses 5 s of 20; two elections of less than 1.5 s affect both clients.
   failed_writes: [8%, 40%]

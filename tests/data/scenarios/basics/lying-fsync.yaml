@@ -10,10 +10,10 @@ workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 5s, disk: {of: all, lying: true}, for: 6s}
   - {at: 10s, crash: all, restart_after: 2s}
-preconditions: [detail.leaderships >= 2]
+preconditions: [leaderships >= 2]
 expect:
   lost_writes: "> 0"
   # Every server loses five seconds of commands, and other commands take their places in the log. This breaks Raft's
   # assumption about disks, so it is reported as a broken assumption and not as a bug in Raft.
-  detail.violations: 0
-  detail.violations.assumptions_broken: ">= 1"
+  violations: 0
+  violations.assumptions_broken: ">= 1"

@@ -12,8 +12,8 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # Each server and its two neighbours are three of five, so any server could lead.
-  detail.gaps.no_majority: 0s
+  gaps.no_majority: 0s
   # Whichever server leads, two others receive no heartbeats. Unless another server campaigns first, one of them
   # starts a higher term within 300 ms, and its neighbours pass the term on. 10 s is 33 periods of 300 ms.
-  detail.highest_term: ">= 25"
+  highest_term: ">= 25"
 liveness: {heal_at: 19s, within: 5s}

@@ -9,15 +9,15 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 8s, partition: [[minority without the leader], [others]], for: 5s}
-preconditions: [detail.highest_term >= 16]
+preconditions: [highest_term >= 16]
 expect:
   # Two of five servers cannot elect a leader.
   stale_leader_time: 0s
   # They campaign at least every 300 ms, which is at least 15 times in the 4.7 s after the first timeout. Plain Raft
   # has no pre-vote to keep the term from growing.
-  detail.highest_term: ">= 16"
+  highest_term: ">= 16"
   # The higher term deposes the leader after the heal, which causes one unnecessary election.
   leader_changes: ">= 1"
   # Except during these two elections, there is always a leader with a majority.
-  detail.gaps.no_majority: 0s
+  gaps.no_majority: 0s
   failed_writes: "<= 20%"

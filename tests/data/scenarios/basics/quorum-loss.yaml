@@ -9,10 +9,10 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 8s, crash: majority without the leader, restart_after: 5s}
-preconditions: [detail.operations.info >= 1]
+preconditions: [operations.info >= 1]
 expect:
   # No protocol could have served without a majority.
-  detail.gaps.no_majority: ">= 5s"
+  gaps.no_majority: ">= 5s"
   # The surviving follower still receives heartbeats and does not campaign. A plain Raft leader does not check
   # whether it still has a majority.
   leader_changes: 0

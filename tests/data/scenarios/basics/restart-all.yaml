@@ -12,7 +12,7 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # All servers are down for 1 s, and their election timers restart afterwards.
-  detail.gaps.no_majority: [1s, 1.1s]
+  gaps.no_majority: [1s, 1.1s]
   failover_time: [1s, 2.5s]
   # At most 1.5 s for each of the two elections (see initial-election), plus the time to the first commit.
-  detail.gaps.with_majority: < 3.5s
+  gaps.with_majority: < 3.5s

@@ -18,6 +18,6 @@ expect:
   # Every server restarts, including the first leader. At worst, each election is won by the next server to restart.
   leader_changes: [1, 5]
   # Four of the five servers are always up.
-  detail.gaps.no_majority: 0s
+  gaps.no_majority: 0s
   # At most six elections of less than 1.5 s in 30 s.
   availability: ">= 70%"

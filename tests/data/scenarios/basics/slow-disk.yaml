@@ -15,5 +15,5 @@ preconditions: [leader_changes >= 1]
 expect:
   # Four servers have healthy disks, so the new leader does not wait for the slow one.
   election_time: < 1.5s
-  detail.gaps.no_majority: 0s
+  gaps.no_majority: 0s
   failed_writes: "<= 20%"

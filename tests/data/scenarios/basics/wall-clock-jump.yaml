@@ -11,10 +11,10 @@ faults:
   - {at: 5s, clock: {of: leader, step: -1h}}
   - {at: 7s, clock: {of: followers, step: 1h}}
   - {every: 100ms, first: 9s, until: 11s, clock: {of: a server, step: 262s}}
-preconditions: [detail.operations.ok >= 1]
+preconditions: [operations.ok >= 1]
 expect:
   # A wall-clock step moves no timer, so the run is the same as without it.
-  detail.leaderships: 1
+  leaderships: 1
   leader_changes: 0
   outages: 0
   failed_writes: "<= 10%"

@@ -26,6 +26,6 @@ expect:
   # one-way trip (0.1 s) of each other in about one round in four, so three failed rounds in a row are rare.
   election_time: < 7s
   # A commit needs a second region, so it takes at least the shortest round trip between regions.
-  detail.latency.p50: ">= 67ms"
+  latency.p50: ">= 67ms"
   # Two elections of less than 7 s could take 14 s of 30. The first is shorter, since it has no failure to detect.
   availability: ">= 50%"

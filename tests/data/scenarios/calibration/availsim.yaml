@@ -9,7 +9,7 @@ network: {latency: {uniform: [30ms, 40ms]}}
 initial: {log_lengths: [1, 1, 1, 1, 1]}
 # A leader counts once it has survived 16 heartbeats, which excludes one deposed by a vote request still in flight.
 stop_when: {event: leader_elected, lasting: 2400ms}
-preconditions: [detail.leaderships >= 1]
+preconditions: [leaderships >= 1]
 expect:
   # A timeout, a request and its answer.
   startup_time: ">= 360ms"

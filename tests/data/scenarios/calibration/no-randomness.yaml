@@ -8,11 +8,11 @@ protocol: {name: raft, nodes: 5, election_timeout: [150ms, 150ms], heartbeat_int
 network: {latency: {uniform: [1ms, 3ms]}}
 disk: {fsync: {uniform: [4ms, 9ms]}}
 stop_when: {event: leader_elected}
-preconditions: [detail.split_votes >= 1]
+preconditions: [split_votes >= 1]
 expect:
   # Raft §9.3: without randomness, elections took longer than ten seconds.
   not_recovered: 1
-  detail.leaderships: 0
+  leaderships: 0
   # Each server starts a new term every 150 ms.
-  detail.highest_term: ">= 66"
+  highest_term: ">= 66"
   recovery_timeouts: ">= 1"

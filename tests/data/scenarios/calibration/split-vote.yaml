@@ -9,7 +9,7 @@ network: {latency: 200ms}
 faults:
   - {at: 0s, power_off: n5}
 stop_when: {event: leader_elected}
-preconditions: [detail.leaderships >= 1]
+preconditions: [leaderships >= 1]
 expect:
   # The shortest timeout, a request and its answer.
   startup_time: ">= 1400ms"

@@ -24,5 +24,5 @@ preconditions: [leader_changes >= 1]
 expect:
   # The old leader stays for up to two election timeouts. The others elect after one at the earliest, minus a tick
   # of 100 ms.
-  detail.stale_leaders: 0..1
+  stale_leaders: 0..1
   stale_leader_time: <= 1200ms

@@ -13,5 +13,5 @@ faults:
   - {at: 3s, isolate: majority, for: 6s}
 preconditions: [outages >= 1]
 expect:
-  detail.gaps.no_majority: ">= 5900ms"
+  gaps.no_majority: ">= 5900ms"
 liveness: {heal_at: 15s, within: 5s}

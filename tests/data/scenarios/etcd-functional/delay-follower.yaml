@@ -12,7 +12,7 @@ faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, degrade: {from: n2, latency: {uniform: [900ms, 1500ms]}}, for: 6s}
   - {at: 3s, degrade: {from: n1, to: n2, latency: {uniform: [900ms, 1500ms]}}, for: 6s}
-preconditions: [detail.leaderships >= 1]
+preconditions: [leaderships >= 1]
 expect:
   # Its pre-votes are rejected, because the others have a live leader.
   leader_changes: 0

@@ -11,8 +11,8 @@ workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, isolate: n3, direction: in, for: 6s}
-preconditions: [detail.leaderships >= 1]
+preconditions: [leaderships >= 1]
 expect:
   leader_changes: 0
-  detail.highest_term: 1
+  highest_term: 1
 liveness: {heal_at: 15s, within: 5s}

@@ -10,7 +10,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 100/s}
 faults:
   - {at: 0s, campaign: n1}
-preconditions: [detail.operations >= 500]
+preconditions: [operations >= 500]
 expect:
   leader_changes: 0
-  detail.operations.fail: 0
+  operations.fail: 0

@@ -11,7 +11,7 @@ workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
   - {when: {event: saving, record: snapshot_taken, nth: 2}, times: 4, crash: that node, restart_after: 500ms}
-preconditions: [detail.operations >= 100]
+preconditions: [operations >= 100]
 expect:
   same_term: 0
 liveness: {heal_at: 15s, within: 5s}

@@ -16,5 +16,5 @@ faults:
 preconditions: [outages >= 1]
 expect:
   # From 9 s to 11 s two of four voters are down.
-  detail.gaps.no_majority: ">= 1900ms"
+  gaps.no_majority: ">= 1900ms"
 liveness: {heal_at: 15s, within: 5s}

@@ -11,7 +11,7 @@ workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, degrade: {latency: {uniform: [0ms, 1200ms]}}, for: 6s}
-preconditions: [detail.leaderships >= 1]
+preconditions: [leaderships >= 1]
 expect:
   same_term: 0
 liveness: {heal_at: 15s, within: 5s}

@@ -15,7 +15,7 @@ faults:
   - {at: 5s, members: {voters: n4}}
   # If n2 still counted, this would leave no majority. Without it, n1 and n4 are two of three members.
   - {at: 8s, crash: n3, restart_after: 3s}
-preconditions: [detail.operations >= 100]
+preconditions: [operations >= 100]
 expect:
   leader_changes: 0
   longest_outage: < 500ms

@@ -13,7 +13,7 @@ faults:
   - {at: 3s, members: {voters: n4, remove: n2}}
   - {at: 6s, crash: n2}
   - {at: 8s, crash: n3, restart_after: 3s}
-preconditions: [detail.operations >= 100]
+preconditions: [operations >= 100]
 expect:
   # n1 and n4 are a majority of the new members.
   leader_changes: 0

@@ -13,5 +13,5 @@ faults:
   - {at: 3s, stop: all, restart_after: 3s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.gaps.no_majority: ">= 2900ms"
+  gaps.no_majority: ">= 2900ms"
 liveness: {heal_at: 15s, within: 5s}

@@ -11,7 +11,7 @@ workload: {name: database-primary, rate: 30/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 2s, stop: n2, restart_after: 8s}
-preconditions: [detail.operations >= 200]
+preconditions: [operations >= 200]
 expect:
   leader_changes: 0
 liveness: {heal_at: 15s, within: 5s}

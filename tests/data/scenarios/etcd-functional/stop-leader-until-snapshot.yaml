@@ -11,7 +11,7 @@ workload: {name: database-primary, rate: 30/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 2s, stop: leader, restart_after: 8s}
-preconditions: [leader_changes >= 1, detail.operations >= 200]
+preconditions: [leader_changes >= 1, operations >= 200]
 expect:
   same_term: 0
 liveness: {heal_at: 15s, within: 5s}

@@ -14,5 +14,5 @@ faults:
 preconditions: [outages >= 1]
 expect:
   # There is no majority for 4 s, minus up to 1 s in which a stopping leader waits for its transfer.
-  detail.gaps.no_majority: ">= 2900ms"
+  gaps.no_majority: ">= 2900ms"
 liveness: {heal_at: 15s, within: 5s}

@@ -14,7 +14,7 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   leader_changes: 1
-  detail.highest_term: ">= 5"
+  highest_term: ">= 5"
 # n3 cannot win with its old log, but each of its campaigns restarts the others' timers, as in etcd. It times out
 # first in about a third of the rounds, which last up to 2 s. Twelve such rounds in a row are too rare to be seen.
 liveness: {heal_at: 10s, within: 24s}

@@ -13,9 +13,9 @@ faults:
   - {at: 2s, transfer: leader, to: n1}
   - {at: 3s, crash: n2, restart_after: 5s}
   - {at: 4s, transfer: leader, to: n2}
-preconditions: [detail.leaderships >= 1]
+preconditions: [leaderships >= 1]
 expect:
   # It takes no commands while it waits for n2, for one timeout at most.
   leader_changes: 0
-  detail.highest_term: 1
+  highest_term: 1
 liveness: {heal_at: 15s, within: 5s}

@@ -16,5 +16,5 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   leader_changes: 1
-  detail.highest_term: 2
+  highest_term: 2
 liveness: {heal_at: 15s, within: 5s}

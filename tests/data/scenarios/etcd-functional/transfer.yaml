@@ -14,6 +14,6 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   leader_changes: 1
-  detail.highest_term: 2
+  highest_term: 2
   longest_outage: < 100ms
 liveness: {heal_at: 15s, within: 5s}

@@ -14,7 +14,7 @@ preconditions: [leader_changes >= 1]
 expect:
   # There is a write every 50 ms, so 200 before the partition. It falls between two writes, and each is acknowledged
   # long before the next. Later writes time out after 1 s, 179 of them within the duration.
-  detail.operations.ok: [">= 199", "<= 200"]
-  detail.operations.info: ">= 170"
+  operations.ok: [">= 199", "<= 200"]
+  operations.info: ">= 170"
   # The client never reaches the successor.
   not_recovered: 1

@@ -17,7 +17,7 @@ expect:
   stale_leader_time: "< 1s"
   split_brain_time: "< 1s"
   stale_writes: "<= 10"
-  detail.violations.stale_write: ">= 0"
+  violations.stale_write: ">= 0"
   # The next client in the queue may be watching on the partitioned member. It does not use WithRequireLeader, so it
   # switches members only after 10 s of silence and a ping that is unanswered for 6 s.
   election_time: ["> 6.8s", "<= 16.5s"]

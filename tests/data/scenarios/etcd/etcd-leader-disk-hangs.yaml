@@ -9,6 +9,6 @@ faults:
   # An idle leader never touches its log, so a standby gives etcd something to write.
   - {at: 15.1s, stop: a follower, restart_after: 1s}
 accept: [slow-disk]
-preconditions: [detail.leaderships >= 1]
+preconditions: [leaderships >= 1]
 expect:
   leader_changes: 0

@@ -12,4 +12,4 @@ faults:
 preconditions: [leader_changes >= 2]
 expect:
   stale_writes: 0
-  detail.writes.refused: ">= 1"
+  rejected_writes: ">= 1"

@@ -11,7 +11,7 @@ faults:
   # n2 and n3 join once n1 is the leader.
   - {at: 0s, crash: [n2, n3], restart_after: 4s}
   - {at: 10s, crash: n1}
-preconditions: [detail.leaderships >= 2, split_brain_time >= 5s]
+preconditions: [leaderships >= 2, split_brain_time >= 5s]
 expect:
   split_brain_incidents: ">= 1"
-  detail.violations.exclusive_leadership: ">= 1"
+  violations.exclusive_leadership: ">= 1"

@@ -10,4 +10,4 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 preconditions: [split_brain_time >= 5s]
 expect:
   split_brain_incidents: ">= 1"
-  detail.violations.exclusive_leadership: ">= 1"
+  violations.exclusive_leadership: ">= 1"

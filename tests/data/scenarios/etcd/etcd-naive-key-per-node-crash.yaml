@@ -8,7 +8,7 @@ network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 faults:
   - {at: 3s, crash: leader, restart_after: 1s}
-preconditions: [detail.leaderships >= 3]
+preconditions: [leaderships >= 3]
 expect:
   split_brain_incidents: ">= 1"
-  detail.violations.exclusive_leadership: ">= 1"
+  violations.exclusive_leadership: ">= 1"

@@ -9,6 +9,6 @@ network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 faults:
   - {when: {event: leader_elected}, delay: 10010ms, partition: [[a follower], [others]], for: 5600ms}
-preconditions: [detail.leaderships >= 2]
+preconditions: [leaderships >= 2]
 expect:
   stale_leader_time: 0s

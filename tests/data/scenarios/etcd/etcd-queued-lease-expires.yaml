@@ -13,7 +13,7 @@ faults:
   # expires 5 to 5.5 s later. The client times it from the reply and checks once a second, so it gives up after 5 to 6 s.
   - {when: {event: leader_elected}, delay: 10010ms, partition: [[a follower], [others]], for: 5600ms}
 # Campaign does not recheck its own key after waiting, so the client leads alongside the next in the queue.
-preconditions: [detail.leaderships >= 2, split_brain_incidents >= 1]
+preconditions: [leaderships >= 2, split_brain_incidents >= 1]
 expect:
   same_term: 0
   split_brain_incidents: ">= 1"

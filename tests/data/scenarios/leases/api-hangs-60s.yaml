@@ -8,13 +8,13 @@ network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: job-scheduler, interval: 2s, late_after: 500ms, catch_up: 10s}
 faults:
   - {at: 30s, pause: s1, for: 60s, description: it accepts connections and answers nothing}
-preconditions: [detail.gaps.claimed >= 2]
+preconditions: [gaps.claimed >= 2]
 expect:
-  detail.violations.assumptions_broken: 0
+  violations.assumptions_broken: 0
   # The leader starts a renewal within 2 s and retries for 10 s. When the server resumes, it first applies the last
   # renewal that it received, so all contenders wait another 15 s and then for their next poll. That includes the
   # old leader, which has restarted with a new identity.
-  detail.gaps.claimed.longest: [62s, 70s]
+  gaps.claimed.longest: [62s, 70s]
   # Jobs that are too far overdue are skipped.
-  detail.anomalies.jobs_missed: [20, 30]
-  detail.anomalies.jobs_run_twice: 0
+  anomalies.jobs_missed: [20, 30]
+  anomalies.jobs_run_twice: 0

@@ -10,6 +10,6 @@ faults:
   - {at: 7s, isolate: leader, for: 8s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.violations.assumptions_broken: 0
+  violations.assumptions_broken: 0
   # There is no leader from about 4.901 s x 0.8 = 3.921 s until 5 s after the last renewal.
-  detail.gaps.claimed.longest: [1.05s, 1.12s]
+  gaps.claimed.longest: [1.05s, 1.12s]

@@ -11,5 +11,5 @@ faults:
   - {at: 7s, isolate: leader, for: 8s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.violations.assumptions_broken: 0
+  violations.assumptions_broken: 0
   stale_leader_time: 0s

@@ -10,7 +10,7 @@ faults:
   - {at: 7s, isolate: leader, for: 9s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.violations: 0
-  detail.violations.assumptions_broken: 1
+  violations: 0
+  violations.assumptions_broken: 1
   # The holder relies on the lease for 4.901 s of its clock, which is 6.535 s of real time.
   split_brain_time: [1.5s, 1.54s]

@@ -10,8 +10,8 @@ faults:
   - {at: 7s, isolate: leader, for: 8s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.violations: 0
-  detail.violations.assumptions_broken: 1
+  violations: 0
+  violations.assumptions_broken: 1
   # The holder relies on the lease for 5 s x 0.99 / 1.01 = 4.901 s of its clock, which is 5.159 s of real time. The
   # next holder gets it after 5 s, plus a one-way trip, up to 10 ms until its poll, and a round trip.
   split_brain_time: [130ms, 165ms]

@@ -10,8 +10,8 @@ faults:
   - {at: 5s, isolate: leader, for: 8s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.violations: 0
-  detail.violations.assumptions_broken: 1
+  violations: 0
+  violations.assumptions_broken: 1
   # The lease expires on the server after 4.762 s of real time, and on the holder after 4.901 s. Acquiring it takes
   # up to 12 ms.
   split_brain_time: [115ms, 140ms]

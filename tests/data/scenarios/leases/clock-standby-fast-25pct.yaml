@@ -10,5 +10,5 @@ faults:
   - {at: 5s, isolate: leader, for: 8s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.violations.assumptions_broken: 0
+  violations.assumptions_broken: 0
   stale_leader_time: 0s

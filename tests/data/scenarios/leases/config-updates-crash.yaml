@@ -10,8 +10,8 @@ faults:
   - {at: 8s, crash: leader}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.violations.assumptions_broken: 0
+  violations.assumptions_broken: 0
   # No version number is issued twice. Subscribers keep their version while there is no leader.
-  detail.anomalies.duplicate_numbers: 0
-  detail.anomalies.older_after_newer: 0
-  detail.anomalies.staleness.max: [1.55s, 3.35s]
+  anomalies.duplicate_numbers: 0
+  anomalies.older_after_newer: 0
+  anomalies.staleness.max: [1.55s, 3.35s]

@@ -11,8 +11,8 @@ faults:
   - {at: 8s, cut: {from: s1, to: leader}, for: 6s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.violations.assumptions_broken: 0
-  detail.anomalies.duplicate_numbers: 0
-  detail.anomalies.older_after_newer: 0
+  violations.assumptions_broken: 0
+  anomalies.duplicate_numbers: 0
+  anomalies.older_after_newer: 0
   # Short, because the old publisher keeps publishing until its lease expires.
-  detail.anomalies.staleness.max: < 450ms
+  anomalies.staleness.max: < 450ms

@@ -10,9 +10,9 @@ faults:
   - {at: 8s, crash: leader}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.violations.assumptions_broken: 0
+  violations.assumptions_broken: 0
   # Clients wait for the next leader. Acknowledged writes survive, and no update overwrites a value that it did not
   # read.
   stale_writes: 0
-  detail.anomalies.updates_overwritten: 0
+  anomalies.updates_overwritten: 0
   failed_writes: "<= 40%"

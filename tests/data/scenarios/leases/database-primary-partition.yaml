@@ -11,7 +11,7 @@ faults:
   - {at: 8s, cut: {from: s1, to: leader}, for: 6s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.violations.assumptions_broken: 0
+  violations.assumptions_broken: 0
   # The old primary stops when its lease expires, before the next one can start.
-  detail.anomalies.updates_overwritten: 0
+  anomalies.updates_overwritten: 0
   stale_leader_time: 0s

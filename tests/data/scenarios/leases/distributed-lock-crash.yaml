@@ -10,8 +10,8 @@ faults:
   - {at: 8s, crash: leader}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.violations.assumptions_broken: 0
+  violations.assumptions_broken: 0
   # A crashed holder is no longer in the critical section, and the lock is free once its lease expires.
-  detail.anomalies.two_in_critical_section: 0
-  detail.anomalies.missed_notifications: 0
-  detail.anomalies.hand_over.max: [1.8s, 3.3s]
+  anomalies.two_in_critical_section: 0
+  anomalies.missed_notifications: 0
+  anomalies.hand_over.max: [1.8s, 3.3s]

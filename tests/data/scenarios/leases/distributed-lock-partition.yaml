@@ -11,7 +11,7 @@ faults:
   - {at: 8s, cut: {from: s1, to: leader}, for: 6s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.violations.assumptions_broken: 0
+  violations.assumptions_broken: 0
   # A holder whose lease expires leaves the critical section without writing.
-  detail.anomalies.two_in_critical_section: 0
-  detail.anomalies.hand_over.max: < 400ms
+  anomalies.two_in_critical_section: 0
+  anomalies.hand_over.max: < 400ms

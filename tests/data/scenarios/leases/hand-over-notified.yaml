@@ -6,11 +6,11 @@ duration: 30s
 protocol: {name: lock-server, nodes: 5, ttl: 5s, poll_interval: 500ms, waiters: notify}
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: distributed-lock, hold: [0s, 400ms]}
-preconditions: [detail.leaderships > 20]
+preconditions: [leaderships > 20]
 expect:
-  detail.anomalies.two_in_critical_section: 0
-  detail.anomalies.missed_notifications: 0
+  anomalies.two_in_critical_section: 0
+  anomalies.missed_notifications: 0
   # A handover is five messages of 1 ms to 5 ms: release, notification, request, grant and entry. A waiter whose
   # request crosses the release has to poll again.
-  detail.anomalies.hand_over.mean: < 40ms
-  detail.anomalies.hand_over.max: < 600ms
+  anomalies.hand_over.mean: < 40ms
+  anomalies.hand_over.max: < 600ms

@@ -6,10 +6,10 @@ duration: 30s
 protocol: {name: lock-server, nodes: 5, ttl: 5s, poll_interval: 500ms}
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: distributed-lock, hold: [0s, 400ms]}
-preconditions: [detail.leaderships > 20]
+preconditions: [leaderships > 20]
 expect:
-  detail.anomalies.two_in_critical_section: 0
-  detail.anomalies.missed_notifications: 0
+  anomalies.two_in_critical_section: 0
+  anomalies.missed_notifications: 0
   # Four waiters poll every 500 ms, at different offsets.
-  detail.anomalies.hand_over.mean: [40ms, 200ms]
-  detail.anomalies.hand_over.max: < 600ms
+  anomalies.hand_over.mean: [40ms, 200ms]
+  anomalies.hand_over.max: < 600ms

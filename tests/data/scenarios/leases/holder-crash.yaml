@@ -15,6 +15,6 @@ expect:
   # 200 ms.
   election_time: [1.9s, 3.3s]
   # No jobs start during the outage, and the next leader catches up. No job is missed or runs twice.
-  detail.anomalies.jobs_run_twice: 0
-  detail.anomalies.jobs_missed: 0
-  detail.anomalies.late_starts: ">= 3"
+  anomalies.jobs_run_twice: 0
+  anomalies.jobs_missed: 0
+  anomalies.late_starts: ">= 3"

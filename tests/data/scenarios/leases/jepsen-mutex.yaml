@@ -8,12 +8,12 @@ network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: distributed-lock, hold: [0s, 2s]}
 faults:
   - {every: 10s, until: 50s, pause: leader, for: 5s}
-preconditions: [detail.leaderships > 10]
+preconditions: [leaderships > 10]
 expect:
-  detail.violations: 0
+  violations: 0
   stale_writes: "> 0"
   # The holders overwrite each other's writes.
   lost_writes: "> 0"
-  detail.violations.assumptions_broken: ">= 1"
+  violations.assumptions_broken: ">= 1"
   # A lease cannot evict a holder that is paused inside the critical section.
-  detail.anomalies.two_in_critical_section: ">= 1"
+  anomalies.two_in_critical_section: ">= 1"

@@ -8,6 +8,6 @@ network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: distributed-lock, hold: [0s, 2s], fenced: true}
 faults:
   - {every: 10s, until: 50s, pause: leader, for: 5s}
-preconditions: [detail.leaderships > 10, stale_leader_time > 0s]
+preconditions: [leaderships > 10, stale_leader_time > 0s]
 expect:
-  detail.violations.stale_write: 0
+  violations.stale_write: 0

@@ -8,9 +8,9 @@ network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: distributed-lock, hold: [0s, 2s]}
 faults:
   - {every: 10s, until: 50s, pause: leader, for: 5s}
-preconditions: [detail.leaderships > 10, stale_leader_time > 0s]
+preconditions: [leaderships > 10, stale_leader_time > 0s]
 expect:
-  detail.violations: 0
+  violations: 0
   stale_writes: "> 0"
   lost_writes: ">= 1"
-  detail.anomalies.two_in_critical_section: ">= 1"
+  anomalies.two_in_critical_section: ">= 1"

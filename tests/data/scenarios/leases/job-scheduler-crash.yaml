@@ -10,9 +10,9 @@ faults:
   - {at: 8s, crash: leader}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.violations.assumptions_broken: 0
+  violations.assumptions_broken: 0
   # Jobs that were due during the outage start late, all at once. No job runs twice or is missed.
-  detail.anomalies.jobs_run_twice: 0
-  detail.anomalies.jobs_missed: 0
-  detail.anomalies.late_starts: [7, 14]
-  detail.anomalies.late_start.max: [1.7s, 3.4s]
+  anomalies.jobs_run_twice: 0
+  anomalies.jobs_missed: 0
+  anomalies.late_starts: [7, 14]
+  anomalies.late_start.max: [1.7s, 3.4s]

@@ -11,8 +11,8 @@ faults:
   - {at: 8s, cut: {from: s1, to: leader}, for: 6s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.violations.assumptions_broken: 0
+  violations.assumptions_broken: 0
   # The scheduler keeps working until its lease expires, so fewer jobs are late than after a crash.
-  detail.anomalies.jobs_run_twice: 0
-  detail.anomalies.jobs_missed: 0
-  detail.anomalies.late_starts: < 5
+  anomalies.jobs_run_twice: 0
+  anomalies.jobs_missed: 0
+  anomalies.late_starts: < 5

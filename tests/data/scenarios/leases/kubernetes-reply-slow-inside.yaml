@@ -12,7 +12,7 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   stale_writes: ">= 0"  # writes into the partition are still on their way at the end
-  detail.violations.assumptions_broken: 0
+  violations.assumptions_broken: 0
   # The leader acts until 3.1 s after the reply, which is 3.5 s after the renewal. Standbys wait at least 4 s from
   # the renewal, because they may miss those within the same second.
   stale_leader_time: 0s

@@ -12,7 +12,7 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   stale_writes: ">= 0"  # writes into the partition are still on their way at the end
-  detail.violations: 0
+  violations: 0
   # The leader acts until 6 s after the renewal. A standby takes over after 5 s, plus up to two polls of 100 ms to
   # 220 ms.
   split_brain_incidents: 1

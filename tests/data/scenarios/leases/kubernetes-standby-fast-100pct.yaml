@@ -10,8 +10,8 @@ faults:
   - {at: 30s, isolate: leader, for: 25s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.violations: 0
-  detail.violations.assumptions_broken: 1
+  violations: 0
+  violations.assumptions_broken: 1
   # The leader acts for 12 s after its last renewal. The standby sees that renewal at its next poll, at most 2.2 s
   # later given its fast clock, and then waits 7.5 s and one more poll.
   split_brain_time: [100ms, 4.5s]

@@ -10,6 +10,6 @@ faults:
   - {at: 30s, isolate: leader, for: 25s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.violations.assumptions_broken: 0
+  violations.assumptions_broken: 0
   # 15 s on the fast clock is 12.1 s of real time. The leader gives up within 12 s of its last renewal.
   stale_leader_time: 0s

@@ -12,8 +12,8 @@ faults:
   - {at: 35s, clock: {of: leader, step: -16s}}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.violations: 0
-  detail.violations.assumptions_broken: ">= 1"
+  violations: 0
+  violations.assumptions_broken: ">= 1"
   # Split brain lasts from a standby's next poll, up to 4.4 s after the step, until the leader has retried for 10 s.
   split_brain_time: < 7s
   # TCP may deliver a write after the isolation, however the lease is timed.

@@ -12,8 +12,8 @@ faults:
   - {at: 35s, clock: {of: leader, step: -16s}}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.violations.assumptions_broken: 0
+  violations.assumptions_broken: 0
   stale_leader_time: 0s
-  detail.anomalies.duplicate_numbers: 0
+  anomalies.duplicate_numbers: 0
   # The isolation of the leader leaves subscribers with a stale configuration for this long.
-  detail.anomalies.staleness.max: [9s, 25s]
+  anomalies.staleness.max: [9s, 25s]

@@ -9,10 +9,10 @@ workload: {name: external-store, rate: 20/s, work: 45ms}
 faults:
   # The leader spends 45 ms of every 50 ms between check and write, so most pauses begin there.
   - {every: 4s, until: 25s, pause: leader, for: 1s}
-preconditions: [detail.writes.accepted >= 100]
+preconditions: [accepted_writes >= 100]
 expect:
   # When a pause begins, at most a third of the lease has elapsed (667 ms, plus a round trip).
-  detail.violations.assumptions_broken: 0
+  violations.assumptions_broken: 0
   stale_leader_time: 0s
   stale_writes: 0
   leader_changes: 0

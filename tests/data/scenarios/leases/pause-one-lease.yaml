@@ -11,8 +11,8 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # The protocol assumes that processes never pause, so this breaks an assumption.
-  detail.violations: 0
-  detail.violations.assumptions_broken: ">= 1"
+  violations: 0
+  violations.assumptions_broken: ">= 1"
   # The 2 s pause, minus the remaining lease (1.3 s to 2 s) and the time until the next poll.
-  detail.stale_leaders.longest: < 700ms
+  stale_leaders.longest: < 700ms
   stale_writes: ">= 1"

@@ -8,11 +8,11 @@ network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: external-store, rate: 20/s, work: 45ms}
 faults:
   - {every: 6s, until: 25s, pause: leader, for: 4s}
-preconditions: [leader_changes >= 2, detail.stale_leaders >= 2]
+preconditions: [leader_changes >= 2, stale_leaders >= 2]
 expect:
-  detail.violations: 0
-  detail.violations.assumptions_broken: ">= 2"
+  violations: 0
+  violations.assumptions_broken: ">= 2"
   # The overlap lasts from the takeover (after 1.3 s to 2.2 s) until the pause ends.
-  detail.stale_leaders.longest: [1.7s, 2.8s]
+  stale_leaders.longest: [1.7s, 2.8s]
   # This is the flaw that the scenario demonstrates: the old holder resumes and sends its write.
   stale_writes: ">= 1"

@@ -12,5 +12,5 @@ faults:
   - {every: 3s, first: 3.5s, until: 25s, pause: leader, for: 950ms}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.violations.assumptions_broken: 0
+  violations.assumptions_broken: 0
   stale_leader_time: 0s

@@ -10,8 +10,8 @@ faults:
   - {at: 8s, crash: leader}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.violations.assumptions_broken: 0
+  violations.assumptions_broken: 0
   # Before it admits a request, the next leader reads how many were served in the window.
-  detail.anomalies.admitted_over_limit: 0
+  anomalies.admitted_over_limit: 0
   # At most one or two requests were admitted but not yet served at the crash.
-  detail.anomalies.refused_below_limit: < 3
+  anomalies.refused_below_limit: < 3

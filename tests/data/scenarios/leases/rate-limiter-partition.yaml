@@ -11,7 +11,7 @@ faults:
   - {at: 8s, cut: {from: s1, to: leader}, for: 6s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.violations.assumptions_broken: 0
-  detail.anomalies.admitted_over_limit: 0
-  detail.anomalies.refused_below_limit: < 3
+  violations.assumptions_broken: 0
+  anomalies.admitted_over_limit: 0
+  anomalies.refused_below_limit: < 3
   stale_leader_time: 0s

@@ -11,8 +11,8 @@ faults:
   - {at: 5s, clock: {of: [s1, s2, s3], rate: 500%}, for: 3s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.violations: 0
+  violations: 0
   stale_writes: "> 0"
   # Redlock assumes that clocks agree to about 1%.
-  detail.violations.assumptions_broken: ">= 1"
+  violations.assumptions_broken: ">= 1"
   split_brain_time: ">= 2s"

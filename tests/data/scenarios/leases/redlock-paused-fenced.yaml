@@ -8,13 +8,13 @@ network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: external-store, rate: 20/s, work: 45ms, fenced: true}
 faults:
   - {every: 6s, until: 25s, pause: leader, for: 4s}
-preconditions: [leader_changes >= 2, detail.writes.refused >= 1]
+preconditions: [leader_changes >= 2, rejected_writes >= 1]
 expect:
-  detail.violations: 0
+  violations: 0
   # The leaders still overlap. Fencing prevents only the stale writes.
-  detail.violations.exclusive_leadership: ">= 2"
-  detail.violations.stale_write: 0
+  violations.exclusive_leadership: ">= 2"
+  violations.stale_write: 0
   stale_writes: 0
   # Valid holders are not locked out: 20 writes/s, except for four outages of up to 2.4 s (a lease and two
   # attempts).
-  detail.writes.accepted: ">= 400"
+  accepted_writes: ">= 400"

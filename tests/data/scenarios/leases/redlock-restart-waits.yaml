@@ -11,7 +11,7 @@ faults:
   - {at: 0s, partition: [[s4, s5], [others]], for: 5s}
   - {at: 5.2s, partition: [[leader], [others]], for: 4s}
   - {at: 5.3s, crash: s3, restart_after: 10ms}
-preconditions: [detail.writes.accepted >= 50]
+preconditions: [accepted_writes >= 50]
 expect:
-  detail.violations.assumptions_broken: 0
+  violations.assumptions_broken: 0
   stale_leader_time: 0s

@@ -13,9 +13,9 @@ faults:
   - {at: 0s, crash: n2, restart_after: 2.5s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.violations: 0
+  violations: 0
   stale_writes: "> 0"
-  detail.violations.assumptions_broken: ">= 1"
+  violations.assumptions_broken: ">= 1"
   # Times count from n1's first attempt, within 200 ms of the start. Each node takes n1 two round trips of 251 ms, for
   # the TCP handshake and for SET, so it sets the third key at 1.256 s, the fifth at 2.26 s, and leads from 2.51 s to
   # 4.51 s. n2 finds a majority free once the third key expires at 3.256 s, which leaves 1.254 s. It loses at most

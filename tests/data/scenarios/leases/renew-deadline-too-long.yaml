@@ -11,9 +11,9 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   stale_writes: ">= 0"  # writes into the partition are still on their way at the end
-  detail.violations: 0
+  violations: 0
   # The configuration is invalid: client-go rejects a renew deadline that is not shorter than the lease.
-  detail.violations.assumptions_broken: ">= 1"
+  violations.assumptions_broken: ">= 1"
   # The leader acts for 27 s after its last renewal. A standby takes over after 15 s, plus up to two polls of 2 s to
   # 4.4 s.
   split_brain_time: [3s, 14s]

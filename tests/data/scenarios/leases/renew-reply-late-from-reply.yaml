@@ -12,9 +12,9 @@ faults:
   - {at: 10.1s, isolate: leader, for: 6s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.violations: 0
+  violations: 0
   # Timing the lease from the reply breaks an assumption, so the overlap is not counted as a bug in the protocol.
-  detail.violations.assumptions_broken: ">= 1"
+  violations.assumptions_broken: ">= 1"
   # The reply took 1.2 s, so the holder acts for 1.2 s too long. Subtract the time until the next poll.
   split_brain_time: [900ms, 1.2s]
   # TCP may deliver a write after the isolation, however the lease is timed.

@@ -12,5 +12,5 @@ faults:
   - {at: 10.1s, isolate: leader, for: 6s}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.violations.assumptions_broken: 0
+  violations.assumptions_broken: 0
   stale_leader_time: 0s

@@ -10,8 +10,8 @@ network: {latency: {uniform: [1ms, 2ms]}}
 workload: {name: database-primary, rate: 40/s, work: 10ms}
 faults:
   - {at: 3s, crash: s1}
-preconditions: [detail.operations.ok >= 300]
+preconditions: [operations.ok >= 300]
 expect:
-  detail.violations.assumptions_broken: 0
+  violations.assumptions_broken: 0
   stale_leader_time: 0s
-  detail.anomalies: 0
+  anomalies: 0

@@ -10,7 +10,7 @@ network: {latency: {uniform: [1ms, 2ms]}}
 workload: {name: database-primary, rate: 40/s, work: 10ms}
 faults:
   - {at: 3s, crash: s1}
-preconditions: [detail.leaderships >= 2]
+preconditions: [leaderships >= 2]
 expect:
   stale_leader_time: "> 0s"
   # The replica has no record of the lease, so terms restart and fencing cannot distinguish the two holders.

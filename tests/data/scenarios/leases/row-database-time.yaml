@@ -8,7 +8,7 @@ network: {latency: {uniform: [1ms, 2ms]}}
 workload: {name: external-store, rate: 10/s}
 faults:
   - {at: 8s, clock: {of: followers, step: 10s}}
-preconditions: [detail.writes.accepted >= 100]
+preconditions: [accepted_writes >= 100]
 expect:
-  detail.violations.assumptions_broken: 0
+  violations.assumptions_broken: 0
   leader_changes: 0

@@ -12,7 +12,7 @@ faults:
 preconditions: [leader_changes >= 2]
 expect:
   # Both wrote the same next term, so they cannot be distinguished.
-  detail.violations.assumptions_broken: ">= 1"
+  violations.assumptions_broken: ">= 1"
   same_term: ">= 1"
-  detail.violations.election_safety: ">= 1"
+  violations.election_safety: ">= 1"
   split_brain_incidents: ">= 1"

@@ -7,11 +7,11 @@ protocol:
   {name: kubernetes, preset: controller-runtime, nodes: 2, identities: "web,web", is_leader: identity, unsafe: true}
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: job-scheduler, interval: 1s}
-preconditions: [detail.leaderships >= 2]
+preconditions: [leaderships >= 2]
 expect:
-  detail.violations.assumptions_broken: ">= 1"
+  violations.assumptions_broken: ">= 1"
   # There is only one lease, so both pods lead in the same term and fencing cannot distinguish them.
   same_term: ">= 1"
-  detail.anomalies.jobs_run_twice: ">= 1"
-  detail.violations.election_safety: ">= 1"
+  anomalies.jobs_run_twice: ">= 1"
+  violations.election_safety: ">= 1"
   split_brain_incidents: ">= 1"

@@ -9,8 +9,8 @@ workload: {name: external-store, rate: 20/s}
 faults:
   - {at: 8s, crash: s1, restart_after: 500ms}
   - {at: 14s, crash: s1, restart_after: 500ms}
-preconditions: [detail.writes.accepted >= 100]
+preconditions: [accepted_writes >= 100]
 expect:
-  detail.violations.assumptions_broken: 0
+  violations.assumptions_broken: 0
   # The holder retries a renewal for as long as its lease is valid.
   leader_changes: 0

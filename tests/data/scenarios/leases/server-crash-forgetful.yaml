@@ -8,10 +8,10 @@ network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: external-store, rate: 20/s, fenced: true}
 faults:
   - {every: 3s, first: 4s, until: 18s, crash: s1, restart_after: 50ms}
-preconditions: [detail.leaderships >= 2]
+preconditions: [leaderships >= 2]
 expect:
   # This breaks Gray and Cheriton's rule that a server that lost its state must wait out the longest lease.
-  detail.violations.assumptions_broken: ">= 1"
+  violations.assumptions_broken: ">= 1"
   # Its tokens restart, so both holders lead in term 1 and fencing cannot distinguish them.
   same_term: ">= 1"
-  detail.violations.election_safety: ">= 1"
+  violations.election_safety: ">= 1"

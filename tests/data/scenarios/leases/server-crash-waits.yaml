@@ -10,7 +10,7 @@ faults:
   - {at: 8s, crash: s1, restart_after: 50ms}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.violations.assumptions_broken: 0
+  violations.assumptions_broken: 0
   stale_leader_time: 0s
   # The cost is an outage from the end of the old lease to the end of the wait.
-  detail.gaps.claimed: 2
+  gaps.claimed: 2

@@ -12,7 +12,7 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   stale_writes: ">= 0"  # writes into the partition are still on their way at the end
-  detail.violations: 0
-  detail.violations.assumptions_broken: ">= 1"
+  violations: 0
+  violations.assumptions_broken: ">= 1"
   # 4 s, minus the time until the next poll and the drift margin.
   split_brain_time: [3.8s, 4s]

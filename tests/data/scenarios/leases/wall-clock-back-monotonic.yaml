@@ -12,5 +12,5 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   stale_writes: ">= 0"  # writes into the partition are still on their way at the end
-  detail.violations.assumptions_broken: 0
+  violations.assumptions_broken: 0
   stale_leader_time: 0s

@@ -11,11 +11,11 @@ faults:
   - {at: 12s, clock: {of: s1, step: 3s}}
 preconditions: [leader_changes >= 1]
 expect:
-  detail.violations: 0
+  violations: 0
   stale_writes: "> 0"
   # The holders overwrite each other's writes.
   lost_writes: "> 0"
-  detail.violations.assumptions_broken: ">= 1"
+  violations.assumptions_broken: ">= 1"
   split_brain_incidents: ">= 1"
   # The critical section takes 1 s, and the new holder enters before the old one has left.
-  detail.anomalies.two_in_critical_section: ">= 1"
+  anomalies.two_in_critical_section: ">= 1"

@@ -13,5 +13,5 @@ faults:
   - {at: 6s, partition: [[minority with the leader, c2], [others, c1]], for: 1500ms}
 preconditions: [leader_changes >= 2]
 expect:
-  detail.operations.info: ">= 1"
+  operations.info: ">= 1"
 liveness: {heal_at: 8s, within: 4s}

@@ -7,10 +7,10 @@ protocol: {name: raft, nodes: 3, election_timeout: [300ms, 600ms], heartbeat_int
 network: {latency: {uniform: [100us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
-preconditions: [detail.operations >= 60]
+preconditions: [operations >= 60]
 expect:
   leader_changes: 0
-  detail.operations.fail: 0
-  detail.operations.info: 0
+  operations.fail: 0
+  operations.info: 0
   # Heartbeats: 2 followers, 10 a second, request and answer; a command costs a client's request and answer, and two appends.
   messages_per_second: < 250/s

@@ -9,8 +9,8 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 2s, isolate: a follower, for: 2s}
-preconditions: [detail.operations >= 60]
+preconditions: [operations >= 60]
 expect:
   failed_writes: "<= 10%"
-  detail.operations.fail: 0
+  operations.fail: 0
 liveness: {heal_at: 5s, within: 4s}

@@ -11,7 +11,7 @@ faults:
   - {at: 2s, isolate: majority without the leader, for: 2s}
 preconditions: [outages >= 1]
 expect:
-  detail.gaps.no_majority: ">= 1900ms"
+  gaps.no_majority: ">= 1900ms"
   # No client was told that these commands succeeded.
-  detail.operations.info: ">= 1"
+  operations.info: ">= 1"
 liveness: {heal_at: 5s, within: 4s}

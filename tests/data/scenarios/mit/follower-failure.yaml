@@ -13,5 +13,5 @@ faults:
 preconditions: [outages >= 1]
 expect:
   # One follower is enough for a majority; without any there is none.
-  detail.gaps.no_majority: ">= 1900ms"
+  gaps.no_majority: ">= 1900ms"
 liveness: {heal_at: 8s, within: 4s}

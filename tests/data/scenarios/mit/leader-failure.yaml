@@ -12,5 +12,5 @@ faults:
 preconditions: [leader_changes >= 1, outages >= 1]
 expect:
   # From the second cut until the first heals.
-  detail.gaps.no_majority: ">= 1s"
+  gaps.no_majority: ">= 1s"
 liveness: {heal_at: 9s, within: 4s}

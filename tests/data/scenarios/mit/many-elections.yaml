@@ -12,6 +12,6 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # Four of seven are connected throughout.
-  detail.gaps.no_majority: 0s
+  gaps.no_majority: 0s
   failover_time: < 2s
 liveness: {heal_at: 11s, within: 4s}

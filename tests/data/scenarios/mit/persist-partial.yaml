@@ -12,5 +12,5 @@ faults:
 preconditions: [leader_changes >= 2]
 expect:
   # Three of five are always there.
-  detail.gaps.no_majority: 0s
+  gaps.no_majority: 0s
 liveness: {heal_at: 9s, within: 4s}

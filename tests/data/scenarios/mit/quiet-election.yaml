@@ -6,11 +6,11 @@ duration: 4s
 protocol: {name: raft, nodes: 3, election_timeout: [300ms, 600ms], heartbeat_interval: 100ms}
 network: {latency: {uniform: [100us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
-preconditions: [detail.leaderships >= 1]
+preconditions: [leaderships >= 1]
 expect:
   leader_changes: 0
   # Nothing disturbs it: no second candidate after the first election.
-  detail.leaderships: 1
-  detail.highest_term: <= 3
+  leaderships: 1
+  highest_term: <= 3
   # The lab allows 60 calls a second when nothing happens; heartbeats are 20, and a call is two messages.
   messages_per_second: < 60/s

@@ -13,6 +13,6 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # No leader can be elected while every server is isolated. That is the only long outage without a majority.
-  detail.gaps.no_majority: ">= 1900ms"
+  gaps.no_majority: ">= 1900ms"
   stale_leader_time: "> 0s"
 liveness: {heal_at: 6s, within: 4s}

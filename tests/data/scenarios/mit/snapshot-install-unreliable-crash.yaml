@@ -10,7 +10,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 40/s}
 faults:
   - {every: 3s, first: 1s, until: 8s, crash: a follower, restart_after: 1500ms}
-preconditions: [detail.operations >= 100]
+preconditions: [operations >= 100]
 expect:
   same_term: 0
 liveness: {heal_at: 9s, within: 4s}

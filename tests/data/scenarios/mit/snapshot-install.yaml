@@ -9,7 +9,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 40/s}
 faults:
   - {every: 3s, first: 1s, until: 8s, isolate: a follower, for: 1500ms}
-preconditions: [detail.operations >= 100]
+preconditions: [operations >= 100]
 expect:
   failed_writes: "<= 5%"
 liveness: {heal_at: 9s, within: 4s}

@@ -8,7 +8,7 @@ protocol: {name: raft, nodes: 5, election_timeout: [300ms, 600ms], heartbeat_int
 network: {latency: {uniform: [0ms, 26ms]}, loss: 10%}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
-preconditions: [detail.operations >= 100]
+preconditions: [operations >= 100]
 expect:
   failed_writes: "<= 10%"
 liveness: {heal_at: 8s, within: 4s}

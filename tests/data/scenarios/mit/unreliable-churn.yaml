@@ -14,6 +14,6 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # The invariants and the clients' sessions check that acknowledged writes survive.
-  detail.violations: 0
-  detail.operations.ok: ">= 50"
+  violations: 0
+  operations.ok: ">= 50"
 liveness: {heal_at: 11s, within: 5s}

@@ -11,7 +11,7 @@ faults:
   - {at: 8s, members: {voters: [n4, n5]}}
   - {at: 12s, members: {remove: a follower}}
   - {at: 15s, crash: a follower, restart_after: 3s}
-preconditions: [detail.operations.ok >= 500]
+preconditions: [operations.ok >= 500]
 expect:
   # None of these changes affects the leader.
   leader_changes: 0

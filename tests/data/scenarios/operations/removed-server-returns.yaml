@@ -9,7 +9,7 @@ workload: {name: database-primary, rate: 50/s, clients: 2}
 faults:
   - {at: 5s, isolate: n4, for: 5s}
   - {at: 7s, members: {remove: n4}}
-preconditions: [detail.operations.ok >= 500]
+preconditions: [operations.ok >= 500]
 expect:
   # If n4 was the leader, it is replaced once. By the time it reconnects it has campaigned in ever higher terms.
   # Servers with a live leader ignore its requests (Dissertation 4.2.3), so no leader is deposed.

@@ -13,6 +13,6 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # The other half campaigns within 300 ms, and n3 passes the term on.
-  detail.highest_term: ">= 2"
-  detail.gaps.no_majority: 0s
+  highest_term: ">= 2"
+  gaps.no_majority: 0s
 liveness: {heal_at: 14s, within: 4s}

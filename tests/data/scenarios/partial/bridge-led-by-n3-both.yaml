@@ -12,10 +12,10 @@ workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 0s, campaign: n3}
   - {at: 3s, bridge: n3, for: 10s}
-preconditions: [detail.leaderships >= 1]
+preconditions: [leaderships >= 1]
 expect:
   # n3 and either half form a majority. Servers that receive heartbeats reject pre-votes, and the rest are not a
   # majority.
   leader_changes: 0
-  detail.highest_term: 1
+  highest_term: 1
 liveness: {heal_at: 14s, within: 4s}

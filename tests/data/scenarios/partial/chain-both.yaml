@@ -12,8 +12,8 @@ workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 2s, partition: [[n1], [n3]], for: 20s, description: n2 hears both}
-preconditions: [detail.leaderships >= 1]
+preconditions: [leaderships >= 1]
 expect:
   leader_changes: 0
-  detail.highest_term: 1
+  highest_term: 1
 liveness: {heal_at: 23s, within: 4s}

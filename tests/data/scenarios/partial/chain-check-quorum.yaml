@@ -15,7 +15,7 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # n3 starts a new term every 500 ms to 1 s for 20 s. One election follows the heal.
-  detail.highest_term: ">= 15"
+  highest_term: ">= 15"
   leader_changes: 1
   # Omni-Paxos (Table 1 and its artifact) reports recovery within 8 election timeouts of 500 ms. Split votes double
   # that once in a few hundred runs.

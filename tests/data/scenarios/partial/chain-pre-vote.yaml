@@ -10,9 +10,9 @@ workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 2s, partition: [[n1], [n3]], for: 20s, description: n2 hears both}
-preconditions: [detail.leaderships >= 1]
+preconditions: [leaderships >= 1]
 expect:
   # There is no election, even after the heal.
   leader_changes: 0
-  detail.highest_term: 1
+  highest_term: 1
 liveness: {heal_at: 23s, within: 4s}

@@ -12,10 +12,10 @@ workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, isolate: n2, direction: in, for: 10s}
-preconditions: [detail.leaderships >= 1]
+preconditions: [leaderships >= 1]
 expect:
   # The follower's term deposes the leader only once, when it receives messages again at 13 s.
-  detail.highest_term: ">= 33"
+  highest_term: ">= 33"
   # The first winner of that election may be replaced before it commits anything, within the same outage.
   outages: 0..1
   longest_outage: < 2s

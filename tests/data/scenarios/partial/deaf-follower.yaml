@@ -13,5 +13,5 @@ faults:
 preconditions: [leader_changes >= 4]
 expect:
   # The follower starts a new term every 150 to 300 ms, and the resulting elections add more.
-  detail.highest_term: ">= 33"
+  highest_term: ">= 33"
 liveness: {heal_at: 14s, within: 4s}

@@ -11,9 +11,9 @@ workload: {name: database-primary, rate: 10/s}
 faults:
   - {at: 0s, campaign: n3}
   - {at: 5s, partition: [[n1], [n3]], for: 60s}
-preconditions: [detail.leaderships >= 1]
+preconditions: [leaderships >= 1]
 expect:
   # Servers that receive heartbeats reject pre-votes, and the rest are not a majority.
   leader_changes: 0
-  detail.highest_term: 1
+  highest_term: 1
 liveness: {heal_at: 66s, within: 8s}

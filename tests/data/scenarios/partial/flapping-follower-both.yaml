@@ -12,9 +12,9 @@ workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, flap: {between: [n1, n2], up: 150ms, down: 400ms}, for: 10s}
-preconditions: [detail.leaderships >= 1]
+preconditions: [leaderships >= 1]
 expect:
   # Servers that receive heartbeats reject pre-votes, and the rest are not a majority.
   leader_changes: 0
-  detail.highest_term: 1
+  highest_term: 1
 liveness: {heal_at: 14s, within: 4s}

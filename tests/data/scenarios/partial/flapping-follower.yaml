@@ -14,5 +14,5 @@ preconditions: [leader_changes >= 1]
 expect:
   # The link goes down 18 times, each longer than any election timeout. The first time deposes n1.
   leader_changes: ">= 1"
-  detail.highest_term: ">= 2"
+  highest_term: ">= 2"
 liveness: {heal_at: 14s, within: 4s}

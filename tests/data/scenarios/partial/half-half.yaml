@@ -12,5 +12,5 @@ faults:
 preconditions: [outages >= 1]
 expect:
   # Two of four is not a majority, so no protocol could serve during these 10 s.
-  detail.gaps.no_majority: ">= 9900ms"
+  gaps.no_majority: ">= 9900ms"
 liveness: {heal_at: 14s, within: 4s}

@@ -14,5 +14,5 @@ faults:
 preconditions: [outages >= 1]
 expect:
   # No side has a majority for 10 s.
-  detail.gaps.no_majority: ">= 9900ms"
+  gaps.no_majority: ">= 9900ms"
 liveness: {heal_at: 13s, within: 4s}

@@ -14,5 +14,5 @@ faults:
 preconditions: [leader_changes >= 1, outages >= 1]
 expect:
   # For the 7 s from the crash to the heal, no two servers are connected.
-  detail.gaps.no_majority: ">= 6900ms"
+  gaps.no_majority: ">= 6900ms"
 liveness: {heal_at: 14s, within: 4s}

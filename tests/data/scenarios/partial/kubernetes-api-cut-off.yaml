@@ -14,4 +14,4 @@ expect:
   leader_changes: 1
   election_time: [13s, 24s]
   # There is no leader for at least 15 s - 12 s, minus the round trips.
-  detail.gaps.claimed.longest: ">= 2.9s"
+  gaps.claimed.longest: ">= 2.9s"

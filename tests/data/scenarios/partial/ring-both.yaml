@@ -11,7 +11,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 3s, ring: true, for: 10s}
-preconditions: [detail.leaderships >= 1]
+preconditions: [leaderships >= 1]
 expect:
   # The leader keeps its two neighbours. The other two servers get pre-votes only from each other.
   leader_changes: 0

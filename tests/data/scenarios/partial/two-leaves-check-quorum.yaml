@@ -15,10 +15,10 @@ faults:
   - {at: 2s, partition: [[n4], [n1, n3, n5]], for: 20s}
   - {at: 2s, cut: {from: n5, to: [n1, n2]}, for: 20s}
   - {at: 2s, cut: {from: [n1, n2], to: n5}, for: 20s}
-preconditions: [detail.leaderships >= 1]
+preconditions: [leaderships >= 1]
 expect:
   # Howard and Abraham, 2020, first example. n4's term keeps rising during the partition.
-  detail.highest_term: ">= 15"
+  highest_term: ">= 15"
   # When the links heal, the higher term of n4 may depose the leader. The other three ignore n4 at first, and can
   # elect a successor in a low term, which is deposed too (seed 57). Then a majority knows the higher term.
   leader_changes: 0..2

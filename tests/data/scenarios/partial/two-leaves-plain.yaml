@@ -17,6 +17,6 @@ preconditions: [leader_changes >= 1]
 expect:
   # Howard and Abraham, 2020, first example. Whichever member of the clique leads, n4 or n5 receives no heartbeats
   # and campaigns within 1 s, and its neighbour passes the term on.
-  detail.highest_term: ">= 15"
-  detail.gaps.no_majority: 0s
+  highest_term: ">= 15"
+  gaps.no_majority: 0s
 liveness: {heal_at: 23s, within: 4s}

@@ -13,9 +13,9 @@ faults:
   - {at: 2s, partition: [[n4], [n1, n3, n5]], for: 20s}
   - {at: 2s, cut: {from: n5, to: [n1, n2]}, for: 20s}
   - {at: 2s, cut: {from: [n1, n2], to: n5}, for: 20s}
-preconditions: [detail.leaderships >= 1]
+preconditions: [leaderships >= 1]
 expect:
   # Howard and Abraham, 2020, first example.
   leader_changes: 0
-  detail.highest_term: 1
+  highest_term: 1
 liveness: {heal_at: 23s, within: 4s}

@@ -12,7 +12,7 @@ faults:
   - {at: 6s, crash: [n2, n3]}
   # From here on nothing commits without n1, until 8 s, when it comes back at a higher term and deposes n4.
   - {at: 7s, members: {voters: n1}}
-preconditions: [detail.leaderships >= 3, outages >= 1]
+preconditions: [leaderships >= 3, outages >= 1]
 expect:
   # n1 sends its requests to n2 and n3, so n4 learns n1's term only by campaigning. n4 is elected when its next
   # timeout is shorter than the remainder of n1's. With timeouts of U(0.15, 0.3) s that happens in one round in

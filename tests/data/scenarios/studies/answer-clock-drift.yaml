@@ -13,8 +13,8 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   # The drift bound of 1 % is exceeded, so this is reported as a broken assumption and not as a bug.
-  detail.violations: 0
-  detail.violations.assumptions_broken: ">= 1"
+  violations: 0
+  violations.assumptions_broken: ">= 1"
   # The holder relies on the lease for almost 10 s of its clock, which is 13.2 s of real time. The others poll once
   # a second.
   split_brain_time: [2s, 3.5s]

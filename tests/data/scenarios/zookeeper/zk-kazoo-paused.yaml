@@ -15,4 +15,4 @@ expect:
   stale_leader_time: "> 20s"
   # Fencing rejects the old leader's writes: 20 per second for 20 s.
   stale_writes: 0
-  detail.writes.refused: ">= 300"
+  rejected_writes: ">= 300"

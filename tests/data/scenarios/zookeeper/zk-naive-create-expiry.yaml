@@ -12,5 +12,5 @@ preconditions: [leader_changes >= 1]
 expect:
   stale_writes: "> 0"
   same_term: ">= 1"
-  detail.violations: ">= 1"
+  violations: ">= 1"
   split_brain_incidents: ">= 1"

@@ -11,7 +11,7 @@ faults:
   - {at: 27s, crash: s2, restart_after: 2s}
   - {at: 39s, crash: s3, restart_after: 2s}
 # The leader is occasionally Disconnected, and continues in the same term when it reconnects.
-preconditions: [detail.leaderships >= 2]
+preconditions: [leaderships >= 2]
 expect:
   stale_leader_time: 0s
   # Another client could lead only after the session had expired: 10 s after the last ping, which is at most 3.4 s old.

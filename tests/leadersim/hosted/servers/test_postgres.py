@@ -60,7 +60,7 @@ def test_only_keepalives_free_the_lock_of_a_partitioned_holder() -> None:
     probing = run(f"{__name__}:SPEC", cut, duration_s=15, options=f"options='{KEEPALIVES}'")
 
     assert len(default.leaderships) == 1
-    assert probing.leaderships["from_s"].tolist() == pytest.approx([0, 5 + 3], abs=0.2)
+    assert probing.leaderships["start"].tolist() == pytest.approx([0, 5 + 3], abs=0.2)
 
 
 @pytest.mark.parametrize(
@@ -80,7 +80,7 @@ def test_a_call_of_psycopg2_ends_when_the_real_one_does(
 ) -> None:
     result = run(f"{__name__}:PSYCOPG2", fault, duration_s=15, nodes=1, options=options)
 
-    assert result.leaderships["from_s"].tolist() == pytest.approx([expected_s], abs=0.2)
+    assert result.leaderships["start"].tolist() == pytest.approx([expected_s], abs=0.2)
 
 
 @pytest.mark.parametrize(

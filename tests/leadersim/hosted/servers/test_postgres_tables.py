@@ -43,7 +43,7 @@ STALL = {"at": "500ms", "disk": {"of": "s1", "stall": True}, "for": "2500ms"}
 
 
 def starts_s(spec: str, *faults: dict[str, Any], **settings: Any) -> list[float]:
-    return list(run(spec, *faults, duration_s=8, **settings).leaderships["from_s"])
+    return list(run(spec, *faults, duration_s=8, **settings).leaderships["start"])
 
 
 @pytest.mark.parametrize("fault", ["crash", pytest.param("isolate", marks=pytest.mark.soak)])
@@ -51,7 +51,7 @@ def test_the_lease_passes_on_when_it_has_expired(fault: str) -> None:
     """The renewal at 3 s lasts until 13 s, and the standbys ask every 3 s."""
     result = run(LEASE_ROW, {"at": "4s", fault: "leader"}, duration_s=20)
 
-    assert result.leaderships["from_s"].tolist() == pytest.approx([0, 15], abs=0.2)
+    assert result.leaderships["start"].tolist() == pytest.approx([0, 15], abs=0.2)
     assert not result.metrics["stale_writes"]
 
 

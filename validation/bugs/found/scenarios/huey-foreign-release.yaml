@@ -11,5 +11,5 @@ faults:
   for: 16s
 liveness: {heal_at: 17s, settle: 10s, within: 1min, each_must_lead: true}
 expect: safety
-preconditions: [detail.missed_faults == 0]
+preconditions: [missed_faults == 0]
 description: 'exclusive_leadership is violated: n2 (term 3) and n1 (term 4) both consider themselves leader'

@@ -10,6 +10,6 @@ faults:
   lose: reply
 liveness: {heal_at: 1s, settle: 10s, within: 1min, each_must_lead: true}
 expect: safety
-preconditions: [detail.missed_faults == 0]
+preconditions: [missed_faults == 0]
 description: 'progress is violated: n1 and n2 did not lead within 1min, although all faults had ended
   and each leader was killed'

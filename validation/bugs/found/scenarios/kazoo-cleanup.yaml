@@ -10,6 +10,6 @@ faults:
   lose: request
 liveness: {heal_at: 4s, settle: 11s, within: 64s, each_must_lead: true}
 expect: safety
-preconditions: [detail.missed_faults == 0]
+preconditions: [missed_faults == 0]
 description: 'progress is violated: n1 and n2 did not lead within 64s, although all faults had ended and
   each leader was killed'

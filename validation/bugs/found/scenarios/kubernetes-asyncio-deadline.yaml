@@ -12,5 +12,5 @@ faults:
   isolate_for: 16s
 liveness: {heal_at: 17s, settle: 10s, within: 1min, each_must_lead: true}
 expect: safety
-preconditions: [detail.missed_faults == 0]
+preconditions: [missed_faults == 0]
 description: 'exclusive_leadership is violated: n1 (term 1) and n2 (term 2) both consider themselves leader'

@@ -11,5 +11,5 @@ faults:
   isolate_for: 16s
 liveness: {heal_at: 17s, settle: 10s, within: 1min, each_must_lead: true}
 expect: safety
-preconditions: [detail.missed_faults == 0]
+preconditions: [missed_faults == 0]
 description: 'uncaught_exception is violated: n2 raised ValueError at redis/_parsers/socket.py:95 in _read_from_socket'

@@ -11,5 +11,5 @@ faults:
   lose: reply
 liveness: {heal_at: 4s, settle: 10s, within: 1min, each_must_lead: true}
 expect: safety
-preconditions: [detail.missed_faults == 0]
+preconditions: [missed_faults == 0]
 description: 'uncaught_exception is violated: n1 raised TypeError at sherlock/lock.py:1057 in _renew'
