@@ -10,9 +10,8 @@ setup: .venv/.installed-user ## create .venv with the command leadersim in .venv
 demo: .venv/.installed-user ## compare Raft, a lease and ZooKeeper under six faults; the picture and a page go to out/
 	@mkdir -p out
 	$(BIN)/leadersim compare comparison --seeds 10 --protocol raft,lease,zookeeper \
-	  --protocol 'raft-log={protocol: raft, workload: {name: database-primary, rate: 2/s}}' \
 	  -o out/comparison.svg -o out/comparison.html
-	@echo "Open out/comparison.html to see the picture, and to watch a run of each row."
+	@echo "Open out/comparison.html to see the picture, and to watch a run of each cell."
 	@echo "Now break it yourself, in the browser: $(BIN)/leadersim play"
 
 test: .venv/.installed-dev ## run the fast tests (four minutes on two cores)

@@ -78,6 +78,12 @@ class Check(NamedTuple):
     fix: Fix = NO_FIX  # what would decide it, if it is unknown
     seed: int | None = None  # of the worst run; None if no single run shows the outcome
     runs: int = 1  # how many runs have this outcome
+    is_minimum: bool = False  # whether the worst run is the one with the lowest value
+
+    @property
+    def subject(self) -> tuple[str, str, Kind]:
+        """What the same check has in common in all runs."""
+        return self.name, self.limit, self.kind
 
 
 EXCEPTION = Check(VIOLATION_PREFIX + "exception", "harm", "failed", "0", 1)
@@ -310,7 +316,11 @@ def check_zero(metrics: Metrics, name: str) -> Check:
 def check_condition(metrics: Metrics, condition: Condition, kind: Kind = "expect") -> Check:
     """Check a limit against the value that a run observed, and against the worst that it could have had."""
     name, observed = condition.metric, metrics.observe(condition.metric)
-    check = Check(condition.name, kind, "ok", condition.text)
+    wants_more = (
+        condition.operator in (">", ">=") and condition.demands_presence and not demands_harm(condition)
+    )
+    is_minimum = wants_more or name in HIGHER_IS_BETTER
+    check = Check(condition.name, kind, "ok", condition.text, is_minimum=is_minimum)
     if observed is not None:
         return _compare(check, condition, observed, find_doubts(metrics, name, observed, condition.value))
     needed_no_election = name in ("election_time", "failover_time") and has_leader_survived(metrics)
@@ -358,7 +368,7 @@ def merge_checks(of_runs: Sequence[Check]) -> Check:
 def _rank(check: Check) -> tuple[int, bool, float]:
     """Return a key by which the worst run comes first."""
     value = check.observed or 0
-    if check.name not in HIGHER_IS_BETTER:
+    if not check.is_minimum:
         value = -value
     return OUTCOMES.index(check.outcome), check.observed is None, value
 

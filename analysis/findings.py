@@ -21,7 +21,6 @@ from analysis.measures.outage_reasons import OutageReason
 from analysis.render import Severity
 from analysis.render.finding import CODE_OF_ANOMALY, MODEL_LIMIT, Finding, violation_code
 from protocols.api import SECOND
-from sim.accuracy import NOTABLE_DRIFT_PPB
 from sim.trace.expectation import VIOLATION_PREFIX, split_percentile
 from sim.trace.records import (
     LOST_COMMIT,
@@ -100,28 +99,7 @@ def _find_all(metrics: Metrics) -> Iterator[Finding]:
     yield from _find_exceeded_assumptions(facts)
     if facts.overload is None:  # an overload explains why a cluster does not recover
         yield from _recovery(metrics)
-    if any(change.new and change.new.node == change.old.node for change in facts.leader_changes):
-        yield Finding("same-leader-again")
-    # The worst case of drift has a note of its own.
-    is_only_drift = len(facts.start.adverse_settings) == 1 and facts.start.drift_bound_ppb > NOTABLE_DRIFT_PPB
-    if facts.start.adverse_settings and not is_only_drift and _may_be_due_to_settings(metrics):
-        yield Finding("adverse-settings", {"settings": list(facts.start.adverse_settings)})
-    if facts.start.drift_bound_ppb:
-        yield Finding("worst-case-drift" if _has_cut_off_leader(facts) else "drift-untested")
     yield from _find_limits(facts)
-
-
-def _may_be_due_to_settings(metrics: Metrics) -> bool:
-    """Return whether the run had harm, or a loss of service or of a leader that no single fault explains."""
-    facts = metrics.facts
-    if any(metrics[name] for name in ("split_brain_incidents", "recovery_timeouts", *ANOMALY_CODES)):
-        return True
-    if metrics["downtime"] and not facts.outages:
-        return True
-    # The wait for the first leader after a short warm-up needs no cause.
-    outages = [outage for outage in facts.outages if outage.from_ns >= (facts.first_leader_ns or 0)]
-    causes = [change.fault for change in facts.leader_changes] + [outage.fault for outage in outages]
-    return None in causes
 
 
 # Safety ---------------------------------------------------------------------------------------------
@@ -245,8 +223,6 @@ def _split_brain(metrics: Metrics) -> Iterator[Finding]:
         yield Finding("fenced-split-brain", fields, metric="split_brain_incidents")
     else:
         yield Finding("split-brain", fields, metric="split_brain_incidents")
-    if start.schedule_ns:
-        yield Finding("job-overlap")
     if not incidents[-1].recovered:
         yield Finding("split-brain-at-end")
 
@@ -258,12 +234,14 @@ def _find_exceeded_assumptions(facts: Facts) -> Iterator[Finding]:
         change.fault for change in facts.leader_changes if (change.old.node, change.old.term) in writers
     ]
     faults += [incident.fault for incident in facts.split_brain]
-    if not faults or facts.start.has_fenced_store:
+    if not faults:
         return
     is_relevant = {
         "pause": any(fault is None or _has_paused(facts, fault) for fault in faults),
         "delay": any(fault is None or fault.category != "pause" for fault in faults),
     }
+    if facts.start.has_fenced_store:  # it is there for pauses and delays
+        is_relevant = {"pause": False, "delay": False}
     for held in bounds(facts.of(BoundMeasured)):
         if held.property == linearizability.PROPERTY:  # a read lease has no part in who leads
             continue
@@ -351,26 +329,12 @@ def _describe_waits(facts: Facts) -> str:
 # The limits of the figures --------------------------------------------------------------------------
 
 
-def _has_cut_off_leader(facts: Facts) -> bool:
-    """Return whether a failed leader kept its role while another could be elected, when clocks matter."""
-    ends_ns = {(each.node, each.term): each.to_ns for each in facts.leaderships}
-    for change in facts.leader_changes:
-        end_ns = ends_ns[change.old.node, change.old.term]
-        if (
-            not change.planned
-            and end_ns > change.onset_ns
-            and facts.timeline.electable_ns(change.onset_ns, end_ns)
-        ):
-            return True
-    return bool(facts.split_brain)
-
-
 def _find_limits(facts: Facts) -> Iterator[Finding]:
     """Yield what limits the figures: known deviations, faults that did little, and harm that goes unseen."""
     yield from map(model_limit, facts.end.deviations)
     for note in facts.end.notes:
         yield Finding("fault-effect", {"notice": note})
-    if facts.may_miss_outages:
+    if facts.may_miss_outages and facts.has_workload:  # otherwise the figure is called "time with a leader"
         names = {fault.fault: fault.name for fault in facts.listed_faults}
         causes = [names[span.start.fault] for span in facts.unseen_faults]
         if facts.start.background_faults:

@@ -128,6 +128,18 @@ def format_share(fraction: float) -> str:
     return format_percent(fraction if rounded == 1 else rounded)
 
 
+def format_mean_share(fraction: float) -> str:
+    """Format an availability with just enough digits to tell how much is missing from 100%.
+
+    >>> [format_mean_share(fraction) for fraction in (0.7936, 0.9712, 0.99983, 1.0)]
+    ['79%', '97.1%', '99.983%', '100%']
+    """
+    missing_percent, decimals = round(100 * (1 - fraction), 8), 0
+    while 0 < missing_percent * 10**decimals < 5:
+        decimals += 1
+    return f"{fraction:.{decimals}%}"
+
+
 def format_count(number: int, singular: str, plural: str = "") -> str:
     """Return a number with its noun. The plural is the singular with an "s" unless it is given.
 
@@ -159,7 +171,11 @@ def fill_lines(
 
 def capitalise(text: str) -> str:
     """Begin a sentence with a capital, unless its first word may be the name of a setting or a program."""
-    return text[0].upper() + text[1:] if text.startswith(("the ", "a ", "this ", "no ", "with ")) else text
+    return (
+        text[0].upper() + text[1:]
+        if text.startswith(("the ", "a ", "this ", "no ", "with ", "every "))
+        else text
+    )
 
 
 def _size(size_bytes: float) -> str:

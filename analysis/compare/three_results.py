@@ -1,40 +1,108 @@
-"""The three results of a configuration with their spread, which `Sweep.configurations` and its plot show."""
+"""The three results of a configuration, as the table, the plot and `Sweep.configurations` show them."""
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from statistics import fmean
 from typing import NamedTuple
 
+from analysis.confidence import FEWEST_FOR_A_MEAN, Estimate
+from analysis.formatting import format_mean_share
 from analysis.measures.columns import AT_LEAST, Row
-from analysis.measures.distribution import Observed
+from analysis.measures.distribution import Observed, format_observed
 from analysis.render.finding import MODEL_LIMIT
-from analysis.summary.figures import count_runs_with_rejections
+from analysis.summary.figures import count_runs_with_rejections, format_runs_with, is_split_only_on_waking
 from analysis.summary.runs import Runs
 from analysis.summary.summary import Summary
 
 
 class Spread(NamedTuple):
-    """A typical value, and the lowest and the highest one that any run had."""
+    """A median or a mean over runs, and how far it can be trusted."""
 
     typical: Observed
-    lowest: float
+    lowest: float  # of any run
     highest: Observed
+    interval: tuple[float, float] | None = None  # what tables and plots show as its spread, if anything
 
 
 def election_time(runs: Runs) -> Spread | None:
-    """Return the median and the range of the election times, or None if no leader had to be replaced."""
+    """Return the median election time with its confidence interval, or None if no leader was replaced."""
     median, longest = runs.typical("election_time"), runs.percentile("election_time", "max")
     if median is None or longest is None:
         return None
-    return Spread(median, min(row.observations[0].value for row in runs.times("election_time")), longest)
+    shortest = min(row.observations[0].value for row in runs.times("election_time"))
+    slowest = max(runs.frequent("election_time"), key=lambda row: row.percentile("p50") or Observed(0))
+    return Spread(median, shortest, longest, None if median.censored else _get_interval(slowest.median))
+
+
+def split_brain_time(runs: Runs) -> Spread | None:
+    """Return the median split brain of those runs that had any, or None if no run has finished."""
+    times = runs.distribution("split_brain_time", affected=True)
+    median, longest = times.percentile("p50"), times.percentile("max")
+    if median is None or longest is None:
+        return per_run(runs, "split_brain_time")
+    return Spread(median, times.observations[0].value, longest, _get_interval(times.median))
 
 
 def per_run(runs: Runs, metric: str) -> Spread | None:
-    """Return the mean and the range of a total per run, or None if no run measured it."""
+    """Return the mean of a total per run, or None if no run measured it.
+
+    Its spread is the range, unless there are enough runs for a confidence interval.
+    """
     values, is_censored = runs.values(metric).values(), bool(runs.lower_bounds(metric))
     if not values:
         return None
-    return Spread(Observed(fmean(values), is_censored), min(values), Observed(max(values), is_censored))
+    lowest, highest = min(values), max(values)
+    low, high = _get_interval(runs.mean(metric)) or (lowest, highest)
+    interval = max(low, lowest), min(high, highest)  # or an availability could exceed 100%
+    return Spread(Observed(fmean(values), is_censored), lowest, Observed(highest, is_censored), interval)
+
+
+def measure_service_in_split_brain(runs: Runs) -> float:
+    """Return the part of the mean availability that was spent in split brain, as a fraction of the time."""
+    return fmean(runs.values("served_in_split_brain").values() or [0])
+
+
+def _get_interval(estimate: Estimate | None) -> tuple[float, float] | None:
+    if estimate is None or estimate.low is None or estimate.high is None:
+        return None
+    return estimate.low, estimate.high
+
+
+def describe_spreads(summaries: Sequence[Runs]) -> str:
+    """Return what the `interval` of the spreads of these configurations is."""
+    if all(len(runs.values("availability")) >= FEWEST_FOR_A_MEAN for runs in summaries):
+        return "95% confidence intervals"
+    return "the 95% confidence interval of a median, and the range of the runs behind a mean"
+
+
+def format_election_time(runs: Runs) -> str:
+    """Return the median election time, or why there is none."""
+    median = runs.typical("election_time")
+    if median is not None or not runs.values("period_s"):
+        return format_observed(median)
+    return "no failover" if runs.runs_with("detail.leaderships") else "no leader"
+
+
+def format_split_brain(runs: Runs) -> str:
+    """Return in how many runs there was split brain, and its median length in those."""
+    count, spread = format_runs_with("split_brain_time", runs), split_brain_time(runs)
+    if is_split_only_on_waking(runs):
+        return f"{count}, on waking"
+    return f"{count}, {format_observed(spread.typical)}" if spread and spread.typical.value else count
+
+
+def format_availability(runs: Runs) -> str:
+    """Return the mean availability, or "-" if no run measured it."""
+    shares = runs.values("availability").values()
+    return format_mean_share(fmean(shares)) if shares else "-"
+
+
+def format_late_writes(runs: Runs) -> str:
+    """Return in how many runs fencing rejected a write, or "-" if no store checks tokens."""
+    if count_runs_with_rejections(runs) is None:
+        return "-"
+    return format_runs_with("detail.writes.refused", runs)
 
 
 def warnings_of(summary: Summary) -> dict[str, str]:

@@ -251,7 +251,7 @@ def _was_delayed(facts: Facts) -> bool:
     """Return whether the first leader had to wait for a fault or the network."""
     first_ns, start = facts.availability.from_ns, facts.start
     early = [span for span in facts.faults if span.from_ns < first_ns and not span.start.missed]
-    if not (early or start.adverse_settings):
+    if not (early or start.has_adverse_settings):
         return False
     if any(span.was_undone and span.to_ns <= first_ns for span in early):
         return True

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from functools import partial
-from statistics import fmean
 from textwrap import fill
 from typing import NamedTuple
 
@@ -12,9 +11,18 @@ from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
 from analysis.compare.cases import NOT_RUN, Case, add_settings
-from analysis.compare.three_results import Spread, election_time, per_run
-from analysis.formatting import format_percent, format_share
-from analysis.measures.distribution import Observed, format_observed
+from analysis.compare.three_results import (
+    Spread,
+    election_time,
+    format_availability,
+    format_election_time,
+    format_late_writes,
+    format_split_brain,
+    measure_service_in_split_brain,
+    per_run,
+    split_brain_time,
+)
+from analysis.measures.distribution import Observed
 from analysis.plots.style import ANOMALY, FAINT, INK, SOFT, line_style, truncate
 from analysis.render import LABELS
 from analysis.summary.figures import availability_title, count_runs_with_rejections, is_split_only_on_waking
@@ -33,7 +41,7 @@ class Panel(NamedTuple):
     title: str
     axis_label: str
     spread: Callable[[Summary], Spread | None]
-    format: Callable[[Observed], str] = format_observed
+    format: Callable[[Summary], str]  # as in the table
     scale: float = 1
     tainted: Callable[[Summary], float] = lambda _: 0
     is_on_waking: Callable[[Summary], bool] = lambda _: False
@@ -42,33 +50,30 @@ class Panel(NamedTuple):
 def choose_panels(summaries: Sequence[Summary]) -> list[Panel]:
     """Return the three results, and the writes that fencing rejected if there were any."""
     panels = [
-        Panel("Election time", "median (s)", election_time),
+        Panel("Election time", "median (s)", election_time, format_election_time),
         Panel(
             "Split brain",
-            "mean per run (s)",
-            partial(per_run, metric="split_brain_time"),
-            _format_time,
+            "median, if any (s)",
+            split_brain_time,
+            format_split_brain,
             is_on_waking=is_split_only_on_waking,
         ),
         Panel(
-            availability_title(summaries).replace("\n", " ").capitalize(),
+            availability_title(summaries).capitalize(),
             "mean (%)",
             partial(per_run, metric="availability"),
-            lambda share: format_percent(share.value),
+            format_availability,
             scale=100,
             tainted=measure_service_in_split_brain,
         ),
     ]
     if any(map(count_runs_with_rejections, summaries)):
         panels.append(
-            Panel("Fencing rejected writes", "share of the runs (%)", _measure_rejections, _format_runs, 100)
+            Panel(
+                "Late writes, fenced", "share of the runs (%)", _measure_rejections, format_late_writes, 100
+            )
         )
     return panels
-
-
-def measure_service_in_split_brain(summary: Summary) -> float:
-    """Return the part of the mean availability that was spent in split brain, as a fraction of the time."""
-    return fmean(summary.values("served_in_split_brain").values() or [0])
 
 
 def _measure_rejections(summary: Summary) -> Spread | None:
@@ -77,14 +82,6 @@ def _measure_rejections(summary: Summary) -> Spread | None:
         return None
     share = count / summary.runs
     return Spread(Observed(share), share, Observed(share))
-
-
-def _format_time(time: Observed) -> str:
-    return format_observed(time) if time.value else "none"
-
-
-def _format_runs(share: Observed) -> str:
-    return format_share(share.value) if share.value else "none"
 
 
 def count_rows(case: Case) -> int:
@@ -110,9 +107,10 @@ def draw_bars(figure: Figure, panels: Sequence[Panel], cases: Sequence[Case]) ->
         ax.set(title=panel.title, xlabel=panel.axis_label, ylim=(height * len(cases), 0))
         # The values stand to the right of the bars.
         if panel.scale == 100:
-            ax.set(xlim=(0, 140), xticks=[0, 50, 100])
+            ax.set(xlim=(0, 145), xticks=[0, 50, 100])
         else:
-            ax.set_xlim(0, 1.35 * max(ax.dataLim.x1, 0) or 1)
+            room = 2.1 if panel.spread is split_brain_time else 1.35
+            ax.set_xlim(0, room * max(ax.dataLim.x1, 0) or 1)
         ax.grid(False)
         ax.yaxis.set_visible(ax is axes[0])
     axes[0].set_yticks(list(labels), list(labels.values()))
@@ -137,19 +135,18 @@ def _label_bar(protocol: str, summary: Summary | None) -> str:
 
 def _draw_bar(ax: Axes, y: float, panel: Panel, summary: Summary | None, color: str) -> None:
     write = partial(ax.annotate, xytext=(3, 0), textcoords="offset points", va="center", size=8)
+    text = NOT_RUN if summary is None else panel.format(summary)
     if summary is None or (spread := panel.spread(summary)) is None:
-        write(NOT_RUN if summary is None else "-", (0, y), color=SOFT).set_in_layout(False)
+        write(text, (0, y), color=SOFT).set_in_layout(False)
         return
     if panel.is_on_waking(summary):  # a bar of nanoseconds would decide the scale
-        write("on waking", (0, y), color=INK).set_in_layout(False)
+        write(text, (0, y), color=INK).set_in_layout(False)
         return
     value, tainted = panel.scale * spread.typical.value, panel.scale * panel.tainted(summary)
-    low, high = panel.scale * spread.lowest, panel.scale * spread.highest.value
     if value:
         ax.barh(y, value - tainted, color=color)
     if tainted:
         ax.barh(y, tainted, left=value - tainted, fill=False, hatch=SPLIT_BRAIN_HATCH, ec=ANOMALY, lw=0.6)
-    if low < high:
-        ax.plot([low, high], [y, y], color=INK, linewidth=0.7)
-    text = panel.format(spread.typical) + (" ↑" if spread.highest.censored else "")
-    write(text, (high, y), color=INK if value else SOFT).set_in_layout(False)
+    if value and spread.interval:  # along the lower edge, so that the label can stand at the bar
+        ax.plot([panel.scale * end for end in spread.interval], [y + 0.4] * 2, color=INK, linewidth=0.8)
+    write(text, (value, y), color=INK if value else SOFT).set_in_layout(False)

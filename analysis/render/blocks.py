@@ -34,14 +34,11 @@ class Column:
             in block characters, which a narrow terminal leaves out. "brief" is text that a terminal cuts off
             instead of wrapping it, and that a pipe gets in full on one line.
         names_row: Whether it continues the name of the row, which the first column begins.
-        optional: Whether a terminal leaves it out rather than split the table, unless the answer is verbose.
     """
 
     title: str = ""
     kind: Literal["text", "number", "bars", "brief"] = "text"
     names_row: bool = False
-    optional: bool = False
-    goes_last: bool = False  # among the optional columns
 
 
 @dataclass(frozen=True, slots=True)

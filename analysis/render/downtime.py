@@ -23,7 +23,7 @@ class ReasonWords(NamedTuple):
 REASONS = {
     OutageReason.NO_QUORUM: ReasonWords("without a quorum", "for lack of a quorum"),
     OutageReason.NO_CANDIDATE: ReasonWords("without a candidate", "because no candidate was available"),
-    OutageReason.NO_ELECTION: ReasonWords("no election possible", "because no election was possible"),
+    OutageReason.NO_ELECTION: ReasonWords("no election possible", "while faults prevented an election"),
     OutageReason.UNREACHABLE: ReasonWords(
         "leader not reachable", "with a leader that clients could not reach"
     ),

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -81,6 +81,7 @@ class Answer:
         steps: What the reader can do next.
         verbose: Whether findings of the severity "detail" are shown.
         picture: The lanes with which a page or a Markdown file begins, ahead of the conclusion.
+        tabulated: The codes of the findings that `figures` already tell, and that are not listed again.
     """
 
     title: str = ""
@@ -92,13 +93,14 @@ class Answer:
     steps: Sequence[Step] = ()
     verbose: bool = False
     picture: Lanes | None = None
+    tabulated: Collection[str] = ()
 
     @property
     def listed(self) -> list[Finding]:
-        """The findings that are shown in a list, which are all but the conclusion's and hidden details."""
+        """The findings that are shown in a list, which leaves out hidden details and repetitions."""
         deciding = self.conclusion.finding if self.conclusion else None
         shown = (f for f in self.findings if self.verbose or f.severity is not Severity.DETAIL)
-        return [finding for finding in shown if finding != deciding]
+        return [finding for finding in shown if finding != deciding and finding.code not in self.tabulated]
 
     @property
     def details(self) -> list[Code]:

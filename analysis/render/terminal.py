@@ -73,7 +73,7 @@ def render(answer: Answer, look: Look | None = None) -> str:
     Any text of the answer may come from an untrusted file, so the only control characters in the result are
     line breaks and the colours that are added here.
     """
-    writer = _Writer(look or Look(), answer.verbose)
+    writer = _Writer(look or Look())
     paragraphs = [
         writer.subject(answer.title, answer.subject),
         *writer.blocks([*answer.figures, *answer.blocks]),
@@ -87,10 +87,10 @@ def render(answer: Answer, look: Look | None = None) -> str:
 class _Writer:
     """Lays out the parts of an answer. Each method returns whole lines, or "" if there is nothing to show."""
 
-    def __init__(self, look: Look, verbose: bool) -> None:
+    def __init__(self, look: Look) -> None:
         from rich.console import Console  # imported late: it takes 0.1 s
 
-        self._look, self._verbose = look, verbose
+        self._look = look
         self._console = Console(
             file=io.StringIO(), width=100_000, force_terminal=look.color, no_color=not look.color,
             color_system="standard" if look.color else None,
@@ -161,14 +161,8 @@ class _Writer:
             headings = {index: group for index, (previous, group) in enumerate(groups) if group != previous}
             table = _with_columns(table, range(1, len(table.columns)))
         room = self._room(table)
-        shown = table if self._verbose else _without_optional(table, room)
-        parts = [self._table(part, headings) for part in _split(_stack_prose(shown, room), room)]
-        if titles := [
-            " ".join(column.title.split()) for column in table.columns if column not in shown.columns
-        ]:
-            note = f"No room for: {', '.join(titles)}. See -v, or a page."
-            parts[-1] += self._prose(note, "dim", " " * _INDENT)
-        yield from parts
+        for part in _split(_stack_prose(table, room), room):
+            yield self._table(part, headings)
 
     def _table(self, table: Table, headings: Mapping[int, str]) -> str:
         """Lay out a table, with `headings` above the rows that have these indexes."""
@@ -338,26 +332,6 @@ def _stack_prose(table: Table, width: int) -> Table:
 
 def _with_columns(table: Table, indexes: Sequence[int]) -> Table:
     return Table([table.columns[i] for i in indexes], [[row[i] for i in indexes] for row in table.rows])
-
-
-def _without_optional(table: Table, width: int) -> Table:
-    """Leave out optional columns until the table fits without wrapping short names.
-
-    Empty columns go first, then those with one value throughout, and then the others, each from the right.
-    """
-
-    def count_values(index: int) -> int:
-        cells = {row[index] for row in table.rows} - {""}
-        return 0 if cells == {"-"} else min(2, len(cells))
-
-    widths = {
-        index: max(_least_width(table, index), min(_natural_width(table, index), _NARROWEST_TEXT))
-        for index in range(len(table.columns))
-    }
-    for index in sorted(reversed(widths), key=lambda i: (table.columns[i].goes_last, count_values(i))):
-        if table.columns[index].optional and _total(list(widths.values())) > width:
-            del widths[index]
-    return _with_columns(table, list(widths))
 
 
 def _split(table: Table, width: int) -> Iterator[Table]:

@@ -48,8 +48,7 @@ _EVENTS_MAX = 12
 _ALL_EVENTS_MAX = 500
 _OUTAGES_MAX = 6
 _HARMS = (
-    *ANOMALY_CODES.values(), "anomaly", "fenced-sections-overlap", "fenced-split-brain", "job-overlap",
-    "declared-stale-read",
+    *ANOMALY_CODES.values(), "anomaly", "fenced-sections-overlap", "fenced-split-brain", "declared-stale-read",
     "split-brain-at-end",
 )  # fmt: skip
 """The findings that report harm, besides those that are unsafe or errors."""
@@ -57,7 +56,7 @@ _NOTES_ON_DOWNTIME = (
     "quorum-lost", "failover-impossible", "leader-never-served", "first-leader-disturbed",
     "only-leadership-measured", "rare-requests",
 )  # fmt: skip
-_NOTES_ON_HARM = ("writes-not-replicated", "asynchronous-replication")
+_NOTES_ON_HARM = ("asynchronous-replication",)
 _SIMULATION = (
     "This is a simulation, not a record of a real system. It shows one run; with other timing, the same "
     "faults can have another outcome."
@@ -140,6 +139,8 @@ def _conclusion(verdict: Conclusion, metrics: Metrics, analysis: Analysis | None
     """Return the verdict in the user's names, followed by the cause if that is known."""
     sentences = [_in_own_names(verdict.finding, metrics) if verdict.finding else "", verdict.text]
     label = verdict.label
+    if verdict.status == "pass" and metrics["downtime"]:  # the figures stand far below the verdict
+        sentences.insert(0, f"{_describe_downtime(metrics.facts)}.")
     if analysis is not None:
         if analysis.finding.code != (verdict.finding and verdict.finding.code):  # say whose cause it is
             sentences.append(_subject(analysis.finding, metrics))
@@ -180,9 +181,7 @@ def _downtime(metrics: Metrics) -> Iterator[Block]:
     if not facts.availability.downtime_ns and not outages:
         yield Paragraph(f"There was no downtime {period}.")
         return
-    total = f"The downtime was {format_duration(facts.availability.downtime_ns)}"
-    if outages and not outages[-1].recovered:
-        total = f"The downtime was at least {format_duration(facts.availability.downtime_ns)}"
+    total = _describe_downtime(facts)
     if outages:
         total += f", in {format_count(len(outages), 'outage')}"
     share = format_percent(metrics["availability"])
@@ -200,6 +199,13 @@ def _downtime(metrics: Metrics) -> Iterator[Block]:
         yield Paragraph(f"These are the {len(rows)} outages with the most downtime.", minor=True)
     if any(outage.is_partial for outage in longest):
         yield Paragraph("Downtime is the time that the average client was not served.", minor=True)
+
+
+def _describe_downtime(facts: Facts) -> str:
+    downtime = format_duration(facts.availability.downtime_ns)
+    if facts.outages and not facts.outages[-1].recovered:
+        return f"The downtime was at least {downtime}"
+    return f"The downtime was {downtime}"
 
 
 def _cause(outage: Outage) -> str:

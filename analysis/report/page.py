@@ -17,11 +17,13 @@ from analysis.render import (
     Answer,
     Block,
     Code,
+    Column,
     Lanes,
     Paragraph,
     Plot,
     Section,
     Step,
+    Table,
     html,
     rank_of,
 )
@@ -97,7 +99,11 @@ def _comparison(sweep: Sweep, comparison: Comparison) -> Answer:
     if len({summary.scenario for summary in names}) == 1:
         subject += _faults(sweep.summaries)
         blocks += [block if isinstance(block, Section) else _fold(block) for block in _distributions(names)]
-    blocks.append(Section("Watch or replay a run of each row", rows))
+    else:
+        described = {summary.scenario: summary.description for summary in names if summary.description}
+        if described:
+            blocks.insert(0, Section("The scenarios", [Table([Column(), Column()], list(described.items()))]))
+    blocks.append(Section("Watch or replay a run of each configuration", rows))
     figures = [_plot("The three results", plots.comparison(sweep)), *answer.figures]
     return replace(answer, subject=subject, figures=figures, blocks=blocks)
 

@@ -5,20 +5,19 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 
 from analysis.checks import Check
-from analysis.findings import format_observation
 from analysis.formatting import (
     format_duration,
     format_instant,
     format_value,
 )
 from analysis.measures.assumptions import bounds
-from analysis.measures.election_time import TIMES
-from analysis.measures.metrics import METRICS, Metrics, format_metric, list_headlines
+from analysis.measures.metrics import METRICS, Metrics, format_metric
 from analysis.render import LABELS, Block, Column, Section, Table
+from analysis.summary.limits import format_worst
 from analysis.summary.runs import Runs
 from analysis.verdict import Verdict
 from protocols.api import SECOND
-from sim.trace.expectation import split_percentile
+from sim.trace.expectation import DETAIL
 from sim.trace.records import Violated
 
 _VIOLATIONS_MAX = 40
@@ -57,11 +56,7 @@ def _violations(metrics: Metrics) -> Table:
 
 def _tabulate_checks(checks: Sequence[Check]) -> Table:
     columns = [Column(), Column(), Column("limit"), Column("observed", "number"), Column("kind")]
-    rows = []
-    for check in checks:
-        is_spared = check.outcome == "ok" and split_percentile(check.name, METRICS)[0] in TIMES
-        observed = format_observation(check) or ("no election" if is_spared else "-")
-        rows.append([check.outcome, check.name, check.limit, observed, check.kind])
+    rows = [[check.outcome, check.name, check.limit, format_worst(check), check.kind] for check in checks]
     return Table(columns, rows)
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from bisect import bisect_right
+from bisect import bisect_left, bisect_right
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from itertools import pairwise
@@ -39,6 +39,7 @@ from sim.trace.records import (
     MembersChanged,
     StartRefused,
     Violated,
+    WaitBegan,
 )
 from sim.trace.wording import join_words
 
@@ -126,7 +127,7 @@ def events(facts: Facts, brief: bool = False) -> list[Event]:
     faults = [_fault(span, by_fault[id(span.start)], facts) for span in facts.faults]
     found += map(_interruption, interruptions.values())
     if not brief:
-        found += _programs(facts)
+        found += [*_programs(facts), *_waits(facts)]
     return sorted([*faults, *found, *_voters(facts), *_harms(facts)], key=lambda event: event.at_ns)
 
 
@@ -189,7 +190,7 @@ def _fault(span: FaultSpan, caused: list[Event], facts: Facts) -> Event:
         what = f"{fault.description}: {what}"
     effects = tuple(effect for event in caused for effect in event.effects)
     if not effects and any(outage.from_ns < fault.at_ns < outage.to_ns for outage in facts.outages):
-        effects = ("during an outage",)
+        what += ", during an outage"
     # The user's own account of an incident is kept whole, however little a part of it mattered.
     least: float = SECOND if fault.description else 0
     if any(incident.fault is fault for incident in facts.split_brain[:_ALIKE_MAX]):
@@ -233,7 +234,7 @@ def _leader_change(change: LeaderChange, facts: Facts, outage: Outage | None, br
     effects: list[str] = []
     if outage:
         effects += _outage(outage, brief).effects
-    elif not _outages_during(change, facts):
+    elif change.recovered and not _outages_during(change, facts):
         effects.append("no outage")
     if new is None:
         effects.append("no new leader")
@@ -302,6 +303,19 @@ def _programs(facts: Facts) -> Iterator[Event]:
         if said.at_ns >= first_led_ns:  # how the first election went is of no interest if it succeeded
             what = f"{said.program} on {said.node} reported:"
             yield Event(said.at_ns, what, (said.message,), SECOND)
+
+
+def _waits(facts: Facts) -> Iterator[Event]:
+    """Yield the last of each kind of wait that began and ran out within an outage."""
+    waits = facts.of(WaitBegan)
+    for outage in facts.outages:
+        first = bisect_left(waits, outage.from_ns, key=attrgetter("at_ns"))
+        begun = waits[first : bisect_right(waits, outage.to_ns, key=attrgetter("at_ns"))]
+        within = [wait for wait in begun if wait.at_ns + wait.lasts_ns <= outage.to_ns]
+        for *earlier, last in group_by(within, attrgetter("sentence")).values():
+            step = last.sentence.replace("{lasts_ns}", format_duration(last.lasts_ns))
+            effects = (f"the last of {len(earlier) + 1:,} times in this outage",) if earlier else ()
+            yield Event(last.at_ns, f"{last.node} {step}", effects, last.lasts_ns)
 
 
 def _harms(facts: Facts) -> Iterator[Event]:

@@ -6,7 +6,6 @@ from collections.abc import Collection, Hashable, Iterator, Sequence
 from dataclasses import replace
 from operator import itemgetter
 from statistics import fmean
-from typing import Any
 
 from analysis.findings import bound_fields
 from analysis.grouping import group_by
@@ -20,8 +19,6 @@ SUBJECTS = ("name", "property", "fault", "notice", "bound", "pattern", "line")
 """The fields that tell apart findings which share a code, but are each about something else."""
 _SUMMED = {"fenced-split-brain": "rejected", "uncaught-exception": "count", "program-exited": "count"}
 """The fields that are totals over all runs. Any other field is that of the run with the finding's seed."""
-_RANKED_BY = {"job-overlap": "split_brain_time"}
-"""The metric by which the worst run is chosen, for findings without a `duration` or a `count`."""
 
 
 # The findings of single runs, counted -----------------------------------------------------------------
@@ -43,12 +40,12 @@ def of_single_runs(runs: Runs) -> list[Finding]:
         for finding in findings_in(run):
             by_subject.setdefault(subject_of(finding), []).append(finding)
     found = [_count_over_runs(alike, runs) for alike in by_subject.values()]
-    return [finding for finding in found if not _is_redundant(finding, found, runs)]
+    return [finding for finding in found if not _is_redundant(finding, found)]
 
 
 def _count_over_runs(alike: Sequence[Finding], runs: Runs) -> Finding:
     """Return the worst of the findings on one subject, with the figures that cover all of them."""
-    worst = max(alike, key=lambda finding: _size(finding, runs))
+    worst = max(alike, key=_size)
     fields = dict(worst.fields)
     if name := _SUMMED.get(worst.code):
         fields[name] = sum(finding.fields[name] for finding in alike)
@@ -57,10 +54,8 @@ def _count_over_runs(alike: Sequence[Finding], runs: Runs) -> Finding:
     return _among(runs, {finding.seed for finding in alike}, replace(worst, fields=fields))
 
 
-def _size(finding: Finding, runs: Runs) -> Any:
+def _size(finding: Finding) -> float:
     """Return how bad a finding is, compared with those of other runs on its subject."""
-    if finding.code in _RANKED_BY:
-        return runs.values(_RANKED_BY[finding.code]).get(finding.seed or 0, 0)
     if "assumption" in finding.fields:
         return not finding.fields["assumption"]
     return finding.fields.get("duration") or finding.fields.get("count") or 0
@@ -73,16 +68,14 @@ def _among(runs: Runs, seeds: Collection[object], finding: Finding) -> Finding:
     return replace(finding, fields={**finding.fields, "runs": len(seeds), "total": runs.runs})
 
 
-def _is_redundant(finding: Finding, found: Sequence[Finding], runs: Runs) -> bool:
+def _is_redundant(finding: Finding, found: Sequence[Finding]) -> bool:
     """Return whether a finding adds nothing to what the rest of a summary shows."""
     if finding.code == "same-term":
         return any(other.metric == VIOLATION_PREFIX + "election_safety" for other in found)
-    if finding.code == "drift-untested":
-        return any(other.code == "worst-case-drift" for other in found)
     if finding.code == "failover-impossible":  # only the most common reason is shown
         reasons = (other for other in found if other.code == finding.code)
         return finding is not max(reasons, key=lambda other: other.fields.get("runs", 1))
-    return finding.code == "same-leader-again" and runs.runs == 1  # the events of the run show it
+    return False
 
 
 # The findings of all runs together --------------------------------------------------------------------
@@ -120,38 +113,23 @@ def _find_seeds_never_served(runs: Runs) -> set[int]:
 
 
 def _on_the_workload(runs: Runs, has_faults: bool) -> Iterator[Finding]:
-    """Yield what the workload could and could not measure."""
-    if runs.checks_writes:
-        yield Finding("client-timeout", {"timeout": runs.setting("client_deadline")})
-    else:
-        yield Finding("no-workload")
-    intervals = runs.values("operations.interval").values()
-    if intervals and has_faults and fmean(intervals) > runs.setting("client_deadline"):
+    """Yield what the workload could not measure, and the risk of losing its writes."""
+    intervals = runs.values("detail.operations.interval").values()
+    if intervals and has_faults and fmean(intervals) > 2 * runs.setting("timeout_s"):
         yield Finding("rare-requests", {"interval": fmean(intervals)})
-    interval = runs.setting("health_check_interval")
-    if interval is None:  # there is no primary with replicas
-        return
-    changes = runs.rows("leader_changes")
-    if changes:
-        yield Finding("health-check", {"interval": interval}) if interval else Finding("no-health-check")
-    has_failover = any(change["new_leader"] and not change["planned"] for change in changes)
-    if runs.runs_with("lost_writes"):
-        yield Finding("writes-not-replicated")
-    elif has_failover and not runs.setting("is_synchronous"):
+    has_failover = any(row["new_leader"] and not row["planned"] for row in runs.rows("leader_changes"))
+    if has_failover and runs.setting("is_asynchronous"):
         yield Finding("asynchronous-replication")
 
 
-def on_assumptions(runs: Runs, protocol: str, was_unsafe: bool) -> Iterator[Finding]:
-    """Yield, for each limit that the protocol assumes, how close the worst run came to it."""
-    rows = (row for row in runs.rows("assumptions") if row["assumed"] is not None and row["measured"])
-    for group in group_by(rows, itemgetter("bound", "assumed", "property")).values():
-        worst = max(group, key=lambda row: row["measured"])
-        fields = bound_fields(protocol, worst)
-        is_notable = worst["bound"] != "delay" or worst["measured"] >= worst["assumed"] / 10
-        if worst["exceeded_by"] and runs.setting("fencing") != "fenced":
-            if worst["property"] == linearizability.PROPERTY:
-                yield Finding("reads-not-guaranteed", fields, worst["seed"])
-            elif not was_unsafe:  # otherwise each run has named the limits that can explain its harm
-                yield Finding("safety-not-guaranteed", fields, worst["seed"])
-        elif is_notable:  # every run has some delay
-            yield Finding("safety-margin", fields, worst["seed"])
+def on_assumptions(runs: Runs, protocol: str, seems_safe: bool) -> Iterator[Finding]:
+    """Yield the limits of the protocol that the runs exceeded, where no harm has drawn attention to that."""
+    if runs.setting("fencing") == "fenced":
+        return
+    exceeded = (row for row in runs.rows("assumptions") if row["exceeded_by"])
+    for group in group_by(exceeded, itemgetter("bound", "assumed", "property")).values():
+        worst = max(group, key=itemgetter("measured"))
+        if worst["property"] == linearizability.PROPERTY:
+            yield Finding("reads-not-guaranteed", bound_fields(protocol, worst), worst["seed"])
+        elif seems_safe:
+            yield Finding("safety-not-guaranteed", bound_fields(protocol, worst), worst["seed"])

@@ -15,7 +15,7 @@ from analysis.measures.outage_reasons import OutageReason
 from analysis.render import Finding
 from sim.errors import TraceError
 from sim.trace.expectation import split_percentile
-from sim.trace.records import Violated
+from sim.trace.records import RunStarted, Violated
 
 
 def rows_of(metrics: Metrics, checks: Sequence[Check], names: Iterable[str], tables: Iterable[str]) -> Rows:
@@ -44,16 +44,17 @@ def rows_of(metrics: Metrics, checks: Sequence[Check], names: Iterable[str], tab
         "served_in_split_brain": facts.served_in_split_brain,
         "split_on_waking": facts.is_split_only_on_waking,
         "acts_alone": start.leaders_act_alone,
-        "is_synchronous": start.is_synchronous,
-        "health_check_interval": start.health_check_ns / 1e9 if start.replication and start.clients else None,
-        "time_of_day": None if start.time_of_day_ns is None else start.time_of_day_ns / 1e9,
-        "client_deadline": start.client_timeout_ns / 1e9,
-        "simulated_time": facts.duration_ns / 1e9,
-        "warm_up_length": start.warm_up_ns / 1e9,
-        "period_end": facts.availability.to_ns / 1e9,
-        "period": facts.availability.period_ns / 1e9,
-        "startup_delay": measure_delay_s(facts),
-        "overrun": measure_overrun_s(facts),
+        "is_asynchronous": start.replication and not start.is_synchronous,
+        "store": _describe_store(start),
+        "needs": start.needs,
+        "start_s": None if start.time_of_day_ns is None else start.time_of_day_ns / 1e9,
+        "timeout_s": start.client_timeout_ns / 1e9,
+        "duration_s": facts.duration_ns / 1e9,
+        "warm_up_s": start.warm_up_ns / 1e9,
+        "period_end_s": facts.availability.to_ns / 1e9,
+        "period_s": facts.availability.period_ns / 1e9,
+        "delay_s": measure_delay_s(facts),
+        "overrun_s": measure_overrun_s(facts),
     }
     parts = [part for outage in facts.outages for part in outage.parts]
     for reason in OutageReason:
@@ -63,6 +64,15 @@ def rows_of(metrics: Metrics, checks: Sequence[Check], names: Iterable[str], tab
         if name in METRICS and METRICS[name].censored:
             run[name + AT_LEAST] = metrics.at_least(name)
     return {"runs": [run]} | {table: table_rows(facts, table) for table in tables}
+
+
+def _describe_store(start: RunStarted) -> str:
+    """Return where a leader writes, or "" if it does not."""
+    if start.resources:
+        return "a fenced store" if start.fenced else "an unfenced store"
+    if start.clients and start.replication:
+        return "its own database"
+    return "its own log" if start.clients and start.needs_quorum_to_serve else ""
 
 
 def findings_in(run: Row) -> list[Finding]:

@@ -43,6 +43,7 @@ from sim.scenario.components import ProtocolBlock
 from sim.syntax.quantities import write_duration
 from sim.trace.records import BoundMeasured, MembersChanged
 from sim.trace.wording import join_words
+from sim.workloads.registry import keeps_log
 
 
 @dataclass(frozen=True, slots=True)
@@ -384,7 +385,9 @@ def likely_mitigations(incident: Result, scenario: Scenario) -> Iterator[Mitigat
         yield Mitigation(("protocol.reads=read_index",), "each read waits for a round of heartbeats")
     if incident.metrics["stale_writes"]:  # only fencing also prevents them under longer faults
         yield from fence(scenario)
-    if incident.metrics["anomalies.jobs_missed"] and scenario.workload is not None:
+    if incident.metrics["split_brain_time"]:
+        yield from _add_leader_lease(scenario)
+    if incident.metrics["detail.anomalies.jobs_missed"] and scenario.workload is not None:
         catch_up_s = ceil(2 * (incident.metrics["longest_outage"] or 0))
         if getattr(scenario.workload.parameters, "catch_up", inf) < catch_up_s * SECOND:
             yield Mitigation((f"workload.catch_up={catch_up_s}s",), "overdue jobs start late")
@@ -398,6 +401,15 @@ def likely_mitigations(incident: Result, scenario: Scenario) -> Iterator[Mitigat
             yield from (each for each in _changes(scenario) if safeguards.issuperset(each.paths))
         name = "servers" if hasattr(parameters, "servers") else "nodes"
         yield Mitigation((f"protocol.{name}={getattr(parameters, name) + 2}",), "two more machines")
+
+
+def _add_leader_lease(scenario: Scenario) -> Iterator[Mitigation]:
+    """Yield Raft's leader lease. CheckQuorum alone can take two election timeouts, and a successor one."""
+    parameters = scenario.protocol.parameters
+    if keeps_log(scenario.protocol.spec) and getattr(parameters, "leader_lease_timeout", None) == 0:
+        values = {"check_quorum": True, "leader_lease_timeout": 3 * (read_timeout_ns(parameters) or 0) // 4}
+        if _is_allowed(scenario, values):
+            yield Mitigation(as_settings(parameters, values), _GIVES_UP_SOONER)
 
 
 def _wider_margins(scenario: Scenario, drift_ppm: int) -> Iterator[Mitigation]:

@@ -388,7 +388,7 @@ def _prevention(incident: Result, explained: Explained) -> Iterator[Section]:
             f"{factor} times as long or as large, and less may do. The cost: {stopgap.cost}."
         )
         blocks.append(Paragraph(text))
-    if diagnosis.signature.needs_unfenced and any(f.code == "no-workload" for f in incident.summary.findings):
+    if diagnosis.signature.needs_unfenced and not incident.summary.checks_writes:
         text = (
             "Fencing protects the data during an overlap, but no workload writes here. To try it, add "
             "`workload: {name: external-store, fenced: true}`."

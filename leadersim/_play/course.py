@@ -42,11 +42,9 @@ class Lesson:
         before: How the first setup differs from the file. By default, it lacks the file's last fault.
         after: How the setup after the action differs from the file.
         protocols: The title and the `protocol:` block of each tab. The file's own has an empty block.
-        workloads: The `workload:` block of each tab that does not use the file's.
         harm: The code of the finding that the lesson is about, which becomes the headline.
         offers_fencing: Whether the page has the switch for fencing tokens.
         compares: A folder of examples. Each is a row of a table, which has a column for each protocol.
-        needs: What each protocol of that table needs.
     """
 
     part: str
@@ -60,11 +58,9 @@ class Lesson:
     before: dict[str, Any] | None = None
     after: dict[str, Any] = field(default_factory=dict)
     protocols: dict[str, tuple[str, dict[str, Any]]] = field(default_factory=lambda: {"own": ("", {})})
-    workloads: dict[str, dict[str, object]] = field(default_factory=dict)
     harm: str = ""
     offers_fencing: bool = True
     compares: str = ""
-    needs: dict[str, str] = field(default_factory=dict)
 
     def for_page(self, own: dict[str, Any]) -> dict[str, Any]:
         """Return `Lesson` of page/src/play/setup.ts, given the setup of the file."""
@@ -81,7 +77,6 @@ class Lesson:
             "offers_fencing": self.offers_fencing,
             "before": own | before,
             "after": own | self.after,
-            "needs": self.needs,
         }
 
 

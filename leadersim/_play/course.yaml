@@ -264,24 +264,16 @@
     raft: [Raft, {}]
     lease: [Lease, {name: lease, timeout: 4s}]
     zookeeper: [ZooKeeper, {name: zookeeper, timeout: 4s}]
-    raft-log: [Raft with its own log, {}]
-  workloads:
-    raft-log: {name: database-primary, rate: 2/s}
-  needs:
-    raft: 2 of 3 nodes
-    lease: its one database
-    zookeeper: 2 of 3 servers
-    raft-log: 2 of 3 nodes
   prompt: A leader is paused, and wakes up after it has been replaced. Which approaches need fencing tokens?
   choices:
     lease: Only the lease, because the others use consensus.
-    services: The lease and ZooKeeper, but never Raft.
-    all: All three, if the leader writes to a separate store.
-  answer: all
+    stores: The two whose leader writes to a separate store.
+    none: None, because the old leader notices at once.
+  answer: stores
   action: Measure them under six faults
   watch: Watch the table fill, and compare its columns.
   notice: >-
     No election can stop a write that has passed its check. Raft does without tokens only if the data is in its own
-    log. After a crash, the timeout decides the downtime. The lease is the simplest to run, but it stops with its one
+    log. After a crash, the timeout decides the election time. The lease is the simplest to run, but it stops with its one
     database, and has little margin for a slow clock.
   code: [leadersim/examples/raft.py, leadersim/examples/zookeeper.py, leadersim/examples/lease.py]

@@ -11,20 +11,25 @@ from __future__ import annotations
 import json
 import traceback
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache, cached_property
+from itertools import product
 from pathlib import Path
 from typing import Any
 from urllib.parse import parse_qs, urldefrag
 
 import yaml
 
+from analysis.compare.cases import Cases
+from analysis.compare.table import tabulate_across
 from analysis.formatting import format_duration, format_value
+from analysis.measures.columns import Rows
 from analysis.render import Answer, Table
 from analysis.render.lanes import build_drawing
 from analysis.render.lanes.animation import animation, window
 from analysis.result import Result
-from analysis.summary.summary import Summary
+from analysis.summary.runs import TABLES
+from analysis.summary.summary import SUMMARY_METRICS, Summary
 from leadersim._play.close_up import close_up
 from leadersim._play.course import Lesson, lessons, menu
 from leadersim._run.loading import load
@@ -51,13 +56,14 @@ In a lesson with a table, `row` may name one of `Playground.rows`, whose file th
 
 FREE_PLAY = "free-play"
 """The example that follows the lessons."""
-CALLS = ("start", "draw", "glance", "look", "watch", "copy")
+CALLS = ("start", "draw", "glance", "compare", "look", "watch", "copy")
 """The methods of `Playground` that the page calls. The name of the scenario precedes their arguments."""
 EDITABLE = ("partition", "pause", "crash", "clock", "cut")
 """The faults that the user can add, and move to other nodes."""
 NO_ELECTION = "leadersim._play.no_election:SPEC"
 """The only module that a lesson may load."""
 MAX_FAULTS = 50
+COMPARED_SEEDS = 10
 ANIMATED_MESSAGES = 15_000
 """About how many messages the page gets at a time. It asks for more when its cursor leaves them."""
 TIMEOUT_FACTOR = 20
@@ -169,8 +175,6 @@ class Playground:
                 changes |= _override_timeouts(self._topology(setup["protocol"]), edited)
             if setup["fenced"] is not None:
                 changes["workload.fenced"] = bool(setup["fenced"])
-            if self.lesson and setup["protocol"] in self.lesson.workloads:
-                changes["workload"] = self.lesson.workloads[setup["protocol"]]
             # The file's conditions hold only for its own run. In a lesson, they would call harm "expected".
             if self.lesson or {**setup, "seed": self.own.seed} != self._untouched():
                 changes |= {"preconditions": [], "expect": {}}
@@ -230,6 +234,7 @@ class Playground:
                 }
                 for name, row in self.rows.items()
             ],
+            "compared_seeds": COMPARED_SEEDS,
             "menu": menu() if is_in_course else [],
             "free_play": FREE_PLAY,
         }
@@ -260,6 +265,29 @@ class Playground:
         """Run a setup, and return only the `outcome` of `draw`."""
         return _outcome(self._run(setup).summary)
 
+    def compare(self, count: int) -> list[dict[str, object]]:
+        """Make the first `count` runs of the lesson's table, and return its lines once a seed is complete.
+
+        The page asks for one more run at a time, so that its other calls need not wait. A line has the
+        `cells` that `leadersim compare` prints. That of a scenario also has the `setups` of a run to watch.
+        """
+        summaries = {cell: Summary(*cell) for cell in product(self.rows, self.protocols)}
+        if not 0 < count <= COMPARED_SEEDS * len(summaries):
+            raise UserError("this page has no such table")
+        for seed, cell in list(product(range(COMPARED_SEEDS), summaries))[:count]:
+            summaries[cell].add(_measure(self, *cell, seed))
+        if count % len(summaries):
+            return []
+        lines: list[dict[str, object]] = []
+        for name, *cells in tabulate_across(Cases(list(summaries.values()), {}, ())).rows:
+            own = [summary for summary in summaries.values() if summary.scenario == name]
+            setups = [self._set_up_cell(name, each.protocol, _choose_seed(each)) for each in own]
+            lines.append({"title": name.strip(), "cells": cells, "setups": setups})
+        return lines
+
+    def _set_up_cell(self, row: str, protocol: str, seed: int) -> Setup:
+        return self.rows[row]._untouched() | {"row": row, "protocol": protocol, "seed": seed}
+
     def look(self, setup: Setup, from_us: int, to_us: int) -> dict[str, Any]:
         """Return the messages, terms and timers between two times."""
         return close_up(self._run(setup), int(from_us), int(to_us))
@@ -285,6 +313,19 @@ class Playground:
             elif value or key not in ("preconditions", "expect"):
                 lines.append(f"{key}: {_flow(value)}")
         return "\n".join(lines) + "\n"
+
+
+@cache
+def _measure(playground: Playground, row: str, protocol: str, seed: int) -> Rows:
+    """Return the rows of one run of a lesson's table."""
+    return playground._run(playground._set_up_cell(row, protocol, seed))._list_rows(SUMMARY_METRICS, TABLES)
+
+
+def _choose_seed(summary: Summary) -> int:
+    """Return the seed of the median downtime, among the runs with a late write if there are any."""
+    downtime = summary.values("downtime")
+    seeds = sorted(summary.above_zero("detail.writes.refused") or downtime, key=downtime.__getitem__)
+    return seeds[len(seeds) // 2]
 
 
 def _timeouts(topology: Topology) -> list[dict[str, Any]]:
@@ -349,13 +390,13 @@ def _shown(answer: Answer) -> dict[str, Any]:
         "status": conclusion.status,
         "label": conclusion.label,
         "text": conclusion.sentences,
-        "figures": [row for block in answer.figures if isinstance(block, Table) for row in block.rows],
-        "findings": [finding.as_dict() for finding in answer.listed],
+        "figures": [row for block in answer.figures[:1] if isinstance(block, Table) for row in block.rows],
+        "findings": [finding.as_dict() for finding in replace(answer, tabulated=()).listed],
     }
 
 
 def _outcome(summary: Summary) -> dict[str, Any]:
-    """Return the harm of a run, and its stale and rejected writes, split brain and downtime."""
+    """Return the harm of a run, and its stale writes, split brain and downtime."""
     stale, split, downtime = (
         sum(summary.values(name).values()) for name in ("stale_writes", "split_brain_time", "downtime")
     )
@@ -366,7 +407,6 @@ def _outcome(summary: Summary) -> dict[str, Any]:
             {"code": code, "severity": finding.severity, "title": finding.title}
             for code, finding in serious.items()
         ],
-        "rejected_writes": sum(summary.values("rejected_writes").values()),
         "values": [stale, split, downtime],
         "texts": [
             format_value(stale, "count"),

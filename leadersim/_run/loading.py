@@ -24,20 +24,16 @@ from protocols.api import (
     SECOND,
     BrokenRule,
     Remark,
-    fields_of_kind,
     find_main_timer,
     read_timeout_ns,
     timer_fields,
 )
 from sim.errors import Problem, ScenarioError, UserError
-from sim.faults.base import Fault
-from sim.faults.process import PowerOff
 from sim.run import topology_of
 from sim.scenario import model
 from sim.scenario.loading import build, find, parse_path, read_document
 from sim.syntax import yaml_document
-from sim.syntax.quantities import write_duration, write_flow_style, write_parameter
-from sim.syntax.selectors import list_candidates
+from sim.syntax.quantities import write_duration
 from sim.syntax.trust import Trust, Trusted
 from sim.trace.wording import join_words
 from sim.workloads.client import ROUND_TRIPS_MAX, ClientParameters
@@ -145,7 +141,6 @@ def notices_of(scenario: model.Scenario) -> tuple[Finding, ...]:
     if scenario.dropped:
         found.append(Finding("parameters-left-out", {"parameters": list(scenario.dropped)}))
     found += find_impatient_clients(scenario)
-    found += _find_derived_tick(scenario)
     return tuple(found)
 
 
@@ -200,36 +195,6 @@ def find_impatient_clients(scenario: model.Scenario) -> Iterator[Finding]:
     if fix := [f"{name}={enough_s}s" for name, limit_ns in limits_ns.items() if limit_ns <= needed_ns]:
         times = {"needed": needed_ns / SECOND, "timeout": min(limits_ns.values()) / SECOND}
         yield Finding("impatient-clients", {**times, "set": fix, "remedy": f"Set {join_words(fix)}."})
-
-
-def _find_derived_tick(scenario: model.Scenario) -> Iterator[Finding]:
-    """Yield a finding if a session's `timeout` has set the servers' tick, and a fault depends on that."""
-    parameters, stated = scenario.protocol.parameters, scenario.written["protocol"]
-    if "timeout" not in stated or not fields_of_kind(parameters, "lease"):
-        return
-    for field in fields_of_kind(parameters, "tick"):
-        tick, default = (
-            write_parameter(each, "duration") for each in (getattr(parameters, field.name), field.default)
-        )
-        is_derived = field.name not in stated and tick != default
-        if is_derived and any(_may_silence_server(fault, scenario) for fault in scenario.faults):
-            block = {**stated, field.name: default}
-            stock = ", ".join(f"{key}: {write_flow_style(value)}" for key, value in block.items())
-            yield Finding(
-                "derived-tick",
-                {"stock": f"stock={{{stock}}}", "name": field.name, "tick": tick, "default": default},
-            )
-
-
-def _may_silence_server(fault: Fault, scenario: model.Scenario) -> bool:
-    """Return whether a fault can keep servers from hearing each other, without closing their connections."""
-    if not (fault.heals or fault.category in ("pause", "disk") or isinstance(fault, PowerOff)):
-        return False
-    if scenario.machines and fault.hits_machine:
-        return True
-    group = topology_of(scenario).group
-    named = [each for each in fault.selectors if each.parts != ("others",)]  # those stay together
-    return not named or any(node in group.servers for each in named for node in list_candidates(each, group))
 
 
 def _only_file(name: str | Path) -> Path:

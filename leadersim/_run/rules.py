@@ -8,7 +8,7 @@ from typing import Any
 
 from analysis.render import Finding
 from analysis.render.catalogue import catalogue
-from protocols.api import SECOND, BrokenRule, find_main_timer
+from protocols.api import SECOND, BrokenRule
 from sim.errors import UserError
 from sim.run import topology_of
 from sim.scenario import Scenario
@@ -18,11 +18,8 @@ from sim.trace.wording import join_words
 
 def rules_broken_by(scenario: Scenario) -> list[BrokenRule]:
     """Return the rules that the protocol's settings break on the scenario's network and disks."""
-    protocol, stated = scenario.protocol, {*scenario.written["protocol"]}
-    if "timeout" in stated and (main := find_main_timer(protocol.parameters)):
-        stated.add(main.name)
-    broken = protocol.spec.rules(protocol.parameters, topology_of(scenario).environment)
-    return [rule for rule in broken if not rule.only_if_stated or rule.parameters[0] in stated]
+    protocol = scenario.protocol
+    return list(protocol.spec.rules(protocol.parameters, topology_of(scenario).environment))
 
 
 def finding_of(rule: BrokenRule, parameters: Any, spelled: Sequence[str] | None = None) -> Finding:

@@ -167,6 +167,7 @@ class Host(Protocol):
 
         Only a full trace keeps it, and it changes nothing in the run. Call it before the `lead` or `follow`
         that it explains. Steps that differ only in their node or in numbers are told once, with their count.
+        A step whose only slot and value is `lasts_ns` is always kept, and is shown within an outage.
 
         Args:
             sentence: A constant text in the past tense, without the node as its subject, and with a slot

@@ -384,8 +384,7 @@ class LockServer(TcpServer):
             if parameters.durable == "table":
                 self.table.grant, self.table.expires_at = granted, until
                 self.host.narrate(
-                    "restored the lease of {holder} with its full {lasts_ns}",
-                    holder=granted.owner,
+                    "restored the holder's lease with its full {lasts_ns}",
                     lasts_ns=until - self.clock(),
                 )
                 self._note_lease()

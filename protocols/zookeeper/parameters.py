@@ -276,8 +276,7 @@ def _expiry_rules(parameters: ZooKeeperParameters) -> Iterator[BrokenRule]:
         ("session_timeout", "sync_limit", "init_limit", "tick_time", "servers"),
         _lengthen_session(parameters, least),
         "ZooKeeper, Learner.java and LearnerHandler.java: their timeouts",
-        {"session": granted / SECOND},
-        only_if_stated=True,
+        {"session": granted / SECOND, "tick_ms": parameters.tick_time * granted // least // MS},
     )
 
 

@@ -2,11 +2,13 @@
 schema: 2
 name: high-latency
 title: The leader crashes on a slow network
-description: The leader crashes, and every message is slow, as between continents.
+description: >-
+  The leader crashes, and every message is slow, as between continents. An election takes a few round
+  trips, which matter only if the timeout is not much longer.
 warm_up: auto
 duration: 30s
 protocol: {name: raft, nodes: 3, timeout: 4s, pre_vote: true, check_quorum: true}
 network: {latency: 100ms}
-workload: {name: external-store, rate: 2/s, work: 450ms, fenced: true}
+workload: {name: database-primary, rate: 2/s, fenced: true}
 faults:
   - {at: 1s..5s, crash: leader}

@@ -1,47 +1,33 @@
-"""The settings of `network:`, `clocks:`, `disk:` and `nodes:` that can do harm as a fault does.
-
-`run` names them as possible causes. Only `explain` can tell whether they are, by trying the run without them.
-"""
+"""Whether the settings of `network:`, `clocks:`, `disk:` and `nodes:` can do harm as a fault does."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection
 
 from sim.accuracy import NOTABLE_DRIFT_PPB
-from sim.engine.clock import BILLION
 from sim.engine.network.spec import LinkSpec
 from sim.rng.distributions import Distribution
 from sim.rng.sampling import find_slowest, quantiles
 from sim.scenario import Scenario
 from sim.scenario.hardware import Clocks
-from sim.syntax.quantities import write_duration
 
 
-def describe_adverse_settings(
-    scenario: Scenario, links: Collection[LinkSpec], timer_ns: int
-) -> Iterator[str]:
-    """Yield a phrase for each setting that is large beside the protocol's timer or the client timeout."""
-    notable_ns = min(timer_ns, scenario.client_timeout_ns) // 10
-    latencies_ns = (_find_extreme(link.latency) + _find_extreme(link.extra_latency) for link in links)
-    durations_ns = {
-        "network latency": max(latencies_ns, default=0),
-        "clock offsets": max(map(_find_extreme, scenario.clocks.offset.values()), default=0),
-        "NTP errors": _find_extreme(scenario.clocks.ntp.error if scenario.clocks.ntp else None),
-        "processing time": _find_extreme(find_slowest(scenario.nodes.service_time)),
-        "disk latency": _find_extreme(find_slowest(scenario.disk.write))
-        + _find_extreme(find_slowest(scenario.disk.fsync)),
-    }
-    for name, duration_ns in durations_ns.items():
-        if duration_ns > notable_ns:
-            yield f"{name} of up to {write_duration(duration_ns)}"
-    if loss := max((link.loss.fraction for link in links), default=0):
-        yield f"packet loss of {100 * loss:.3g}%"
-    if any(link.bytes_per_second for link in links):
-        yield "limited bandwidth"
-    if (drift_ppb := _find_largest_drift_ppb(scenario.clocks)) > NOTABLE_DRIFT_PPB:
-        yield f"clock drift of up to {100 * drift_ppb / BILLION:.3g}%"
-    if scenario.disk.stalls is not None:
-        yield "disk stalls"
+def has_adverse_settings(scenario: Scenario, links: Collection[LinkSpec], timer_ns: int) -> bool:
+    """Return whether any setting is large beside the protocol's timer or the client timeout."""
+    clocks, disk = scenario.clocks, scenario.disk
+    durations_ns = [
+        *(_find_extreme(link.latency) + _find_extreme(link.extra_latency) for link in links),
+        *map(_find_extreme, clocks.offset.values()),
+        _find_extreme(clocks.ntp.error if clocks.ntp else None),
+        _find_extreme(find_slowest(scenario.nodes.service_time)),
+        _find_extreme(find_slowest(disk.write)) + _find_extreme(find_slowest(disk.fsync)),
+    ]
+    return (
+        max(durations_ns) > min(timer_ns, scenario.client_timeout_ns) // 10
+        or any(link.loss.fraction or link.bytes_per_second for link in links)
+        or _find_largest_drift_ppb(clocks) > NOTABLE_DRIFT_PPB
+        or disk.stalls is not None
+    )
 
 
 def _find_largest_drift_ppb(clocks: Clocks) -> int:

@@ -60,6 +60,7 @@ from sim.trace.records import (
     StartRefused,
     TimerFired,
     TimerSet,
+    WaitBegan,
 )
 
 if TYPE_CHECKING:
@@ -671,6 +672,9 @@ class NodeHost:
         return bind_listeners(self.id, kind, self._listeners[kind])
 
     def narrate(self, sentence: str, /, **values: object) -> None:
-        """Call the listeners to the steps of protocols. There are none unless the trace is full."""
+        """Record a wait, and call the listeners to all steps. There are none unless the trace is full."""
+        lasts_ns = values.get("lasts_ns")
+        if isinstance(lasts_ns, int) and len(values) == 1 and "{lasts_ns}" in sentence:
+            self._node.trace.add_observation(WaitBegan(self._node.now, self.id, sentence, lasts_ns))
         for listener in self._listeners["narrated"]:
             listener(self.id, sentence, values)

@@ -16,7 +16,7 @@ from sim.syntax.quantities import duration, write_flow_style, write_parameter
 from sim.syntax.selectors import REGION
 from sim.trace.wording import join_words
 from sim.workloads.fencing import choose_fence
-from sim.workloads.registry import RESOURCE
+from sim.workloads.registry import RESOURCE, keeps_log
 
 
 def has_packet_loss(network: Network, faults: tuple[Fault, ...]) -> bool:
@@ -75,7 +75,10 @@ def list_workload_notices(protocol: ProtocolBlock, workload: WorkloadBlock | Non
     spec, is_fenced = protocol.spec, getattr(workload.parameters, "fenced", False)
     if spec.workload is None:
         yield from workload.spec.notices(workload.parameters, spec, protocol.parameters)
-        if is_fenced and workload.spec.resources(workload.parameters, spec):
+        has_store = workload.spec.resources(workload.parameters, spec)
+        if has_store and keeps_log(spec) and not getattr(protocol.parameters, "check_quorum", True):
+            yield "with check_quorum off, a leader that is cut off from its peers keeps writing to the store"
+        if is_fenced and has_store:
             yield Remark(f"the store does its fencing {choose_fence(True, spec.ordered_terms).meaning}")
     elif is_fenced and spec.workload.resources(None, spec) != (RESOURCE,):
         yield (

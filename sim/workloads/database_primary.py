@@ -19,7 +19,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING
 
-from protocols.api import NodeId, Outcome, ProtocolSpec, Request, parameter, record
+from protocols.api import NodeId, Outcome, ProtocolSpec, Remark, Request, parameter, record
 from sim.rng.distributions import Constant
 from sim.workloads import replicated_database
 from sim.workloads.application import RETRY_BUDGET, Application, Applications
@@ -93,10 +93,12 @@ def list_notices(parameters: Parameters, protocol: ProtocolSpec, settings: objec
     store = "primary" if has_replicas else "log"
     for name in ("fenced", "work"):
         if getattr(parameters, name) and not _name_resources(parameters, protocol):
-            yield (
+            notice = (
                 f"workload.{name} has no effect, because the {store} of "
                 f"{protocol.name} is the store; `external: true` uses a store outside the cluster"
             )
+            # A log is as safe as a fenced store, but a primary is not.
+            yield notice if has_replicas else Remark(notice)
     if parameters.reads and has_replicas:
         yield f"workload.reads has no effect: with {protocol.name}, every command is simulated as a write"
     if parameters.health_check and not has_replicas:

@@ -1,4 +1,4 @@
-/* built by `make -C page bundles` from sources with a hash of 3874b195484181c6258844b93beae2cd933c817bf636968eb28b2ea828e0581a
+/* built by `make -C page bundles` from sources with a hash of 576ae759d7db3e0366eb97a1819671f9cf4164876d24bd61f599ebf5383e5572
   With Preact:
   The MIT License (MIT)
   

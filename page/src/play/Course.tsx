@@ -2,7 +2,7 @@
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { counted } from '../drawing';
 import { ask } from './engine';
-import { type Lesson, type Outcome, type Setup, type Start, isSame, tone } from './setup';
+import { type Lesson, type Line, type Start, isSame } from './setup';
 import { type State, act, change, restart, set, visit } from './state';
 
 export function Menu({ start: { menu, name, free_play } }: { start: Start }) {
@@ -98,60 +98,34 @@ function Source({ path, text }: Lesson['code'][number]) {
   </>;
 }
 
-const SEEDS = 10;
-type Run = { setup: Setup; outcome: Outcome };
-
-/** The table is measured while the student watches, one seed after another, so its figures cannot be out of date. */
+/** The table of `leadersim compare`. It is measured while the student watches, so its figures cannot be out of date. */
 export function Comparison({ state: { start, setup } }: { state: State }) {
-  const [runs, setRuns] = useState<Run[]>([]), protocols = Object.keys(start.protocols);
-  const cells = start.rows.flatMap((row) => protocols.map((protocol) => ({ ...row.setup, protocol })));
+  const [{ lines, seeds }, show] = useState({ lines: [] as Line[], seeds: 0 }), protocols = Object.values(start.protocols);
   useEffect(() => {
     let isShown = true;
     const measure = async () => {
-      for (let seed = 0; seed < SEEDS; seed++) {
-        for (const cell of cells) {
-          if (!isShown) return;
-          const seeded = { ...cell, seed }, outcome = await ask('glance', start.name, seeded);
-          setRuns((old) => [...old, { setup: seeded, outcome }]);
-        }
+      const cells = start.rows.length * protocols.length;
+      for (let count = 1; isShown && count <= start.compared_seeds * cells; count++) {
+        const measured = await ask('compare', start.name, count);
+        if (measured.length) show({ lines: measured, seeds: count / cells });
       }
     };
     measure().catch((error: Error) => set({ error: error.message }));
     return () => { isShown = false; };
   }, [start]);
-  const isBusy = runs.length < SEEDS * cells.length, opened = start.rows.find((row) => row.setup.row === setup.row);
+  const rowNamed = (name: string | undefined) => start.rows.find((row) => row.setup.row === name);
+  const isBusy = seeds < start.compared_seeds, opened = rowNamed(setup.row);
   return <>
     <table class="comparison" aria-busy={isBusy}>
-      <caption>{isBusy && 'Measuring… '}Mean downtime of {SEEDS} runs, in which split brain counts as uptime. Click a cell to watch one of its runs. The table ignores your changes below.</caption>
-      <thead><tr><th scope="col">Downtime</th>{protocols.map((key) => <th scope="col">{start.protocols[key]}<small>needs {start.lesson!.needs[key]}</small></th>)}</tr></thead>
-      <tbody>{start.rows.map(({ title, description, setup: { row } }) => (
-        <tr>
-          <th scope="row" title={description}>{title}</th>
-          {protocols.map((key) => <td><Cell runs={runs.filter((run) => run.setup.row === row && run.setup.protocol === key)} open={setup} /></td>)}
+      <caption>{isBusy && 'Measuring… '}Median election time and mean availability of {counted(seeds, 'run')}. Click a cell to watch one of its runs. The table ignores your changes below.</caption>
+      <thead><tr><td />{protocols.map((title) => <th scope="col">{title}</th>)}</tr></thead>
+      <tbody>{lines.map(({ title, cells, setups }) => (
+        <tr key={setups[0]?.row} class={setups.length ? 'fault' : 'further'}>
+          <th scope="row">{rowNamed(title)?.title ?? title}</th>
+          {cells.map((text, i) => <td>{setups[i] ? <button aria-pressed={isSame(setups[i], setup)} onClick={() => change(setups[i])}>{text}</button> : text}</td>)}
         </tr>
       ))}</tbody>
     </table>
     {opened && <p class="subject">This run starts from the example <b>{setup.row}:</b>{opened.description}</p>}
   </>;
-}
-
-/** What a cell reports besides the downtime, the most serious first. */
-const PROBLEMS: [label: string, style: string, isIn: (outcome: Outcome) => boolean][] = [
-  ['unsafe', 'anomaly', ({ findings }) => tone(findings) === 'anomaly'],
-  ['split brain', 'warning', ({ values }) => values[1] > 0],
-  ['needed fencing', 'warning', ({ rejected_writes }) => rejected_writes > 0],
-];
-
-function Cell({ runs, open }: { runs: Run[]; open: Setup }) {
-  if (!runs.length) return <>…</>;
-  const downtime = runs.reduce((sum, { outcome }) => sum + outcome.values[2], 0) / runs.length;
-  const problems = PROBLEMS.map(([label, style, isIn]) => ({ label, style, affected: runs.filter(({ outcome }) => isIn(outcome)) })).filter(({ affected }) => affected.length);
-  const distance = ({ outcome }: Run) => Math.abs(outcome.values[2] - downtime);
-  const [typical] = [...(problems[0]?.affected ?? runs)].sort((a, b) => distance(a) - distance(b));
-  return (
-    <button aria-pressed={isSame(typical.setup, open)} onClick={() => change(typical.setup)}>
-      {downtime.toFixed(1)} s
-      {problems.map(({ label, style, affected }) => <small class={style}>{label} in {affected.length} of {runs.length}</small>)}
-    </button>
-  );
 }

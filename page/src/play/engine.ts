@@ -29,13 +29,13 @@ function inProcess(): Ask {
   };
 }
 
-/** Call the worker, one request at a time. `glance` requests go last, so that a drag waits for at most one of them. */
+/** Call the worker, one request at a time. `glance` and `compare` go last, so that a drag waits for at most one of them. */
 function inBrowser(address: string): Ask {
   type Request = { call: string; text: string; done: (answer: string) => void; fail: (error: Error) => void };
   const waiting: Request[] = [];
   let current: Request | undefined;
   const next = () => {
-    current = waiting.splice(Math.max(0, waiting.findIndex(({ call }) => call !== 'glance')), 1)[0];
+    current = waiting.splice(Math.max(0, waiting.findIndex(({ call }) => call !== 'glance' && call !== 'compare')), 1)[0];
     if (current) engine.postMessage([current.call, current.text]);
   };
   const engine = new Worker(address, { type: 'module' });

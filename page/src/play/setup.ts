@@ -10,6 +10,7 @@ export interface Timeout { name: string; doc: string; seconds: boolean; values: 
 export interface Start {
   name: string; title: string; description: string; duration: number; setup: Setup;
   protocols: Record<string, string>; timeouts: Record<string, Timeout[]>; notes: Record<string, string>;
+  compared_seeds: number;
   /** The examples under which a lesson compares the protocols. */
   rows: { title: string; description: string; setup: Setup }[];
   /** Outside the course, the menu is empty. `free_play` names the example that follows the lessons. */
@@ -19,7 +20,6 @@ export interface Start {
 export interface Lesson {
   prompt: string; choices: Record<string, string>; answer: string; action: string; watch: string; notice: string;
   code: { path: string; text: string }[]; harm: string; offers_fencing: boolean; before: Setup; after: Setup;
-  needs: Record<string, string>;
 }
 export type Severity = 'unsafe' | 'error' | 'inconclusive' | 'warning' | 'note' | 'detail';
 /** What `leadersim run` says about a run. A row of `figures` without a label continues the one above it. */
@@ -30,11 +30,14 @@ export interface Answer {
 }
 export interface RunView extends Drawing { answer: Answer; outcome: Outcome }
 /** The serious findings of a run, the most severe first, and its stale writes, split brain and downtime (in seconds) as numbers and as text. */
-export interface Outcome { findings: { code: string; severity: Severity; title: string }[]; values: number[]; texts: string[]; rejected_writes: number }
+export interface Outcome { findings: { code: string; severity: Severity; title: string }[]; values: number[]; texts: string[] }
+/** A line of the table that compares protocols. That of a scenario has a run to watch for each cell. */
+export interface Line { title: string; cells: string[]; setups: Setup[] }
 export interface Calls {
   start: () => Start;
   draw: (setup: Setup) => RunView;
   glance: (setup: Setup) => Outcome;
+  compare: (count: number) => Line[];
   look: (setup: Setup, from: number, to: number) => CloseUp;
   watch: (setup: Setup, at: number) => Animation;
   copy: (setup: Setup) => string;
