@@ -20,7 +20,6 @@ notebooks: installed ## renew the outputs of the notebooks (two minutes)
 wheel: installed ## build dist/*.whl; test it and `make setup` beside a user's own sim.py
 	cd .. && $(BIN)/python -m tools.wheel
 
-pictures: installed ## draw the pictures of the README from new runs (a minute)
+pictures: installed ## draw the pictures of the README from new runs (three minutes)
 	cd .. && $(BIN)/python -m tools.pictures
-	$(MAKE) -C .. demo
-	cp ../out/comparison.svg ../docs/pictures/
+	cd .. && $(BIN)/leadersim compare comparison --seeds 200 --protocol raft,lease,zookeeper -o docs/pictures/comparison.svg

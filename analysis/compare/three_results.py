@@ -79,9 +79,9 @@ def describe_spreads(summaries: Sequence[Runs]) -> str:
 def format_election_time(runs: Runs) -> str:
     """Return the median election time, or why there is none."""
     median = runs.typical("election_time")
-    if median is not None or not runs.values("period_s"):
+    if median is not None or not runs.values("period"):
         return format_observed(median)
-    return "no failover" if runs.runs_with("detail.leaderships") else "no leader"
+    return "no failover" if runs.runs_with("leaderships") else "no leader"
 
 
 def format_split_brain(runs: Runs) -> str:
@@ -102,7 +102,7 @@ def format_late_writes(runs: Runs) -> str:
     """Return in how many runs fencing rejected a write, or "-" if no store checks tokens."""
     if count_runs_with_rejections(runs) is None:
         return "-"
-    return format_runs_with("detail.writes.refused", runs)
+    return format_runs_with("rejected_writes", runs)
 
 
 def warnings_of(summary: Summary) -> dict[str, str]:

@@ -48,8 +48,8 @@ _EVENTS_MAX = 12
 _ALL_EVENTS_MAX = 500
 _OUTAGES_MAX = 6
 _HARMS = (
-    *ANOMALY_CODES.values(), "anomaly", "fenced-sections-overlap", "fenced-split-brain", "declared-stale-read",
-    "split-brain-at-end",
+    *ANOMALY_CODES.values(), "anomaly", "fenced-sections-overlap", "fenced-split-brain",
+    "declared-stale-read", "split-brain-at-end",
 )  # fmt: skip
 """The findings that report harm, besides those that are unsafe or errors."""
 _NOTES_ON_DOWNTIME = (

@@ -11,13 +11,12 @@ from analysis.formatting import (
     format_value,
 )
 from analysis.measures.assumptions import bounds
-from analysis.measures.metrics import METRICS, Metrics, format_metric
+from analysis.measures.metrics import METRICS, Metrics, format_metric, list_headlines
 from analysis.render import LABELS, Block, Column, Section, Table
 from analysis.summary.limits import format_worst
 from analysis.summary.runs import Runs
 from analysis.verdict import Verdict
 from protocols.api import SECOND
-from sim.trace.expectation import DETAIL
 from sim.trace.records import Violated
 
 _VIOLATIONS_MAX = 40

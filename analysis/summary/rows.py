@@ -9,7 +9,7 @@ from functools import cache, lru_cache
 from analysis.checks import EXCEPTION, Check, verdict_of
 from analysis.findings import explain_check, find_main_reason, findings_of
 from analysis.measures.columns import AT_LEAST, Row, Rows, table_rows
-from analysis.measures.doubts import measure_delay_s, measure_overrun_s
+from analysis.measures.doubts import measure_delay_s
 from analysis.measures.metrics import METRICS, Metrics
 from analysis.measures.outage_reasons import OutageReason
 from analysis.render import Finding
@@ -47,14 +47,13 @@ def rows_of(metrics: Metrics, checks: Sequence[Check], names: Iterable[str], tab
         "is_asynchronous": start.replication and not start.is_synchronous,
         "store": _describe_store(start),
         "needs": start.needs,
-        "start_s": None if start.time_of_day_ns is None else start.time_of_day_ns / 1e9,
-        "timeout_s": start.client_timeout_ns / 1e9,
-        "duration_s": facts.duration_ns / 1e9,
-        "warm_up_s": start.warm_up_ns / 1e9,
-        "period_end_s": facts.availability.to_ns / 1e9,
-        "period_s": facts.availability.period_ns / 1e9,
-        "delay_s": measure_delay_s(facts),
-        "overrun_s": measure_overrun_s(facts),
+        "time_of_day": None if start.time_of_day_ns is None else start.time_of_day_ns / 1e9,
+        "client_deadline": start.client_timeout_ns / 1e9,
+        "simulated_time": facts.duration_ns / 1e9,
+        "warm_up_length": start.warm_up_ns / 1e9,
+        "period_end": facts.availability.to_ns / 1e9,
+        "period": facts.availability.period_ns / 1e9,
+        "startup_delay": measure_delay_s(facts),
     }
     parts = [part for outage in facts.outages for part in outage.parts]
     for reason in OutageReason:

@@ -387,7 +387,7 @@ def likely_mitigations(incident: Result, scenario: Scenario) -> Iterator[Mitigat
         yield from fence(scenario)
     if incident.metrics["split_brain_time"]:
         yield from _add_leader_lease(scenario)
-    if incident.metrics["detail.anomalies.jobs_missed"] and scenario.workload is not None:
+    if incident.metrics["anomalies.jobs_missed"] and scenario.workload is not None:
         catch_up_s = ceil(2 * (incident.metrics["longest_outage"] or 0))
         if getattr(scenario.workload.parameters, "catch_up", inf) < catch_up_s * SECOND:
             yield Mitigation((f"workload.catch_up={catch_up_s}s",), "overdue jobs start late")

@@ -324,7 +324,7 @@ def _measure(playground: Playground, row: str, protocol: str, seed: int) -> Rows
 def _choose_seed(summary: Summary) -> int:
     """Return the seed of the median downtime, among the runs with a late write if there are any."""
     downtime = summary.values("downtime")
-    seeds = sorted(summary.above_zero("detail.writes.refused") or downtime, key=downtime.__getitem__)
+    seeds = sorted(summary.above_zero("rejected_writes") or downtime, key=downtime.__getitem__)
     return seeds[len(seeds) // 2]
 
 

@@ -1,25 +1,25 @@
 # For each notebook: phrases of its prose, and for each a Python expression that is true after the last cell has run.
 # The bounds are what the wording allows. If a model changes and a claim fails, correct the notebook and the claim.
 1-which-protocol:
-  each of six faults: election.shape == split_brain.shape == availability.shape == (6, 4)
+  each of six faults: election.shape == (6, 3)
   The lease and ZooKeeper need a little less than one timeout: >-
-    (share := tabulate(timeouts, "election_time", "timeout").div([2, 4, 8], axis=0))
+    (share := timeouts.configurations.pivot_table("election_time", "timeout", "protocol").div([2, 4, 8], axis=0))
     [["lease", "zookeeper"]].stack().between(2 / 3, 1).all()
-  adds about a quarter of the timeout: 1 / 6 < share.eval("raft - (lease + zookeeper) / 2").mean() < 1 / 3
-  After a pause, fencing rejected writes of all three: rejected.loc["paused-leader", three].gt(0).all()
+  Raft needs more than one: share.raft.between(1, 2).all()
+  rejected writes of both the lease and ZooKeeper: set(late.protocol) == {"lease", "zookeeper"}
   Raft's own log needs no fencing: >-
-    split_brain["raft-log"].eq(0).all() and result.runs.query("protocol == 'raft-log'").lost_writes.eq(0).all()
-  accepts stale writes from all three: stale.loc["stale_writes", three].gt(0).all()
+    result.runs.query("protocol == 'raft'")[["split_brain_time", "lost_writes"]].eq(0).all(axis=None)
+  accepts stale writes from all three: stale[three].gt(0).all()
   CheckQuorum is often too late: overlap.split_brain_runs["CheckQuorum"] >= 4
   in time in every run, at the price of more downtime: >-
     overlap.split_brain_runs["leader lease"] == 0 and overlap.downtime.idxmax() == "leader lease"
   allows for a drift of 0.1%, and has split brain at 10%: >-
-    (split := tabulate(drift, "split_brain_runs", "drift")).lease[0.1] > split.lease[0] == 0
+    (split := drift.configurations.pivot_table("split_brain_runs", "drift", "protocol")).lease[0.1] > split.lease[0] == 0
     and leadersim.load("partitioned-leader", protocol="lease").protocol.parameters.rate_bound == 0.001
   none at 10%, but has some at 30%: split.zookeeper[0.3] > split.zookeeper[0.1] == 0
-  overlaps even without drift: split.raft[0] > 0
-  nearly as long as its database is down: 16 < downtime.lease["server-down"] < 20
-  Raft and ZooKeeper carry on: downtime.loc["server-down", ["raft", "zookeeper"]].lt(8).all()
+  has none at any drift: split.raft.eq(0).all()
+  nearly as long as its database is down: 16 < downtime.lease < 20
+  Raft and ZooKeeper carry on: downtime[["raft", "zookeeper"]].lt(8).all()
 
 2-first-run:
   0.22 s after the crash, and 0.31 s after the partition: >-

@@ -14,10 +14,8 @@ from leadersim._arguments import Protocol
 pytestmark = pytest.mark.slow
 
 THREE = ["raft", "lease", "zookeeper"]
-OWN_LOG = {"protocol": "raft", "workload": {"name": "database-primary", "rate": "2/s"}}
+EXTERNAL = {"workload.external": True}
 TIMEOUT_S, FAULT_S = 4, 20
-ISOLATED = {"faults": [{"at": "1s..5s", "isolate": "leader", "for": "10s"}]}
-"""The leader loses its store too, so TCP delivers its last writes when the partition has healed."""
 
 
 def simulate(scenario: str, protocol: Protocol, overrides: Mapping[str, object], seeds: int = 4) -> Summary:
@@ -44,18 +42,16 @@ def test_failover_is_proportional_to_the_timeout_and_raft_adds_a_random_wait(tim
     assert raft == pytest.approx(5 / 6 + 1 / 3, abs=3 * (1 / 4) / 16**0.5)
 
 
-@pytest.mark.parametrize("fault", [{}, ISOLATED], ids=["pause", "delayed writes"])
-def test_all_three_need_fencing_with_an_external_store_but_rafts_log_does_not(
-    fault: dict[str, object],
-) -> None:
+@pytest.mark.parametrize("scenario", ["paused-leader", "partitioned-leader"])
+def test_all_three_need_fencing_with_an_external_store_but_rafts_log_does_not(scenario: str) -> None:
     for protocol in THREE:
-        fenced = simulate("paused-leader", protocol, fault, seeds=2)
-        unfenced = simulate("paused-leader", protocol, fault | {"workload.fenced": False}, seeds=2)
+        fenced = simulate(scenario, protocol, EXTERNAL)
+        unfenced = simulate(scenario, protocol, EXTERNAL | {"workload.fenced": False})
 
         assert unfenced.runs_with("stale_writes")
         assert fenced.runs_with("rejected_writes")
         assert fenced.runs_with("stale_writes") == 0
-    own_log = simulate("paused-leader", OWN_LOG, fault)
+    own_log = simulate(scenario, "raft", {})
     assert (own_log.status, own_log.setting("fencing"), own_log.runs_with("lost_writes")) == ("pass", "", 0)
 
 
@@ -64,8 +60,11 @@ def test_check_quorum_stops_a_partitioned_leader_too_late_and_a_leader_lease_in_
 
     One of two followers is quicker with the probability 0, 5/9 or 8/9, so in about half of the runs or more.
     """
-    check_quorum = simulate("partitioned-leader", "raft", {}, seeds=10)
-    leader_lease = simulate("partitioned-leader", "raft", {"protocol.leader_lease_timeout": "3s"}, seeds=10)
+    elector = EXTERNAL | {"drift": "0%"}
+    check_quorum = simulate("partitioned-with-drift", "raft", elector, seeds=10)
+    leader_lease = simulate(
+        "partitioned-with-drift", "raft", elector | {"protocol.leader_lease_timeout": "3s"}, seeds=10
+    )
 
     assert len(check_quorum.above_zero("split_brain_time")) > check_quorum.runs / 4
     assert leader_lease.runs_with("split_brain_time") == 0

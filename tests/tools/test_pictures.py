@@ -33,23 +33,31 @@ def test_the_demo_and_the_help_begin_with_the_command_of_the_readme() -> None:
 
 
 @pytest.mark.slow
-def test_the_comparison_is_current_and_its_page_has_a_run_of_each_row(
+def test_the_demo_fits_a_screen_and_its_page_has_a_run_of_each_cell(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Only the texts of the picture are compared, since its layout depends on the version of matplotlib."""
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("COLUMNS", "80")
 
     assert status([*read_recipe("Makefile"), "--jobs", "1"]) == 0
+    lines = capsys.readouterr().out.splitlines()
+    page = html.unescape(Path("comparison.html").read_text("utf-8"))
+    replays = re.findall(r"<pre>leadersim (run .*)</pre>", page)
+
+    assert len(lines) <= 28
+    assert max(map(len, lines)) <= 80
+    assert len(set(replays)) == page.count("<leader-lanes><script") == 6 * 3
+    assert status(shlex.split(replays[-1])) == 0
+
+
+@pytest.mark.soak
+def test_the_comparison_is_current(tmp_path: Path) -> None:
+    """Only the texts of the picture are compared, since its layout depends on the version of matplotlib."""
+    *command, _ = read_recipe("tools/Makefile")
+
+    assert status([*command, str(tmp_path / "comparison.svg")]) == 0
     now, committed = (
         re.findall(r">([^<]+)</text>", (folder / "comparison.svg").read_text("utf-8"))
         for folder in (tmp_path, FOLDER)
     )
-    page = html.unescape(Path("comparison.html").read_text("utf-8"))
-    replays = re.findall(r"<pre>leadersim (run .*)</pre>", page)
-
     assert now == committed != []
-    assert capsys.readouterr().out.count("\ncrashed-leader") == 1  # the table is not split
-    assert len(set(replays)) == page.count("<leader-lanes><script") == 6 * 4
-    assert status(shlex.split(replays[-1])) == 0
-    assert "database-primary" in capsys.readouterr().out
