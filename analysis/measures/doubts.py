@@ -88,7 +88,7 @@ def _doubt_service(facts: Facts, name: str, value: float, limit: float) -> Itera
         yield Doubt("startup-not-counted", with_delay_as_outage[name], {"warm_up": "auto"})
     # The availability is that within the duration, and so is complete even if an outage goes on.
     if name == "downtime":
-        overrun_s = measure_overrun_s(facts)
+        overrun_s = _measure_overrun_s(facts)
         if overrun_s is None:
             yield Doubt("downtime-unfinished", fix=_lengthen(facts, limit))
         elif overrun_s:
@@ -99,7 +99,7 @@ def _doubt_service(facts: Facts, name: str, value: float, limit: float) -> Itera
 
 def _doubt_count(facts: Facts, count: float) -> Iterator[Doubt]:
     """Yield what a count would be if it had kept its pace for the rest of the last outage."""
-    counted_s, overrun_s = facts.availability.downtime_ns / SECOND, measure_overrun_s(facts)
+    counted_s, overrun_s = facts.availability.downtime_ns / SECOND, _measure_overrun_s(facts)
     if overrun_s != 0:
         # 4 missed jobs in 2 s are fewer than 5 per 2 s, so with 14 s more there are at most 40.
         worst = (count + 1) * (counted_s + overrun_s) / counted_s if counted_s and overrun_s else inf
@@ -259,7 +259,7 @@ def _was_delayed(facts: Facts) -> bool:
     return was_blocked or first_ns > min(start.recovery_bound_ns, start.duration_ns // 3)
 
 
-def measure_overrun_s(facts: Facts) -> float | None:
+def _measure_overrun_s(facts: Facts) -> float | None:
     """Return the downtime of the last outage after the period, or None if that outage never ended."""
     if facts.first_leader_ns is None or (facts.outages and not facts.outages[-1].recovered):
         return None
