@@ -66,7 +66,7 @@ _durations: TypeAlias = _duration | Sequence[_duration] | str | _durations_unifo
 _fraction: TypeAlias = str | Literal[0]
 _Stalls = TypedDict('_Stalls', {'every': _durations, 'length': _durations})
 _time: TypeAlias = str | Literal[0]
-_triggerNodes: TypeAlias = Literal['leader', 'service leader', 'followers', 'a follower', 'another follower', 'others', 'all', 'a contender', 'a server', 'a client', 'majority', 'majority with the leader', 'majority without the leader', 'minority', 'minority with the leader', 'minority without the leader', 'contenders', 'servers', 'clients', 'resources'] | str | Sequence[Literal['leader', 'service leader', 'followers', 'a follower', 'another follower', 'others', 'all', 'a contender', 'a server', 'a client', 'majority', 'majority with the leader', 'majority without the leader', 'minority', 'minority with the leader', 'minority without the leader', 'contenders', 'servers', 'clients', 'resources'] | str]
+_triggerNodes: TypeAlias = Literal['leader', 'service leader', 'followers', 'a follower', 'another follower', 'others', 'all', 'random', 'a contender', 'a server', 'a client', 'majority', 'majority with the leader', 'majority without the leader', 'minority', 'minority with the leader', 'minority without the leader', 'contenders', 'servers', 'clients', 'resources'] | str | Sequence[Literal['leader', 'service leader', 'followers', 'a follower', 'another follower', 'others', 'all', 'random', 'a contender', 'a server', 'a client', 'majority', 'majority with the leader', 'majority without the leader', 'minority', 'minority with the leader', 'minority without the leader', 'contenders', 'servers', 'clients', 'resources'] | str]
 _Burst = TypedDict('_Burst', {'rate': _fraction, 'length': float})
 _BurstLoss_burst = TypedDict('_BurstLoss_burst', {'burst': _Burst})
 _Reorder = TypedDict('_Reorder', {'probability': _fraction, 'by': NotRequired[_durations]})
@@ -685,7 +685,7 @@ class MustTolerate(_MustTolerate):
         """
 
 class Network(_Network):
-    def __init__(self, *, latency: _durations | None = None, loss: _fraction | _BurstLoss_burst | None = None, duplicate: _fraction | None = None, reorder: _fraction | _Reorder | None = None, fifo: bool | None = None, bandwidth: str | None = None, regions: _Regions | None = None, links: Sequence[_LinkOverride] | None = None) -> None:
+    def __init__(self, *, latency: _durations | None = None, loss: _fraction | _BurstLoss_burst | None = None, duplicate: _fraction | None = None, reorder: _fraction | _Reorder | None = None, fifo: bool | None = None, bandwidth: str | None = None, jitter: _duration | None = None, regions: _Regions | None = None, links: Sequence[_LinkOverride] | None = None) -> None:
         r"""The properties of all links, except where `links` or `regions` override them.
 
         Args:
@@ -695,6 +695,7 @@ class Network(_Network):
             reorder: fraction of messages that are delayed, by default by 0 to 10ms
             fifo: deliver the messages of each link in the order of sending
             bandwidth: bandwidth of each link (default: unlimited)
+            jitter: variation of a constant latency: 20ms with a jitter of 5ms means 15ms..25ms
             regions: nodes in regions, with round-trip times between them
             links: overrides for some links; the last one that applies wins
         """

@@ -23,8 +23,20 @@ from __future__ import annotations
 
 from sim.faults.admin import Campaign, DeleteLock, Members, Transfer
 from sim.faults.base import ActiveFault, Fault
-from sim.faults.disk_and_clock import ClockFault, DiskFault
-from sim.faults.network import Bridge, Cut, Degrade, Flap, Heal, Isolate, Partition, ResetConnections, Ring
+from sim.faults.disk_and_clock import ClockFault, DiskFault, Drift
+from sim.faults.network import (
+    Bridge,
+    Cut,
+    Degrade,
+    Flap,
+    Heal,
+    Isolate,
+    Latency,
+    Loss,
+    Partition,
+    ResetConnections,
+    Ring,
+)
 from sim.faults.process import Crash, Freeze, Pause, PowerOff, Restart, Slow, Stop, Wipe
 from sim.faults.requests import Lose
 from sim.syntax.base import Duration, PositiveDuration
@@ -40,13 +52,16 @@ __all__ = [
     "Degrade",
     "DeleteLock",
     "DiskFault",
+    "Drift",
     "Duration",
     "Fault",
     "Flap",
     "Freeze",
     "Heal",
     "Isolate",
+    "Latency",
     "Lose",
+    "Loss",
     "Members",
     "Partition",
     "Pause",

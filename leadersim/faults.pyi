@@ -11,12 +11,15 @@ from sim.faults.base import ActiveFault as ActiveFault
 from sim.faults.base import Fault as Fault
 from sim.faults.disk_and_clock import ClockFault as _ClockFault
 from sim.faults.disk_and_clock import DiskFault as _DiskFault
+from sim.faults.disk_and_clock import Drift as _Drift
 from sim.faults.network import Bridge as _Bridge
 from sim.faults.network import Cut as _Cut
 from sim.faults.network import Degrade as _Degrade
 from sim.faults.network import Flap as _Flap
 from sim.faults.network import Heal as _Heal
 from sim.faults.network import Isolate as _Isolate
+from sim.faults.network import Latency as _Latency
+from sim.faults.network import Loss as _Loss
 from sim.faults.network import Partition as _Partition
 from sim.faults.network import ResetConnections as _ResetConnections
 from sim.faults.network import Ring as _Ring
@@ -33,9 +36,9 @@ from sim.syntax.base import Duration as Duration
 from sim.syntax.base import PositiveDuration as PositiveDuration
 from sim.syntax.selectors import Targets as Targets
 
-__all__ = ["ActiveFault", "Bridge", "Campaign", "ClockFault", "Crash", "Cut", "Degrade", "DeleteLock", "DiskFault", "Duration", "Fault", "Flap", "Freeze", "Heal", "Isolate", "Lose", "Members", "Partition", "Pause", "PositiveDuration", "PowerOff", "ResetConnections", "Restart", "Ring", "Slow", "Stop", "Targets", "Transfer", "Wipe"]
+__all__ = ["ActiveFault", "Bridge", "Campaign", "ClockFault", "Crash", "Cut", "Degrade", "DeleteLock", "DiskFault", "Drift", "Duration", "Fault", "Flap", "Freeze", "Heal", "Isolate", "Latency", "Lose", "Loss", "Members", "Partition", "Pause", "PositiveDuration", "PowerOff", "ResetConnections", "Restart", "Ring", "Slow", "Stop", "Targets", "Transfer", "Wipe"]
 
-_nodes: TypeAlias = Literal['leader', 'service leader', 'followers', 'a follower', 'another follower', 'others', 'all', 'a contender', 'a server', 'a client', 'each contender', 'each server', 'majority', 'majority with the leader', 'majority without the leader', 'minority', 'minority with the leader', 'minority without the leader', 'that node', 'contenders', 'servers', 'clients', 'resources'] | str | Sequence[Literal['leader', 'service leader', 'followers', 'a follower', 'another follower', 'others', 'all', 'a contender', 'a server', 'a client', 'each contender', 'each server', 'majority', 'majority with the leader', 'majority without the leader', 'minority', 'minority with the leader', 'minority without the leader', 'that node', 'contenders', 'servers', 'clients', 'resources'] | str]
+_nodes: TypeAlias = Literal['leader', 'service leader', 'followers', 'a follower', 'another follower', 'others', 'all', 'random', 'a contender', 'a server', 'a client', 'each contender', 'each server', 'majority', 'majority with the leader', 'majority without the leader', 'minority', 'minority with the leader', 'minority without the leader', 'that node', 'contenders', 'servers', 'clients', 'resources'] | str | Sequence[Literal['leader', 'service leader', 'followers', 'a follower', 'another follower', 'others', 'all', 'random', 'a contender', 'a server', 'a client', 'each contender', 'each server', 'majority', 'majority with the leader', 'majority without the leader', 'minority', 'minority with the leader', 'minority without the leader', 'that node', 'contenders', 'servers', 'clients', 'resources'] | str]
 _duration: TypeAlias = str | Literal[0]
 _timeOrRange_uniform = TypedDict('_timeOrRange_uniform', {'uniform': Sequence[_duration]})
 _timeOrRange: TypeAlias = str | Literal[0] | _timeOrRange_uniform
@@ -205,6 +208,28 @@ class DiskFault(_DiskFault):
             for_: the duration (default: until healed)
         """
 
+class Drift(_Drift):
+    def __init__(self, drift: _rateError, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, node: _nodes | None = None) -> None:
+        r"""Make the clocks drift apart, or make that of a `node` run fast or slow. Without `node`, it is the worst case for split brain, as in `clocks.drift`: the clock of whoever leads is slow by this much, and those of the other contenders and the servers are fast.
+
+        Args:
+            drift: the bound; with `node`, the rate error: 5% is fast and -5% is slow
+            at: once, at this time; with a range such as 20s..25s, each run draws the time
+            every: periodically, with this period
+            first: with `every`: the time of the first occurrence (default: one period)
+            jitter: with `every` or `when`: the maximum random delay of each occurrence
+            rate: at random, at this mean rate (a Poisson process)
+            from_: with `rate`: the earliest time (default 0s)
+            until: with `every` or `rate`: no occurrence from this time on
+            when: when an event occurs
+            delay: with `when`: the time from the event to the fault
+            times: with `when`: the maximum number of occurrences (default 1)
+            stream: the number of its random stream (default: its index in the list)
+            description: your own name for the fault, which results then use
+            for_: the duration (default: until healed)
+            node: only the clocks of these nodes
+        """
+
 class Bridge(_Bridge):
     def __init__(self, bridge: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, mode: Literal['drop', 'hold'] | None = None) -> None:
         r"""Partition the servers into two halves. Only the bridge nodes can reach both.
@@ -251,7 +276,7 @@ class Cut(_Cut):
 
 class Degrade(_Degrade):
     def __init__(self, degrade: _Degrading, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration) -> None:
-        r"""Degrade links: change their latency, loss, duplication, reordering or bandwidth.
+        r"""Degrade links: change their latency, loss, duplication, reordering or bandwidth. Unlike `latency` and `loss`, it can act on one direction, or on one type of message.
 
         Args:
             degrade: the links and their new properties
@@ -293,11 +318,11 @@ class Flap(_Flap):
         """
 
 class Heal(_Heal):
-    def __init__(self, heal: Literal[True] | None = None, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None) -> None:
-        r"""End all partitions, cuts and degradations.
+    def __init__(self, heal: Literal['all'] | None = None, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None) -> None:
+        r"""End all faults of the network. It restarts no process, and corrects no clock.
 
         Args:
-            heal: true
+            heal: all
             at: once, at this time; with a range such as 20s..25s, each run draws the time
             every: periodically, with this period
             first: with `every`: the time of the first occurrence (default: one period)
@@ -336,12 +361,56 @@ class Isolate(_Isolate):
             mode: drop: messages are lost (default); hold: they arrive after healing
         """
 
+class Latency(_Latency):
+    def __init__(self, latency: _durations, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, node: _nodes | None = None) -> None:
+        r"""Change the latency of all links, or of those to and from a `node`.
+
+        Args:
+            latency: the one-way latency, which replaces the usual one
+            at: once, at this time; with a range such as 20s..25s, each run draws the time
+            every: periodically, with this period
+            first: with `every`: the time of the first occurrence (default: one period)
+            jitter: with `every` or `when`: the maximum random delay of each occurrence
+            rate: at random, at this mean rate (a Poisson process)
+            from_: with `rate`: the earliest time (default 0s)
+            until: with `every` or `rate`: no occurrence from this time on
+            when: when an event occurs
+            delay: with `when`: the time from the event to the fault
+            times: with `when`: the maximum number of occurrences (default 1)
+            stream: the number of its random stream (default: its index in the list)
+            description: your own name for the fault, which results then use
+            for_: the duration (default: until healed)
+            node: only the links to and from these nodes (default: all links)
+        """
+
+class Loss(_Loss):
+    def __init__(self, loss: _fraction | _BurstLoss_burst, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, node: _nodes | None = None) -> None:
+        r"""Lose packets on all links, or on those to and from a `node`.
+
+        Args:
+            loss: fraction of messages that are lost, or a burst model
+            at: once, at this time; with a range such as 20s..25s, each run draws the time
+            every: periodically, with this period
+            first: with `every`: the time of the first occurrence (default: one period)
+            jitter: with `every` or `when`: the maximum random delay of each occurrence
+            rate: at random, at this mean rate (a Poisson process)
+            from_: with `rate`: the earliest time (default 0s)
+            until: with `every` or `rate`: no occurrence from this time on
+            when: when an event occurs
+            delay: with `when`: the time from the event to the fault
+            times: with `when`: the maximum number of occurrences (default 1)
+            stream: the number of its random stream (default: its index in the list)
+            description: your own name for the fault, which results then use
+            for_: the duration (default: until healed)
+            node: only the links to and from these nodes (default: all links)
+        """
+
 class Partition(_Partition):
     def __init__(self, partition: Sequence[_nodes], *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, mode: Literal['drop', 'hold'] | None = None) -> None:
         r"""Partition the network into groups that cannot reach each other. Nodes that are in no group keep all their links.
 
         Args:
-            partition: the groups, such as [[leader], [others]]
+            partition: the groups, such as [leader, others]
             at: once, at this time; with a range such as 20s..25s, each run draws the time
             every: periodically, with this period
             first: with `every`: the time of the first occurrence (default: one period)
@@ -402,8 +471,8 @@ class Ring(_Ring):
         """
 
 class Crash(_Crash):
-    def __init__(self, crash: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, restart_after: _faultDuration | Literal['never'] | None = None, process: str | None = None) -> None:
-        r"""Kill the process (SIGKILL). Its machine stays up, and closes its connections. Unsynced writes are lost. `restart_after` restarts the process from its disk.
+    def __init__(self, crash: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, process: str | None = None) -> None:
+        r"""Kill the process (SIGKILL). Its machine stays up, and closes its connections. Unsynced writes are lost. After `for`, the process restarts from its disk.
 
         Args:
             crash: nodes whose process is killed
@@ -419,8 +488,7 @@ class Crash(_Crash):
             times: with `when`: the maximum number of occurrences (default 1)
             stream: the number of its random stream (default: its index in the list)
             description: your own name for the fault, which results then use
-            for_: the same as restart_after
-            restart_after: time until the process restarts (default: never)
+            for_: time until the process restarts (default: never)
             process: the only program to hit, if a node runs several, such as patroni (default: all)
         """
 
@@ -468,8 +536,8 @@ class Pause(_Pause):
         """
 
 class PowerOff(_PowerOff):
-    def __init__(self, power_off: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, restart_after: _faultDuration | Literal['never'] | None = None) -> None:
-        r"""Make the machine die, as a power failure or a kernel panic does. Its peers hear nothing. Unsynced writes are lost. `restart_after` restarts the machine, and the process from its disk. Its monotonic clock then starts from 0 again.
+    def __init__(self, power_off: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None) -> None:
+        r"""Make the machine die, as a power failure or a kernel panic does. Its peers hear nothing. Unsynced writes are lost. After `for`, the machine restarts, and the process from its disk. Its monotonic clock then starts from 0 again.
 
         Args:
             power_off: nodes whose machine dies
@@ -485,8 +553,7 @@ class PowerOff(_PowerOff):
             times: with `when`: the maximum number of occurrences (default 1)
             stream: the number of its random stream (default: its index in the list)
             description: your own name for the fault, which results then use
-            for_: the same as restart_after
-            restart_after: time until the process restarts (default: never)
+            for_: time until the process restarts (default: never)
         """
 
 class Restart(_Restart):
@@ -532,8 +599,8 @@ class Slow(_Slow):
         """
 
 class Stop(_Stop):
-    def __init__(self, stop: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, restart_after: _faultDuration | Literal['never'] | None = None, grace_period: str | None = None, process: str | None = None) -> None:
-        r"""Shut the process down gracefully (SIGTERM). The process does what the real program does, such as releasing its lock. If that is nothing, the run says so, and counts a failover instead of a handover. `restart_after` restarts the process from its disk.
+    def __init__(self, stop: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, grace_period: str | None = None, process: str | None = None) -> None:
+        r"""Shut the process down gracefully (SIGTERM). The process does what the real program does, such as releasing its lock. If that is nothing, the run says so, and counts a failover instead of a handover. After `for`, the process restarts from its disk.
 
         Args:
             stop: nodes whose process is stopped
@@ -549,15 +616,14 @@ class Stop(_Stop):
             times: with `when`: the maximum number of occurrences (default 1)
             stream: the number of its random stream (default: its index in the list)
             description: your own name for the fault, which results then use
-            for_: the same as restart_after
-            restart_after: time until the process restarts (default: never)
+            for_: time until the process restarts (default: never)
             grace_period: time until a process that has not exited is killed
             process: the only program to hit, if a node runs several, such as patroni (default: all)
         """
 
 class Wipe(_Wipe):
-    def __init__(self, wipe: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, restart_after: _faultDuration | Literal['never'] | None = None) -> None:
-        r"""Kill the process and erase its disk, as when a volume or a data directory is lost. `restart_after` restarts the process with its configuration and no data. A process that is already down restarts when the fault that ended it says so, unless this one has a later `restart_after`.
+    def __init__(self, wipe: _nodes, *, at: _timeOrRange | None = None, every: str | None = None, first: _time | None = None, jitter: _duration | None = None, rate: str | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None) -> None:
+        r"""Kill the process and erase its disk, as when a volume or a data directory is lost. After `for`, the process restarts with its configuration and no data. A process that is already down restarts when the fault that ended it says so, unless this one has a `for` that ends later.
 
         Args:
             wipe: nodes that lose their disk
@@ -573,8 +639,7 @@ class Wipe(_Wipe):
             times: with `when`: the maximum number of occurrences (default 1)
             stream: the number of its random stream (default: its index in the list)
             description: your own name for the fault, which results then use
-            for_: the same as restart_after
-            restart_after: time until the process restarts (default: never)
+            for_: time until the process restarts (default: never)
         """
 
 class Lose(_Lose):

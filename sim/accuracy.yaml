@@ -341,7 +341,7 @@ protocols:
         when: {fault: [idle slow disk], of: server}
         hides: any harm
         warning: "The slow disk held up no write, and so tested nothing. A standby writes when it starts, so add
-          `crash: a follower` with `restart_after: 100ms` early in that time."
+          `crash: a follower` with `for: 100ms` early in that time."
       - text: The servers have the deviations of `hashicorp-raft`, and always exchange datagrams among themselves.
           Under heavy packet loss they keep their leader more often than real ones. Their first election takes no
           time.
@@ -474,7 +474,7 @@ protocols:
       - text: A server that autopilot has removed stays out, as in Vault. It does not join again by `retry_join`.
         no_warning: A real one must first lose its data. A fault can add it to the members.
       - text: Unsealing and the longer first election timeout are not modelled.
-        no_warning: Add the time to unseal to a fault's `restart_after`. The first election counts only towards
+        no_warning: Add the time to unseal to a fault's `for`. The first election counts only towards
           `startup_time`.
 
   raft:
@@ -709,7 +709,7 @@ protocols:
           beside the TTL.
       - text: Redis takes no periodic snapshots, and loads its data in no time.
         no_warning: A periodic snapshot is usually older than the lock. Add the time to load to a fault's
-          `restart_after`.
+          `for`.
       - text: A crash loses the unsynced part of the append-only file, as a power failure does.
         name: page-cache
         when: {fault: [crash], of: server, run: [two leaders], settings: {persistence: [everysec]}}

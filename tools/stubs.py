@@ -84,7 +84,10 @@ class Stub:
         for key in sorted(keys, key=lambda key: key != first):
             argument = key + "_" * keyword.iskeyword(key)
             annotation = (types or {}).get(key) or self.annotation(keys[key], f"_{name}_{key}")
-            is_required = key in schema.get("required", ()) and annotation != "Literal[True]"
+            is_required = key in schema.get("required", ()) and annotation not in (
+                "Literal[True]",
+                "Literal['all']",
+            )
             arguments += ["*"] * (key != first and "*" not in arguments)
             arguments.append(f"{argument}: {annotation}{'' if is_required else ' | None = None'}")
             described.append(f"            {argument}: {' '.join(keys[key].get('description', '').split())}")

@@ -66,7 +66,7 @@ ENDINGS = ("crash", "isolate", "settle")
 """The keys of `liveness:` that are removed one at a time."""
 PLAIN: Mapping[str, Any] = {"clients": 1, "keys": 1}
 """The simplest values of these keys."""
-DRAWN = ("latency", "for", "restart_after")
+DRAWN = ("latency", "for")
 """The keys whose distribution is replaced by a constant."""
 NEEDLESS = (
     *("times", "nth", "delay", "jitter", "until", "stream"),

@@ -45,7 +45,7 @@ def _isolate_instead(category: FaultCategory, mode: str, case: Case) -> Case:
     common = {field.alias or name for name, field in Fault.model_fields.items()}
     for index, fault in enumerate(case.get("faults", ())):
         kind = fault_type(fault)
-        lasts = fault.get("for", fault.get("restart_after"))
+        lasts = fault.get("for")
         if isgeneratorfunction(kind.begin):  # it acts in steps, which one isolation does not imitate
             continue
         if kind.category == category and kind.main_key() in fault and lasts and "process" not in fault:
@@ -101,7 +101,8 @@ def _lossless(case: Case) -> Case:
 def _faster(case: Case) -> Case:
     if case.get("network", {}).get("regions"):  # their latencies would stay as they are
         return case
-    for path, value in _link_settings("latency", case):
+    jitter = ("network", "jitter"), case.get("network", {}).get("jitter")
+    for path, value in (*_link_settings("latency", case), jitter):
         with suppress(ValueError):  # it is not a duration
             if isinstance(value, str):
                 case = put(case, path, write_duration(duration(value) // SPEEDUP))

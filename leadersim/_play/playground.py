@@ -33,7 +33,6 @@ from protocols import registry
 from protocols.api import MS, SECOND
 from sim.cluster.topology import Topology
 from sim.errors import BusyLoop, ScenarioError, UserError
-from sim.faults import FAULTS
 from sim.scenario import Fault, Scenario
 from sim.scenario.loading import folder, library
 from sim.syntax.quantities import write_duration
@@ -53,7 +52,7 @@ FREE_PLAY = "free-play"
 """The example that follows the lessons."""
 CALLS = ("start", "draw", "glance", "look", "watch", "copy")
 """The methods of `Playground` that the page calls. The name of the scenario precedes their arguments."""
-EDITABLE = ("partition", "pause", "crash", "clock", "cut")
+EDITABLE = ("partition", "pause", "crash", "drift", "cut")
 """The faults that the user can add, and move to other nodes."""
 NO_ELECTION = "leadersim._play.no_election:SPEC"
 """The only module that a lesson may load."""
@@ -192,12 +191,9 @@ class Playground:
         if edit["at"] is not None:
             entry["at"] = self._written_time(float(edit["at"]), like=entry.get("at"))
         if edit["who"] is not None and kind in EDITABLE:
-            entry[kind] = _targeting(kind, entry.get(kind), [str(name) for name in edit["who"]])
+            entry |= _targeting(kind, entry.get(kind), [str(name) for name in edit["who"]])
         if edit["for"] is not None:
-            restarts = "restart_after" in FAULTS.get(kind, Fault).model_fields
-            entry["restart_after" if restarts else "for"] = write_duration(
-                float(edit["for"]) * SECOND, "s", MS
-            )
+            entry["for"] = write_duration(float(edit["for"]) * SECOND, "s", MS)
         return entry
 
     def _written_time(self, at_s: float, like: object) -> str:
@@ -418,14 +414,14 @@ def reply(answer: Callable[..., Any], arguments: str | bytes) -> str:
     return json.dumps(response, separators=(",", ":"), default=str)
 
 
-def _targeting(kind: str, before: Any, who: list[str]) -> Any:
-    """Return the value of a fault's action key that makes it act on the nodes `who`."""
+def _targeting(kind: str, before: Any, who: list[str]) -> dict[str, Any]:
+    """Return the keys of a fault that make it act on the nodes `who`."""
     if kind == "partition":
-        return [who, ["others"]]
+        return {kind: [who, ["others"]]}
     if kind == "cut":  # in both directions
-        return {"from": who, "to": who}
+        return {kind: {"from": who, "to": who}}
     target = who if len(who) != 1 else who[0]
-    return {**(before or {"rate": SLOW}), "of": target} if kind == "clock" else target
+    return {kind: before or SLOW, "node": target} if kind == "drift" else {kind: target}
 
 
 def _for_page(index: int, fault: Fault, entry: Mapping[str, Any]) -> dict[str, Any]:
@@ -437,16 +433,15 @@ def _for_page(index: int, fault: Fault, entry: Mapping[str, Any]) -> dict[str, A
         "moves": moves,
         "at": None if fault.fixed_at is None else fault.fixed_at / 1e9,
         "for": length / 1e9 if moves and isinstance(length, int) else None,
-        "who": _who(fault.name, entry[fault.name]) if fault.name in EDITABLE else None,
+        "who": _who(fault.name, entry) if fault.name in EDITABLE else None,
     }
 
 
-def _who(kind: str, value: Any) -> list[str] | None:
+def _who(kind: str, entry: Mapping[str, Any]) -> list[str] | None:
     """Return the nodes of a fault, or None if the page cannot express its selector."""
+    value: Any = entry.get("node" if kind == "drift" else kind)
     if kind == "partition":
         value = value[0] if len(value) == 2 and value[1] in ("others", ("others",)) else None
-    elif kind == "clock":
-        value = value.get("of")
     who = [value] if isinstance(value, str) else value
     return list(who) if isinstance(who, tuple | list) and all(isinstance(n, str) for n in who) else None
 

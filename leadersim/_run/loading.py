@@ -55,7 +55,7 @@ def load(
             directory.
         overrides: Values to change, by their path: `{"protocol.nodes": 7}`. Text is read as YAML, like the
             value of `--set`. A list of the arguments of `--set`, `["protocol.nodes=7"]`, is accepted too.
-            `timeout`, `nodes`, `latency` and `drift` need no path.
+            `timeout`, `nodes`, `latency`, `jitter`, `loss` and `drift` need no path.
         protocol: A protocol to use instead of the file's. Parameters that it does not have are left out and
             listed in `Scenario.dropped`.
         trusted: Pass False for a file from an untrusted source. The scenario may then not import modules or

@@ -9,11 +9,11 @@ description: >-
 duration: 16s
 names: {s1: lease-db}
 protocol: {name: lease, timeout: 3s}
-network: {latency: {uniform: [1ms, 5ms]}}
+network: {latency: 1ms..5ms}
 workload: {name: external-store, rate: 10/s}
 faults:
-  - {at: 5.5s, partition: [[leader], [others]], for: 8s}
-  - {at: 2s, clock: {of: leader, rate: -25%}, for: 8s}
+  - {at: 5.5s, partition: [leader, others], for: 8s}
+  - {at: 2s, drift: -25%, node: leader, for: 8s}
 preconditions: [leader_changes >= 1]
 expect:
   # 3 s on the slow clock are 4 s. The successor acquires the lease after 3 s and at most one poll.

@@ -25,7 +25,7 @@ from sim.engine.network.spec import LinkSpec
 from sim.faults.admin import Transfer
 from sim.faults.base import Fault
 from sim.faults.disk_and_clock import DiskFault
-from sim.faults.network import Degrade, ResetConnections
+from sim.faults.network import LinkFault, ResetConnections
 from sim.faults.process import Wipe
 from sim.rng.sampling import quantiles
 from sim.syntax.quantities import duration
@@ -212,8 +212,8 @@ class _History:
             idle_until_ns = self._find_first_write_ns(record)
             if fault.disk.next_fsync is not None and idle_until_ns < inf:  # it waits for that write
                 idle_until_ns = 0
-        if isinstance(fault, Degrade):
-            kinds.update(_kinds_of(LinkSpec(**fault.degrade.changes())))
+        if isinstance(fault, LinkFault):
+            kinds.update(_kinds_of(LinkSpec(**fault.properties.changes())))
             sources, sinks = (list_candidates(end, group) for end in fault.selectors)
             targets = _ends(group.servers, sources, sinks)
         to_ns = record.at_ns if record.at_once else inf

@@ -40,12 +40,12 @@ def find_notes(
             yield (
                 f"the slowdown gave {write_duration(round(fault.factor * SLOW_BASE_NS))} per message, from "
                 f"an assumed {write_duration(SLOW_BASE_NS)}, because nodes.service_time is not set. For a "
-                "server that answers slowly, use `degrade` with a latency"
+                "server that answers slowly, use a `latency` fault"
             )
-        case Crash(restart_after=None) if is_supervised and Restart not in map(type, scenario.faults):
+        case Crash(for_=None) if is_supervised and Restart not in map(type, scenario.faults):
             yield (
                 "a killed process stayed down, because nodes.restart applies only to one that exits by "
-                "itself. A real supervisor restarts it, so give the crash a restart_after"
+                "itself. A real supervisor restarts it, so give the crash a `for`"
             )
         case Isolate(direction="both") if "leader" in targets and start.replication and start.clients:
             yield (

@@ -11,7 +11,8 @@ from collections.abc import Iterator, Sequence, Set
 from sim.engine.world import World
 from sim.faults.admin import DeleteLock
 from sim.faults.base import Fault
-from sim.faults.network import Bridge, Cut, Degrade, Flap, Partition, Ring
+from sim.faults.disk_and_clock import Drift
+from sim.faults.network import Bridge, Cut, Flap, LinkFault, Partition, Ring
 from sim.faults.process import Restart
 from sim.syntax.selectors import resolve_static
 from sim.trace.records import FaultStarted, LinksCut, LinksHealed, LockDeleted, Record, Started
@@ -35,7 +36,7 @@ def _explain_idleness(world: World, fault: Fault, occurrences: Sequence[FaultSta
     hits, records = [record for record in occurrences if not record.missed], world.trace.events
     times_ns = {hit.at_ns for hit in hits}
     if isinstance(fault, Restart) and _has_started_nobody(world, fault, times_ns):
-        return "It selected no node that was down; give the crash a `restart_after` instead."
+        return "It selected no node that was down; give the crash a `for` instead."
     if not hits:
         words = {part for selector in fault.selectors for part in selector.parts}
         if len(world.servers) < 3 and words & _EMPTY_WITH_FEW_SERVERS:
@@ -45,13 +46,15 @@ def _explain_idleness(world: World, fault: Fault, occurrences: Sequence[FaultSta
     match fault:
         case DeleteLock() if not any(type(r) is LockDeleted and r.fault == hits[0].fault for r in records):
             return "It deleted nothing: its targets owned no lock then, or the store could not be changed."
+        case Drift() if fault.node and all(set(world.roles) <= set(hit.targets) for hit in hits):
+            return "Clocks that all drift alike still agree; leave out `node` to get the worst case."
         case Ring() | Bridge() if not _is_any_link_cut(records, times_ns):
             return "There are too few servers for a partition of this shape."
         case Partition() | Cut() | Flap() if not _is_any_link_cut(records, times_ns):
             return "Its sides are the same nodes here; use `others` for one of them."
         case Ring() | Bridge() if not world.machines and _are_unconnected(world, set(world.servers)):
             return "It divides the servers, which never talk to each other."
-        case Partition() | Cut() | Flap() | Degrade() if _are_unconnected(world, targets):
+        case Partition() | Cut() | Flap() | LinkFault() if _are_unconnected(world, targets):
             return "These nodes never talk to each other; `others` includes both contenders and servers."
     return ""
 

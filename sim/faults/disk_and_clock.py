@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import replace
-from functools import partial
+from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, Literal, Self
 
 from pydantic import Field, model_validator
@@ -13,8 +13,10 @@ from sim.faults.base import ActiveFault, Fault, Resource
 from sim.faults.wording import describe_selector, with_duration
 from sim.rng.distributions import Constant, Distribution, get_for_node
 from sim.syntax.base import Model, RateError, SignedDuration, validation_error
+from sim.syntax.corrections import suggest_value
 from sim.syntax.distributions import DurationDistribution, FsyncDistribution
-from sim.syntax.selectors import Nodes, Targets
+from sim.syntax.quantities import rate_error
+from sim.syntax.selectors import Nodes, Selector, Targets
 from sim.trace.records import ClockChanged, DiskWritten, FaultStarted
 from sim.trace.wording import name_parts
 
@@ -219,26 +221,96 @@ class ClockFault(Fault):
             clock, name = node.clock, node.name
             if self.clock.step is not None:
                 clock.step(self.clock.step)
-                self._record(on, node, self.clock.step)
+                _record_clock(on, node, self.clock.step)
             elif self.clock.rate is not None:
-                set_rate = partial(self._set_rate, on, node)
-                on.replace(("rate", name), self.clock.rate, set_rate)
-                set_rate(self.clock.rate)
+                _override_rate(on, node, self.clock.rate)
             else:
                 clock.freeze()
-                self._record(on, node)
-                on.hold(("frozen", name), partial(self._thaw, on, node))
+                _record_clock(on, node)
+                on.hold(("frozen", name), partial(_thaw, on, node))
 
-    def _set_rate(self, on: ActiveFault, node: Node, rate_ppb: int | None) -> None:
-        node.clock.override_rate(rate_ppb)
-        self._record(on, node)
 
-    def _thaw(self, on: ActiveFault, node: Node) -> None:
-        node.clock.thaw()
-        self._record(on, node)
+class Drift(Fault):
+    """Make the clocks drift apart, or make that of a `node` run fast or slow.
 
-    @staticmethod
-    def _record(on: ActiveFault, node: Node, step_ns: int = 0) -> None:
-        rate_ppm = node.clock.rate_ppb / 1000
-        on.world.trace.add_event(ClockChanged(on.world.now, node.name, step_ns, rate_ppm))
-        node.check_leadership()  # a step can end a lease, or bring it back
+    Without `node`, it is the worst case for split brain, as in `clocks.drift`: the clock of whoever leads is
+    slow by this much, and those of the other contenders and the servers are fast.
+    """
+
+    example = "{at: 10s, drift: 5%, for: 5s}"
+    noun = "clock drift"
+    category = "clock"
+    acts_on = "rate"
+    hits_machine = True
+    drift: RateError = Field(description="the bound; with `node`, the rate error: 5% is fast and -5% is slow")
+    node: Targets | None = Field(None, description="only the clocks of these nodes")
+
+    @model_validator(mode="after")
+    def _check_bound(self) -> Self:
+        if self.node is None and not 0 <= self.drift <= -rate_error.minimum:
+            problem = "without `node`, a drift is a bound in both directions, from 0% to 99%"
+            raise suggest_value(problem, self._as_written(), self._as_written() | {"node": "leader"})
+        return self
+
+    @cached_property
+    def selectors(self) -> tuple[Selector, ...]:
+        """The nodes whose clocks drift."""
+        return (self.node or Selector(("all",)),)
+
+    @classmethod
+    def describe(cls, entry: Mapping[str, Any]) -> str:
+        """Return a phrase such as "clock drift of -5% on the leader"."""
+        if "node" in entry:
+            return f"clock drift of {entry['drift']} on {describe_selector(entry['node'])}"
+        return f"worst-case clock drift of {entry['drift']}"
+
+    def describe_event(self, on: ActiveFault) -> str:
+        """Return a clause such as "n1's clock began to run 5% slow"."""
+        amount = self._as_written()["drift"].lstrip("+-")
+        if self.node is None:
+            return f"the leader's clock began to run {amount} slow, and the others {amount} fast"
+        speed = "slow" if self.drift < 0 else "fast"
+        return f"{name_parts(on.targets, 'clock')} began to run {amount} {speed}"
+
+    def begin(self, on: ActiveFault) -> None:
+        """Override the rate of each target's clock."""
+        for node in on.nodes:
+            is_slowed = self.node is None and on.world.leading_term(node.name) is not None
+            _override_rate(on, node, -self.drift if is_slowed else self.drift)
+            if self.node is None:
+                _change_rate_at("led", on, node, -self.drift)
+                _change_rate_at("followed", on, node, self.drift)
+
+
+def _override_rate(on: ActiveFault, node: Node, rate_ppb: int) -> None:
+    """Give a clock this rate error until the fault ends."""
+
+    def set_rate(new_ppb: int | None) -> None:
+        node.clock.override_rate(new_ppb)
+        _record_clock(on, node)
+
+    on.replace(("rate", node.name), rate_ppb, set_rate)
+    set_rate(rate_ppb)
+
+
+def _change_rate_at(event: str, on: ActiveFault, node: Node, rate_ppb: int) -> None:
+    """Change the fault's override of a node's clock at each such event of that node."""
+    overrides, listeners = on.held["rate", node.name], on.world.trace.of_node(node.name)[event]
+
+    def change(*_: object) -> None:
+        overrides[on] = rate_ppb
+        node.clock.override_rate(next(reversed(overrides.values())))  # a newer fault prevails
+        on.world.trace.add_observation(ClockChanged(on.world.now, node.name, 0, node.clock.rate_ppb / 1000))
+
+    listeners.append(change)
+    on.at_end(partial(listeners.remove, change))
+
+
+def _thaw(on: ActiveFault, node: Node) -> None:
+    node.clock.thaw()
+    _record_clock(on, node)
+
+
+def _record_clock(on: ActiveFault, node: Node, step_ns: int = 0) -> None:
+    on.world.trace.add_event(ClockChanged(on.world.now, node.name, step_ns, node.clock.rate_ppb / 1000))
+    node.check_leadership()  # a step can end a lease, or bring it back

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import cached_property
 from itertools import combinations, product
 from typing import TYPE_CHECKING, Annotated, Any, Literal, Self
 
@@ -13,7 +14,8 @@ from sim.faults.base import NETWORK, ActiveFault, Fault, Mode, RequiredDuration,
 from sim.faults.triggers import ClassName
 from sim.faults.wording import describe_selector, in_words
 from sim.syntax.base import Model, PositiveDuration, keys_of, validation_error
-from sim.syntax.links import LinkChanges
+from sim.syntax.distributions import DurationDistribution
+from sim.syntax.links import LinkChanges, LossField, reject_jitter
 from sim.syntax.selectors import Nodes, Selector, Targets, list_candidates
 from sim.trace.wording import LISTED_MAX, join_words, name_nodes, were
 
@@ -21,6 +23,7 @@ if TYPE_CHECKING:
     from protocols.api import Group, ProtocolSpec
     from protocols.common.tcp import Connection
     from sim.engine.kernel import Steps
+    from sim.engine.network.spec import LinkSpec
     from sim.trace.records import FaultStarted
 
 _ALL, _OTHERS = Selector(("all",)), Selector(("others",))
@@ -33,13 +36,13 @@ class Partition(Fault):
     Nodes that are in no group keep all their links.
     """
 
-    example = "{at: 10s, partition: [[leader], [others]], for: 5s}"
+    example = "{at: 10s, partition: [leader, others], for: 5s}"
     category = "partition"
     acts_on = NETWORK
     heals = True
     hits_machine = True
     partition: Annotated[tuple[Targets, ...], Field(min_length=2)] = Field(
-        description="the groups, such as [[leader], [others]]"
+        description="the groups, such as [leader, others]"
     )
     mode: Mode = "drop"
 
@@ -379,15 +382,104 @@ def _only(written: Mapping[str, Any]) -> str:
     return f" for {_messages(written)}" if "message" in written else ""
 
 
-class Degrade(Fault):
-    """Degrade links: change their latency, loss, duplication, reordering or bandwidth."""
+class LinkFault(Fault):
+    """A fault that changes the properties of the links between the nodes of its two selectors."""
+
+    category = "degrade"
+    heals = True
+    hits_machine = True
+
+    @property
+    def properties(self) -> LinkChanges:
+        """The properties that it sets. By default, that is the one that its main key names."""
+        return LinkChanges.model_construct(**{self.main_key(): getattr(self, self.main_key())})
+
+    def record(self, on: ActiveFault) -> FaultStarted:
+        """Return the trace event, which is intermittent if some packets are lost, but not all."""
+        loss = self.properties.loss
+        return replace(super().record(on), intermittent=loss is not None and 0 < loss.fraction < 1)
+
+    def _list_ends(self, on: ActiveFault) -> list[Nodes]:
+        """Return the nodes of both selectors. As for `isolate`, `all` includes clients and stores."""
+        ends = zip(self.selectors, on.groups, strict=True)
+        return [tuple(on.world.nodes) if end == _ALL else nodes for end, nodes in ends]
+
+
+class _OneProperty(LinkFault):
+    """A fault that sets one property of all links, or of those to and from some nodes."""
+
+    @cached_property
+    def selectors(self) -> tuple[Selector, ...]:
+        """The nodes, and the other ends of their links."""
+        return (*super().selectors, _ALL)
+
+    @classmethod
+    def describe(cls, entry: Mapping[str, Any]) -> str:
+        """Return a phrase such as "20% packet loss on the links to and from the leader"."""
+        node = entry.get("node", "all")
+        ends = {} if node == "all" else {"to and from": describe_selector(node)}
+        return f"{_degradations(entry)} on {_links(ends)}"
+
+    def describe_event(self, on: ActiveFault) -> str:
+        """Return a clause such as "all links had a latency of 50ms"."""
+        ends = {} if self.selectors[0] == _ALL else {"to and from": name_nodes(on.groups[0])}
+        return f"{_links(ends)} had {_degradations(self._as_written())}"
+
+    def begin(self, on: ActiveFault) -> None:
+        """Set the property until the fault ends. A link can have a `latency` and a `loss` at once."""
+        network, active = on.world.network, on.held.setdefault("link properties", {})
+
+        def apply_active() -> None:
+            specs: dict[Pair, LinkSpec] = {}
+            for pairs, changes in active.values():
+                for pair in pairs:
+                    specs[pair] = replace(specs.get(pair) or network.spec(*pair), **changes)
+            network.degrade("link properties", specs, f"fault {on.stream_number} at {on.env.now}")
+
+        active[on] = on.without_loopback(both_ways(*self._list_ends(on))), self.properties.changes()
+        apply_active()
+        on.at_end(apply_active)
+        on.at_end(lambda: active.pop(on))  # which runs first
+
+    def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Resource]:
+        """Return the links in both directions."""
+        return super().touches(groups) | super().touches(groups[::-1])
+
+
+_LINKS_OF = "only the links to and from these nodes (default: all links)"
+
+
+class Latency(_OneProperty):
+    """Change the latency of all links, or of those to and from a `node`."""
+
+    example = "{at: 10s, latency: 400ms..900ms, for: 5s}"
+    noun = "latency change"
+    acts_on = "latency"
+    latency: DurationDistribution = Field(description="the one-way latency, which replaces the usual one")
+    node: Targets = Field("all", validate_default=True, description=_LINKS_OF)
+
+    # In a fault, `jitter` delays the start, which is hardly what it means beside `latency: 20ms`.
+    _reject_jitter = model_validator(mode="before")(reject_jitter)
+
+
+class Loss(_OneProperty):
+    """Lose packets on all links, or on those to and from a `node`."""
+
+    example = "{at: 10s, loss: 30%, for: 5s}"
+    noun = "period of packet loss"
+    acts_on = "loss"
+    loss: LossField = Field(description="fraction of messages that are lost, or a burst model")
+    node: Targets = Field("all", validate_default=True, description=_LINKS_OF)
+
+
+class Degrade(LinkFault):
+    """Degrade links: change their latency, loss, duplication, reordering or bandwidth.
+
+    Unlike `latency` and `loss`, it can act on one direction, or on one type of message.
+    """
 
     example = "{at: 10s, degrade: {loss: 20%, latency: 50ms}, for: 5s}"
     noun = "network degradation"
-    category = "degrade"
-    acts_on = "degradation"
-    heals = True
-    hits_machine = True
     degrade: _Degrading = Field(description="the links and their new properties")
     for_: RequiredDuration
 
@@ -398,17 +490,15 @@ class Degrade(Fault):
             raise validation_error([(("degrade",), f"found no link property; expected one of {keys}")])
         return self
 
-    def record(self, on: ActiveFault) -> FaultStarted:
-        """Return the trace event, which is intermittent if some packets are lost, but not all."""
-        loss = self.degrade.loss
-        return replace(super().record(on), intermittent=loss is not None and 0 < loss.fraction < 1)
+    @property
+    def properties(self) -> LinkChanges:
+        """The properties that it sets."""
+        return self.degrade
 
     def begin(self, on: ActiveFault) -> None:
         """Override the properties of the links until the fault ends."""
         network, changes = on.world.network, {**self.degrade.changes(), "only": self.degrade.message}
-        # As for `isolate`, the other end of a link may be any node, including clients and stores.
-        ends = zip((self.degrade.from_, self.degrade.to), on.groups, strict=True)
-        pairs = between(*(tuple(on.world.nodes) if end == _ALL else nodes for end, nodes in ends))
+        pairs = between(*self._list_ends(on))
         specs = {pair: replace(network.spec(*pair), **changes) for pair in on.without_loopback(pairs)}
         network.degrade(on, specs, f"fault {on.stream_number} at {on.env.now}")
         on.at_end(lambda: network.restore(on))
@@ -436,9 +526,9 @@ class Degrade(Fault):
         return f"{links} had {_degradations(written)}{_only(written)}"
 
     def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Resource]:
-        """Return its links. Degradations of different message types do not conflict."""
+        """Return the latency and the loss of its links. Those of different message types do not conflict."""
         only = f" of {self.degrade.message}" if self.degrade.message else ""
-        return frozenset((what + only, link) for what, link in super().touches(groups))
+        return frozenset((what + only, link) for what in ("latency", "loss") for link in between(*groups))
 
     @property
     def classes(self) -> dict[tuple[str, ...], str]:
@@ -524,13 +614,13 @@ class ResetConnections(Fault):
 
 
 class Heal(Fault):
-    """End all partitions, cuts and degradations."""
+    """End all faults of the network. It restarts no process, and corrects no clock."""
 
-    example = "{at: 10s, heal: true}"
+    example = "{at: 10s, heal: all}"
     noun = "network repair"
     category = "heal"
     at_once = True
-    heal: Literal[True] = Field(description="true")
+    heal: Literal["all"] = Field(description="all")
 
     def describe_event(self, on: ActiveFault) -> str:
         """Return a clause without names, since the fault has no targets."""

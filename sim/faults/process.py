@@ -28,22 +28,22 @@ if TYPE_CHECKING:
     from sim.trace.records import FaultStarted
 
 RestartAfter = Annotated[
-    FaultDuration | None, Field(description="time until the process restarts (default: never)")
+    FaultDuration | None, Field(alias="for", description="time until the process restarts (default: never)")
 ]
 
 
 class Crash(ProcessFault):
     """Kill the process (SIGKILL). Its machine stays up, and closes its connections.
 
-    Unsynced writes are lost. `restart_after` restarts the process from its disk.
+    Unsynced writes are lost. After `for`, the process restarts from its disk.
     """
 
-    example = "{at: 10s, crash: leader, restart_after: 5s}"
+    example = "{at: 10s, crash: leader, for: 5s}"
     noun = "process crash"
     category = "crash"
     acts_on = "process"
     crash: Targets = Field(description="nodes whose process is killed")
-    restart_after: RestartAfter = None
+    for_: RestartAfter = None
     process: DaemonKey = None
 
     def describe_event(self, on: ActiveFault) -> str:
@@ -63,17 +63,17 @@ class Crash(ProcessFault):
 class PowerOff(Fault):
     """Make the machine die, as a power failure or a kernel panic does. Its peers hear nothing.
 
-    Unsynced writes are lost. `restart_after` restarts the machine, and the process from its disk. Its
+    Unsynced writes are lost. After `for`, the machine restarts, and the process from its disk. Its
     monotonic clock then starts from 0 again.
     """
 
-    example = "{at: 10s, power_off: leader, restart_after: 5s}"
+    example = "{at: 10s, power_off: leader, for: 5s}"
     noun = "machine failure"
     category = "crash"
     acts_on = "process"
     hits_machine = True
     power_off: Targets = Field(description="nodes whose machine dies")
-    restart_after: RestartAfter = None
+    for_: RestartAfter = None
 
     def describe_event(self, on: ActiveFault) -> str:
         """Return a clause such as "n1 and n2 lost power"."""
@@ -87,16 +87,16 @@ class PowerOff(Fault):
 class Wipe(Fault):
     """Kill the process and erase its disk, as when a volume or a data directory is lost.
 
-    `restart_after` restarts the process with its configuration and no data. A process that is already down
-    restarts when the fault that ended it says so, unless this one has a later `restart_after`.
+    After `for`, the process restarts with its configuration and no data. A process that is already down
+    restarts when the fault that ended it says so, unless this one has a `for` that ends later.
     """
 
-    example = "{at: 10s, wipe: leader, restart_after: 5s}"
+    example = "{at: 10s, wipe: leader, for: 5s}"
     noun = "disk loss"
     category = "crash"
     loses_state = True
     wipe: Targets = Field(description="nodes that lose their disk")
-    restart_after: RestartAfter = None
+    for_: RestartAfter = None
 
     def describe_event(self, on: ActiveFault) -> str:
         """Return a clause such as "n1's disk was wiped"."""
@@ -108,7 +108,7 @@ class Wipe(Fault):
         for node in on.nodes:
             if node.name not in world.roles:
                 raise UserError(f"wipe: {node.name} belongs to the workload, whose disks cannot be lost")
-            if node.up or self.restart_after is not None:
+            if node.up or self.for_ is not None:
                 on.hold(("down", node.name), node.start)
             node.crash("wipe")
             node.disk.erase(world.roles[node.name].storage)
@@ -149,16 +149,16 @@ class Stop(ProcessFault):
     """Shut the process down gracefully (SIGTERM).
 
     The process does what the real program does, such as releasing its lock. If that is nothing, the run says
-    so, and counts a failover instead of a handover. `restart_after` restarts the process from its disk.
+    so, and counts a failover instead of a handover. After `for`, the process restarts from its disk.
     """
 
-    example = "{at: 10s, stop: leader, restart_after: 5s}"
+    example = "{at: 10s, stop: leader, for: 5s}"
     noun = "graceful stop"
     category = "crash"
     planned = graceful = True
     acts_on = "process"
     stop: Targets = Field(description="nodes whose process is stopped")
-    restart_after: RestartAfter = None
+    for_: RestartAfter = None
     grace_period: PositiveDuration = Field(
         "30s", validate_default=True, description="time until a process that has not exited is killed"
     )

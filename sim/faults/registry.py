@@ -29,8 +29,9 @@ def _key_of(kind: type[Fault]) -> str:
 FAULTS: dict[str, type[Fault]] = {
     _key_of(kind): kind
     for module in (process, admin, network, requests, disk_and_clock)
-    for kind in vars(module).values()
+    for name, kind in vars(module).items()
     if isinstance(kind, type) and issubclass(kind, Fault) and kind.begin is not Fault.begin
+    if not name.startswith("_")
 }
 """The built-in faults, by their key in `faults:`."""
 

@@ -10,6 +10,7 @@ from sim.trace.wording import join_words
 _SELECTORS = {
     **{word: f"the {word}" for word in ("leader", "service leader", "followers", *ROLES)},
     "others": "the other nodes",
+    "random": "a random contender",
     "all": "all nodes",
 }
 

@@ -19,8 +19,8 @@ from typing import TYPE_CHECKING
 
 from sim.accuracy import NOTABLE_DRIFT_PPB
 from sim.faults import Fault
-from sim.faults.disk_and_clock import ClockFault
-from sim.faults.network import Degrade, Heal, ResetConnections
+from sim.faults.disk_and_clock import ClockFault, Drift
+from sim.faults.network import Heal, LinkFault, ResetConnections
 from sim.faults.process import Restart
 from sim.faults.requests import Lose
 from sim.invariants.registry import OF_OWN_WRITES
@@ -104,17 +104,17 @@ class ProgramAssumptions:
         match fault:
             case ClockFault() if fault.clock.step is not None:
                 return "clock_error", worst("clock_error")
-            case ClockFault() | None:
+            case ClockFault() | Drift() | None:
                 return "clock_rate", worst("clock_rate")
             case Fault(category="pause"):
                 return "pause", worst("pause")
             case Fault(loses_state=True):
                 return "lost_state", 0
-            case Degrade() if fault.degrade.latency and fault.degrade.changes().keys() <= _OF_LATENCY:
+            case LinkFault() if fault.properties.latency and fault.properties.changes().keys() <= _OF_LATENCY:
                 from sim.rng.sampling import quantiles  # late, since it imports numpy
 
                 # A delay is measured on arrival. With a latency of 8 s, a lock of 4 s expires before that.
-                return "delay", max(worst("delay"), *quantiles(fault.degrade.latency, [0.99]))
+                return "delay", max(worst("delay"), *quantiles(fault.properties.latency, [0.99]))
         return "", 0
 
 

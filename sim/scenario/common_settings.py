@@ -1,4 +1,4 @@
-"""`timeout`, `nodes`, `latency` and `drift`: the settings that mean the same for every protocol."""
+"""The settings that mean the same for every protocol, such as `timeout`, `nodes` and `latency`."""
 
 from __future__ import annotations
 
@@ -14,6 +14,8 @@ FULL_PATHS = {
     "timeout": "protocol.timeout",
     "nodes": "protocol.nodes",
     "latency": "network.latency",
+    "jitter": "network.jitter",
+    "loss": "network.loss",
     "drift": "clocks.drift",
 }
 """The path for which each short name stands in an override."""

@@ -191,6 +191,13 @@ def _read_component(cls: type[Block], kind: Kind, written: object, context: Cont
             )
     if isinstance(spec, ProtocolSpec) and "timeout" in block_options:
         with collect_errors() as at, at("timeout"):
+            main = find_main_timer(parameters)
+            if (
+                main
+                and main.metadata["unit"] == "duration_range"
+                and quantities.split_range(written["timeout"])
+            ):
+                raise WrongKey(f"`timeout` is one duration; did you mean '{main.name}'?", main.name)
             parameters = apply_timeout(spec, parameters, written["timeout"], parameter_values, preset_values)
     _check_effects(parameters, parameter_values)
     _check_intervals(parameters, context.duration_ns)

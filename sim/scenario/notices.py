@@ -8,7 +8,7 @@ from dataclasses import fields
 from protocols import registry
 from protocols.api import Remark, find_main_timer, read_timeout_ns, timer_fields
 from sim.faults.base import Fault
-from sim.faults.network import Degrade, Isolate
+from sim.faults.network import Isolate, LinkFault
 from sim.scenario.common_settings import derives_timers
 from sim.scenario.components import ProtocolBlock, WorkloadBlock
 from sim.syntax.links import Network
@@ -21,7 +21,7 @@ from sim.workloads.registry import RESOURCE
 
 def has_packet_loss(network: Network, faults: tuple[Fault, ...]) -> bool:
     """Return whether any link loses packets at random at some time. Partitions do not count."""
-    degraded = (fault.degrade for fault in faults if isinstance(fault, Degrade))
+    degraded = (fault.properties for fault in faults if isinstance(fault, LinkFault))
     links = (network, *network.links, *degraded)
     return any(link.loss and link.loss.fraction for link in links)
 

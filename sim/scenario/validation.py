@@ -243,8 +243,8 @@ def check_daemons(faults: tuple[Fault, ...], protocol: ProtocolBlock, context: C
                     raise ValueError(
                         f"only the contenders run {daemon.name}, and this fault hits other nodes"
                     )
-                if daemon.restarted_by and getattr(fault, "restart_after", None) is not None:
-                    raise ValueError(f"{daemon.restarted_by} restarts {daemon.name}; leave restart_after out")
+                if daemon.restarted_by and fault.category == "crash" and fault.for_ is not None:
+                    raise ValueError(f"{daemon.restarted_by} restarts {daemon.name}; leave `for` out")
                 if "grace_period" in fault.model_fields_set:
                     raise ValueError("grace_period applies only when the whole node is stopped")
 

@@ -5,6 +5,7 @@ which reveals the mistakes that the guess hid, and proves that the corrected lin
 
 An accepted correction is made silently. It is for another form of the same value, such as `1ms..5ms` for
 `{uniform: [1ms, 5ms]}`. Code that reads or edits `Scenario.written` therefore meets only one form.
+A corrected line has the form that the user wrote.
 """
 
 from __future__ import annotations
@@ -83,6 +84,7 @@ class Corrector:
         self._document = document
         self._origins: dict[Path, Path] = {}  # where a value was moved to -> where the user wrote it
         self._corrected: list[tuple[Mistake, Path]] = []  # each with the path of the new value
+        self._other_forms: list[tuple[Path, OtherForm]] = []
         self._doubtful: set[Path] = set()  # lines that cannot be recommended
 
     def correct(self, errors: Iterable[ErrorAt]) -> bool:
@@ -98,7 +100,9 @@ class Corrector:
             new_path = self._apply(reason, values, path)
             if new_path is not None:
                 is_changed = True
-                if not reason.is_accepted:
+                if isinstance(reason, OtherForm):
+                    self._other_forms.append((path, reason))
+                elif not reason.is_accepted:
                     self._corrected.append((mistake, new_path))
         self._document.values = _convert_lists(values, tuple)
         return is_changed
@@ -117,7 +121,8 @@ class Corrector:
         # What the command line has set must not be copied into the file.
         self._doubtful |= {_find_line(path) for path, place in document.places.items() if place.source}
         lines = dict.fromkeys(_find_line(path) for _, path in self._corrected)
-        texts = {line: _write_line(line, document.values) for line in lines if line not in self._doubtful}
+        values = self._restore_forms()
+        texts = {line: _write_line(line, values) for line in lines if line not in self._doubtful}
         return [
             *(
                 each._replace(corrected_line=texts.get(_find_line(path), ""))
@@ -125,6 +130,14 @@ class Corrector:
             ),
             *mistakes,
         ]
+
+    def _restore_forms(self) -> dict[str, Any]:
+        """Return the corrected values, with those that were valid in the form that the user gave them."""
+        values: dict[str, Any] = _convert_lists(self._document.values, list)
+        for path, form in reversed(self._other_forms):
+            if _locate(path, values) == (path, path):  # a later correction may have moved it
+                self._apply(OtherForm(form.meant, form.found), values, path)
+        return values
 
     def _apply(self, correction: Correction, values: dict[str, Any], path: Path) -> Path | None:
         """Change `values`, and return the path of the new value, or None if the correction does not fit."""

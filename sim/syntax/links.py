@@ -5,16 +5,17 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Mapping
 from itertools import combinations_with_replacement, cycle
-from typing import Annotated, Any, NamedTuple
+from typing import Annotated, Any, NamedTuple, Self
 
 from pydantic import Field, model_validator
 
 from sim.engine.network.spec import Loss
-from sim.rng.distributions import Distribution, Uniform
+from sim.rng.distributions import Constant, Distribution, Uniform
 from sim.syntax import quantities
 from sim.syntax.base import (
     Bandwidth,
     Context,
+    Duration,
     Fraction,
     Model,
     Names,
@@ -24,7 +25,7 @@ from sim.syntax.base import (
     nearest,
     validation_error,
 )
-from sim.syntax.corrections import LINE_MAX, WrongValue
+from sim.syntax.corrections import LINE_MAX, WrongKey, WrongValue, suggest_value
 from sim.syntax.csv_tables import RoundTrips, read_round_trips
 from sim.syntax.distributions import DurationDistribution
 from sim.syntax.quantities import Syntax, duration, is_duration, write_duration
@@ -101,7 +102,8 @@ class LinkChanges(Model):
     def _check_guessed_latency(cls, written: object) -> object:
         if isinstance(written, Mapping):
             _check_round_trip(written)
-            _check_jitter(written)
+            if "jitter" not in written or "jitter" not in cls.model_fields:
+                reject_jitter(written)
         return written
 
     def changes(self) -> dict[str, Any]:
@@ -123,17 +125,18 @@ def _check_round_trip(written: Mapping[str, object]) -> None:
         raise WrongValue(text, written, {"latency": one_way, **rest})
 
 
-def _check_jitter(written: Mapping[str, object]) -> None:
-    """Reject a latency with a jitter, as in `jitter: 20ms` and netem's `100ms 20ms`."""
+def reject_jitter(written: Mapping[str, object]) -> Mapping[str, object]:
+    """Return a mapping unless its latency has a jitter, as in `jitter: 20ms` and netem's `100ms 20ms`."""
     rest = dict(written)
-    mean, jitter = rest.pop("latency", None), rest.pop("jitter", None)
+    mean, jitter = rest.get("latency"), rest.pop("jitter", None)
     if isinstance(mean, str) and jitter is None:
         mean, jitter, *_ = *re.split(r" ?(?:±|\+/?-) ?|(?<=s) ", mean, maxsplit=1), None
     if is_duration(mean) and is_duration(jitter):
         low_ns, high_ns = max(0, duration(mean) - duration(jitter)), duration(mean) + duration(jitter)
         latency = f"{write_duration(low_ns)}..{write_duration(high_ns)}"
         text = f"found a jitter, which is written as a range; did you mean `latency: {latency}`?"
-        raise WrongValue(text, written, {"latency": latency, **rest})
+        raise WrongValue(text, written, rest | {"latency": latency})
+    return written
 
 
 class LinkOverride(LinkChanges):
@@ -242,12 +245,30 @@ def _find_one_way_ns(trips: RoundTrips, source: str, target: str) -> int:
 class Network(LinkChanges):
     """The properties of all links, except where `links` or `regions` override them."""
 
+    jitter: Duration | None = Field(
+        None, description="variation of a constant latency: 20ms with a jitter of 5ms means 15ms..25ms"
+    )
     regions: Annotated[Regions, Read(_Regions, _read_regions)] | None = Field(
         None, description="nodes in regions, with round-trip times between them"
     )
     links: tuple[LinkOverride, ...] = Field(
         (), description="overrides for some links; the last one that applies wins"
     )
+
+    @model_validator(mode="after")
+    def _apply_jitter(self) -> Self:
+        """Widen the latency. The written keys stay apart, so that an override can change either."""
+        if not self.jitter:
+            return self
+        if not isinstance(self.latency, Constant):
+            text = "a jitter needs a constant latency, such as 20ms; set one, or leave the jitter out"
+            raise validation_error([(("jitter",), WrongKey(text) if self.latency else text)])
+        low_ns, high_ns = self.latency.value - self.jitter, self.latency.value + self.jitter
+        if low_ns < 0:
+            written = self._as_written()
+            error = suggest_value("a jitter cannot exceed the latency", written["jitter"], written["latency"])
+            raise validation_error([(("jitter",), error)])
+        return self.model_copy(update={"latency": Uniform(low_ns, high_ns)})
 
     @model_validator(mode="before")
     @classmethod

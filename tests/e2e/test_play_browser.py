@@ -345,7 +345,7 @@ def test_a_phone_is_enough(browser: Any, server: PlayServer) -> None:
 def test_the_copied_file_and_link_are_the_run_on_screen(browser: Any, server: PlayServer) -> None:
     """The pasted YAML and the opened link give the same digest."""
     allowed = {"permissions": ["clipboard-read", "clipboard-write"]}
-    opened = Play(browser, server, "seed=7&fence=off&partition=leader,n2@12.5:18&clock=n3@20:9", **allowed)
+    opened = Play(browser, server, "seed=7&fence=off&partition=leader,n2@12.5:18&drift=n3@20:9", **allowed)
     copied = {}
     for name in ("Copy YAML", "Copy link"):
         button = opened.page.get_by_role("button", name=name)

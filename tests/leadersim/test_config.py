@@ -38,7 +38,7 @@ disk: {fsync: 2ms}
 faults:
   - {when: {event: leader_elected}, pause: n1, for: 100ms}
   - {at: 1s, partition: [[n1], [others]]}
-  - {at: 1500ms, heal: true}
+  - {at: 1500ms, heal: all}
   - {at: 2s, crash: leader}
 expect: {leader_changes: ">= 0"}
 """

@@ -194,12 +194,13 @@ def faults(protocol: str) -> list[Entry]:
         {"bridge": "a follower"},
         {"ring": True},
         {"flap": {"between": ["leader", "others"], "up": time(protocol, 0.2), "down": time(protocol, 0.5)}},
-        {"degrade": {"loss": "20%"}},
+        {"loss": "20%"},
+        {"latency": time(protocol, 1), "node": "leader"},
         {"degrade": {"from": "leader", "loss": "100%"}},
         {"degrade": {"from": "leader", "latency": time(protocol, 1)}},
         {"disk": {"of": "leader", "stall": True}},
         {"disk": {"of": "servers", "stall": True}},
-        {"clock": {"of": "leader", "rate": "-50%"}},
+        {"drift": "-50%", "node": "leader"},
     ]
     others: list[Entry] = [
         {"stop": "leader", "restart_after": length},

@@ -124,7 +124,7 @@ def test_a_fault_waits_for_the_leader_of_the_servers() -> None:
 @pytest.mark.parametrize("side", ["leader", "minority with the leader"])
 def test_a_waiting_partition_does_not_begin_after_its_heal(side: str) -> None:
     partition = f"{{at: 1.1s, partition: [{side}, others]}}"
-    faults = f"{{at: 1s, crash: leader, for: 1s}}, {partition}, {{at: 2s, heal: true}}"
+    faults = f"{{at: 1s, crash: leader, for: 1s}}, {partition}, {{at: 2s, heal: all}}"
 
     assert list_reasons(run("raft", f"faults: [{faults}]").verdict) == ("fault-missed",)
 
@@ -132,9 +132,9 @@ def test_a_waiting_partition_does_not_begin_after_its_heal(side: str) -> None:
 @pytest.mark.parametrize(
     ("faults", "reasons"),
     [
-        ("{at: 1.1s, partition: [leader, others]}, {at: 4s, heal: true}", ("fault-cut-short",)),
+        ("{at: 1.1s, partition: [leader, others]}, {at: 4s, heal: all}", ("fault-cut-short",)),
         ("{at: 1.1s, crash: leader}, {at: 4s, restart: all}", ("fault-cut-short",)),
-        ("{at: 1.1s, partition: [leader, others]}, {at: 30s, heal: true}", ()),
+        ("{at: 1.1s, partition: [leader, others]}, {at: 30s, heal: all}", ()),
         ("{at: 1.1s, crash: leader}, {at: 1.1s, clock: {of: n1, step: 1ms}}", ()),
         ("{at: 1.1s, crash: leader}, {every: 1h, first: 1.2s, isolate: leader}", ("fault-missed",)),
         ("{at: 1.1s, pause: leader, for: 1ms}, {at: 1.5s, pause: leader, for: 1ms}", ("fault-missed",)),
@@ -169,14 +169,14 @@ def test_the_lock_of_a_dead_leader_is_deleted_at_once(protocol: str) -> None:
 
 @pytest.mark.slow
 def test_explain_does_not_try_a_heal_as_a_cause() -> None:
-    faults = [{"at": "500ms", "partition": ["a follower", "others"]}, {"at": "1500ms", "heal": True}]
+    faults = [{"at": "500ms", "partition": ["a follower", "others"]}, {"at": "1500ms", "heal": "all"}]
     explained = leadersim.explain({"duration": "2s", "protocol": "raft", "faults": faults}, jobs=1).as_dict()
 
     assert [row["names"] for row in explained["faults"]] == [["partition of a follower from the other nodes"]]
 
 
 def test_the_cause_of_an_election_after_a_heal_is_the_partition() -> None:
-    result = run("raft", "faults: [{at: 1s, partition: [a follower, others]}, {at: 10s, heal: true}]")
+    result = run("raft", "faults: [{at: 1s, partition: [a follower, others]}, {at: 10s, heal: all}]")
 
     assert list(result.leader_changes["cause"]) == ["partition"]
     assert "cause: partition" in " ".join(str(result).split())

@@ -1,4 +1,4 @@
-/* built by `make -C page bundles` from sources with a hash of 3874b195484181c6258844b93beae2cd933c817bf636968eb28b2ea828e0581a
+/* built by `make -C page bundles` from sources with a hash of 2bca7c066fb4c49998dc27aa62f150bb98e3bc3f020b7ebe2d4db68c54acab75
   With Preact:
   The MIT License (MIT)
   

@@ -169,7 +169,7 @@ class CaseGenerator:
         wipes = {
             "every": us(gap_ns),
             "wipe": f"{role.prefix}{rng.randrange(0, count) + 1}",
-            "restart_after": us(gap_ns * log_uniform(rng, 0.001, 0.5)),
+            "for": us(gap_ns * log_uniform(rng, 0.001, 0.5)),
         }
         return case | {"faults": [*case["faults"], wipes], "must_tolerate": {"lost_state": True}}
 

@@ -96,15 +96,15 @@ def _crash(rng: Stream, context: FaultContext, target: str) -> Fragment:
     """Crash the target, sometimes so briefly that its peers do not notice."""
     duration = us(context.latency_ns) if rng.chance(0.4) else context.duration(rng)
     action = "power_off" if rng.chance(0.2) else "crash"
-    return {action: list(context.victims) or target, "restart_after": duration}
+    return {action: list(context.victims) or target, "for": duration}
 
 
 def _crash_all(rng: Stream, context: FaultContext, target: str) -> Fragment:
-    return {"crash": rng.choice(("all", "servers", "contenders")), "restart_after": context.duration(rng)}
+    return {"crash": rng.choice(("all", "servers", "contenders")), "for": context.duration(rng)}
 
 
 def _stop(rng: Stream, context: FaultContext, target: str) -> Fragment:
-    return {"stop": target, "restart_after": context.duration(rng)}
+    return {"stop": target, "for": context.duration(rng)}
 
 
 def _pause(rng: Stream, context: FaultContext, target: str) -> Fragment:

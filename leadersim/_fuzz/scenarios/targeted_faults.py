@@ -118,10 +118,10 @@ def outage(rng: Stream, context: FaultContext, target: str) -> Fragment:
         {"partition": [[target], ["others"]], **lasting},
         {"cut": {"from": "all", "to": target}, **lasting},
         {"cut": {"from": target, "to": "all"}, **lasting},
-        {"crash": list(context.victims) or target, "restart_after": duration},
+        {"crash": list(context.victims) or target, "for": duration},
     ]
     if not context.victims:
-        kinds.append({"stop": target, "restart_after": duration})
+        kinds.append({"stop": target, "for": duration})
     if context.tolerates.pause_ns is None:
         kinds.append({"pause": target, "for": duration})
     if context.tolerates.delay_ns is None:
@@ -178,7 +178,7 @@ def triggered_fault(rng: Stream, context: FaultContext, target: str) -> Fragment
 
 def instant_restart(context: FaultContext, target: str) -> Fragment:
     """Return a restart too short for peers to notice. The node keeps only what it has saved."""
-    return {"crash": list(context.victims) or target, "restart_after": us(context.latency_ns * 0.3)}
+    return {"crash": list(context.victims) or target, "for": us(context.latency_ns * 0.3)}
 
 
 def _message_fault(rng: Stream, context: FaultContext, message: str, is_rare: bool) -> Fragment:

@@ -191,7 +191,7 @@ class ServiceCases:
         return {
             "at": write_duration(self.crash_ns),
             "crash": "contenders",
-            "restart_after": write_duration(RESTART_NS),
+            "for": write_duration(RESTART_NS),
         }
 
     def _case(

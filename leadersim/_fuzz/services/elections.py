@@ -94,7 +94,7 @@ class ElectionFaults:
             {"pause": "contenders", "for": self._timeouts(1, 2)},  # all timers then fire at once
         ]
         if self.storage != "none":
-            kinds += [{"crash": "leader", "restart_after": QUICK_RESTART}] * 3
+            kinds += [{"crash": "leader", "for": QUICK_RESTART}] * 3
         return self.rng.choice(kinds)
 
     def _partition(self) -> list[Fragment]:
@@ -114,7 +114,7 @@ class ElectionFaults:
         """Return restarts just after an election or a message, which are over before the next candidate."""
         rng = self.rng
         action = "power_off" if self.storage == "synced" and rng.chance(0.4) else "crash"
-        restart = {"restart_after": QUICK_RESTART, "times": 5}
+        restart = {"for": QUICK_RESTART, "times": 5}
         if rng.chance(0.7):
             voters = rng.choice(("followers", "followers", "a follower", "contenders"))
             return {"when": {"event": "leader_elected"}, action: voters, **restart}

@@ -23,8 +23,8 @@ export function spansOf(view: RunView, of: Setup, setup: Setup, fault: FaultSetu
   const named = (fault.who ?? ['']).filter((name) => !isClient(name)).map((name) => (name === 'leader' ? leaderAt(view, from / 1e6) : view.nodes.indexOf(name)));
   const lanes = named.length && named.every((lane) => lane >= 0) ? named : hits[0]?.lanes ?? [0];
   let what = TOOLS[fault.kind]?.past ?? hits[0]?.what ?? fault.kind;
-  // The user's file may also speed up, step or freeze a clock.
-  if (fault.kind === 'clock' && fault.of !== null && !now().start.lesson) what = hits[0]?.what ?? fault.kind;
+  // The user's file may also speed up a clock.
+  if (fault.kind === 'drift' && fault.of !== null && !now().start.lesson) what = hits[0]?.what ?? fault.kind;
   // A fault that hit no node still needs a frame by which to move it, but must not claim an effect.
   const missed = index >= 0 && !hits.length && named.includes(-1);
   if (missed) what = `${fault.who?.includes('leader') ? 'no leader' : 'no target'}: not ${what}`;

@@ -4,7 +4,7 @@ import { spansOf } from './EditableFault';
 import { type FaultSetup, TOOLS } from './setup';
 import { add, change, editFault, now, remove } from './state';
 
-const ENDINGS: Record<string, string> = { crash: 'Restart', pause: 'Resume', partition: 'Heal the partition', clock: 'Correct the clock' };
+const ENDINGS: Record<string, string> = { crash: 'Restart', pause: 'Resume', partition: 'Heal the partition', drift: 'Correct the clock' };
 
 /** Return the faults that the user can end, of those that affect a node at a time in µs. */
 function inEffect(node: string, at: number): FaultSetup[] {
@@ -16,7 +16,7 @@ function inEffect(node: string, at: number): FaultSetup[] {
 function begin(label: string, kind: string, at: number, who: string[]): Action[] {
   const { view, setup } = now(), end = view.end / 1e6, from = at / 1e6;
   // A pause and a slow clock do their harm when they end. The other faults last until the user ends them.
-  const length = kind === 'pause' || kind === 'clock' ? Math.min(TOOLS[kind].length, end / 3) : end - from;
+  const length = kind === 'pause' || kind === 'drift' ? Math.min(TOOLS[kind].length, end / 3) : end - from;
   // A scenario allows one partition at a time, and one fault of a kind on each node.
   const mayConflict = (other: FaultSetup) => other.kind === kind && (kind === 'partition' || other.who?.some((name) => name === 'leader' || who.includes(name)));
   const untilLater = setup.faults.filter(mayConflict).map((other) => (other.at ?? 0) - from).filter((wait) => wait > 0);
@@ -47,7 +47,7 @@ export const editor: Editor = {
   ofNode(node, at) {
     if (!now().view.nodes.includes(node)) return [];
     const faults = inEffect(node, at), isDown = faults.some(({ kind }) => kind === 'crash');
-    return ['crash', 'pause', 'partition', 'clock'].flatMap((kind) => {
+    return ['crash', 'pause', 'partition', 'drift'].flatMap((kind) => {
       const fault = faults.find((each) => each.kind === kind);
       if (fault) return [finish(ENDINGS[kind], fault, at)];
       if (isDown) return [];

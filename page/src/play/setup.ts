@@ -52,7 +52,7 @@ export const TOOLS: Record<string, { label: string; past: string; length: number
   partition: { label: 'Partition', past: 'partitioned', length: 15, icon: 'M1.5 8h4.5M10 8h4.5M6.5 4l3 8' },
   pause: { label: 'Pause', past: 'paused', length: 15, icon: 'M5.5 3.5v9M10.5 3.5v9' },
   crash: { label: 'Crash', past: 'crashed', length: 8, icon: 'M4 4l8 8M12 4l-8 8' },
-  clock: { label: 'Slow clock', past: 'slow clock', length: 25, icon: 'M8 2.5a5.5 5.5 0 1 0 .01 0M8 5v3.2l2 1.3' },
+  drift: { label: 'Slow clock', past: 'slow clock', length: 25, icon: 'M8 2.5a5.5 5.5 0 1 0 .01 0M8 5v3.2l2 1.3' },
   cut: { label: 'Cut', past: 'link cut', length: 15, icon: '' },
 };
 

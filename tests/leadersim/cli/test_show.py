@@ -152,7 +152,7 @@ def test_a_fault_is_shown_with_its_example_and_nested_keys(capsys: Capture) -> N
 
     assert f"- {FAULTS['disk'].example}" in disk
     assert {"of", "stall", "for"} <= {line.split()[0] for line in disk}
-    assert not any(line.startswith("for ") for line in crash)
+    assert any(line.startswith("for ") for line in crash)
 
 
 def test_a_topic_selects_among_things_of_the_same_name(capsys: Capture) -> None:

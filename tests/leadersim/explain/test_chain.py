@@ -43,7 +43,7 @@ duration: 12s
 protocol: {name: lease, nodes: 2, hold_for: 5s}
 network: {latency: 1ms}
 faults:
-  - {at: 0s, crash: n2, restart_after: 8s}
+  - {at: 0s, crash: n2, for: 8s}
   - {at: 0s, degrade: {message: surrender, latency: 4s}, for: 12s}
   - {at: 0s, degrade: {message: close, latency: 5s}, for: 12s}
 """
@@ -115,7 +115,7 @@ def test_an_outage_is_explained_by_the_lost_quorum_and_ends_with_an_election() -
 
 def test_a_server_that_restarts_without_restoring_the_quorum_is_not_named() -> None:
     faults = """faults:
-      - {at: 1s, crash: n1, restart_after: 2s}
+      - {at: 1s, crash: n1, for: 2s}
       - {at: 1s, crash: n2}
       - {at: 2s, crash: n3}
     """
@@ -186,7 +186,7 @@ def test_sentinels_agree_at_once_and_then_wait_because_of_an_earlier_attempt() -
     duration: 40s
     protocol:
       {name: redis-sentinel, sentinels: 2, replicas: 1, down_after_milliseconds: 2s, failover_timeout: 15s}
-    faults: [{at: 1s, crash: [n1, n2], restart_after: 5s}, {at: 15s, crash: n1}]
+    faults: [{at: 1s, crash: [n1, n2], for: 5s}, {at: 15s, crash: n1}]
     """)
     (failed,), (agreed,) = saying(chain, "no replica"), saying(chain, "ODOWN")
     first, second = saying(chain, "began a failover")
@@ -297,7 +297,7 @@ def test_a_long_incident_is_shortened_and_says_so() -> None:
 
 
 def test_of_a_recurring_fault_only_the_occurrence_that_matters_is_told() -> None:
-    fault = "faults: [{every: 2s, first: 2s, crash: leader, restart_after: 500ms}]"
+    fault = "faults: [{every: 2s, first: 2s, crash: leader, for: 500ms}]"
     result = run(loads(f"duration: 9s\nprotocol: raft\n{fault}"), trace="full")
     chain = causal_chain(result, Facts(result).outages[-1])
 
@@ -420,7 +420,7 @@ def test_a_missed_job_is_told_when_it_was_due() -> None:
         duration: 20s
         protocol: raft
         workload: {name: job-scheduler, interval: 1s, catch_up: 2s}
-        faults: [{at: 4500ms, crash: contenders, restart_after: 10s}]
+        faults: [{at: 4500ms, crash: contenders, for: 10s}]
         """,
         "detail.anomalies.jobs_missed",
     )

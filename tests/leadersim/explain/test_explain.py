@@ -152,7 +152,7 @@ def with_contender(protocol: str, process: Any) -> ProtocolSpec:
         # A restart forgets the term. Nodes that are cut off instead keep it in memory.
         (
             with_contender("bully", ForgetsItsRound),
-            "faults: [{at: 1s, crash: n3, restart_after: 1s}, {at: 4s, crash: servers, restart_after: 5ms}]",
+            "faults: [{at: 1s, crash: n3, for: 1s}, {at: 4s, crash: servers, for: 5ms}]",
             "process crash of the servers",
             ["restarts"],
         ),
@@ -187,13 +187,13 @@ def test_a_bug_is_reported_with_its_fault_class(
 def test_a_fault_has_the_users_words_and_its_timing() -> None:
     when = {"event": "received", "nth": 3, "message": "renew_reply"}
     triggered = {"when": when, "pause": "leader", "for": {"uniform": ["1s", "2s"]}, "stream": 4}
-    described = {"at": "5s", "crash": "n1", "restart_after": "1s", "description": "OOM kill"}
+    described = {"at": "5s", "crash": "n1", "for": "1s", "description": "OOM kill"}
 
     assert injected_faults({"faults": [triggered, described]}) == [
         InjectedFault(
             "process pause of the leader", "when event received, nth 3, message renew reply, for 1s to 2s"
         ),
-        InjectedFault("OOM kill", "at 5s, restart after 1s"),
+        InjectedFault("OOM kill", "at 5s, for 1s"),
     ]
 
 
@@ -267,7 +267,7 @@ def test_a_run_that_cannot_end_fails_and_is_explained(
     monkeypatch.setitem(registry._registered, "slip", make_spec("slip", process=process))
     Path(incident).write_text(
         INCIDENT.replace("kubernetes", "slip")
-        .replace("60s, pause: leader, for: 40s", "3s, crash: n1, restart_after: 1s")
+        .replace("60s, pause: leader, for: 40s", "3s, crash: n1, for: 1s")
         .replace("130s", "5s")
         .replace("160s", "20s")
     )

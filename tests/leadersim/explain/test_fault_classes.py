@@ -7,7 +7,8 @@ from typing import Any
 
 import pytest
 
-from leadersim._explain.fault_classes import FAULT_CLASSES, FaultClass
+from leadersim._explain.fault_classes import FAULT_CLASSES, SPEEDUP, FaultClass
+from leadersim._explain.injected import without_injected
 from leadersim._run.loading import from_dict
 from protocols.api import MS
 from sim.run import simulate
@@ -30,8 +31,8 @@ ROUGH: dict[str, Any] = {
     "faults": [
         {"at": "0s", "disk": {"of": "n1", "fsync": "3ms"}, "for": "1s"},
         {"at": "500ms", "degrade": {"latency": "8ms", "loss": "30%", "duplicate": "50%"}, "for": "500ms"},
-        {"at": "1s", "power_off": "n1", "restart_after": "200ms"},
-        {"at": "1500ms", "stop": "n2", "restart_after": "200ms"},
+        {"at": "1s", "power_off": "n1", "for": "200ms"},
+        {"at": "1500ms", "stop": "n2", "for": "200ms"},
         {"at": "2s", "pause": "n3", "for": "20ms"},
         {"at": "2500ms", "clock": {"of": "n1", "step": "1s"}},
         {"at": "3s", "partition": [["n1"], ["others"]], "for": "500ms"},
@@ -84,3 +85,11 @@ def test_a_disk_that_takes_no_time_may_still_fail() -> None:
     (disks,) = (each for each in FAULT_CLASSES if each.name == "disks")
 
     assert disks.remove({"faults": [lying, ROUGH["faults"][0]]})["faults"] == [lying]
+
+
+def test_the_jitter_shrinks_and_goes_with_its_latency() -> None:
+    case = {"network": {"latency": f"{4 * SPEEDUP}ms", "jitter": f"{SPEEDUP}ms"}}
+    latency = next(each for each in FAULT_CLASSES if each.name == "latency")
+
+    assert latency.remove(case)["network"] == {"latency": "4ms", "jitter": "1ms"}
+    assert not without_injected(case, [0]).get("network")

@@ -208,7 +208,7 @@ def test_the_cost_has_the_downtime_that_a_mitigation_adds() -> None:
     values: dict[str, Any] = {"duration": "25s", "protocol": {"name": "redis-sentinel", "replicas": 1}}
     values |= {
         "workload": "database-primary",
-        "faults": [{"at": "5s", "crash": "n2", "restart_after": "10s"}],
+        "faults": [{"at": "5s", "crash": "n2", "for": "10s"}],
     }
     waiting, harmless = (
         priced(Mitigation((setting,), "?"), from_dict(values))

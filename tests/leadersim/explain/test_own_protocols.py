@@ -371,7 +371,7 @@ class FailsAtALateAlarm(Toy):
 
 
 def test_the_timer_that_leads_to_a_violation_is_a_raw_step(case: Case) -> None:
-    faults = [{"at": "150ms", "crash": "n1", "restart_after": "500ms"}]
+    faults = [{"at": "150ms", "crash": "n1", "for": "500ms"}]
     scenario = case(FailsAtALateAlarm, faults=faults, protocol={"name": "toy", "nodes": 1})
 
     assert [step.fields for step in chain_of(scenario, OLDER_TERM) if step.is_raw][-1] == {

@@ -37,7 +37,7 @@ def test_a_lease_that_outlasts_a_partition_until_its_heal_is_a_stopgap() -> None
         {
             "duration": "45s",
             "protocol": {"name": "lock-server", "ttl": "8s"},
-            "faults": [{"at": "30s", "partition": [["leader"], ["servers"]]}, {"at": "39s", "heal": True}],
+            "faults": [{"at": "30s", "partition": [["leader"], ["servers"]]}, {"at": "39s", "heal": "all"}],
             "expect": {"leadership_lost": 0},
         }
     )

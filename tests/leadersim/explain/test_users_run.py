@@ -79,7 +79,7 @@ def test_the_longest_outage_is_explained_if_nothing_failed(tmp_path: Path) -> No
 @pytest.mark.usefixtures("few_reruns")
 def test_an_outage_of_the_same_length_at_another_time_is_not_the_same_outage() -> None:
     """Each crash causes a failover, and the longer of the two needs only its own crash."""
-    faults = [{"at": at, "crash": "leader", "restart_after": "400ms"} for at in ("1s", "2s")]
+    faults = [{"at": at, "crash": "leader", "for": "400ms"} for at in ("1s", "2s")]
     explanation = leadersim.explain(RAFT | {"faults": faults})
     longest = max(explanation.incident.metrics.facts.outages, key=lambda outage: outage.duration_ns)
     needed = [row["faults"] for row in explanation.as_dict()["faults"] if row["necessary"]]

@@ -82,7 +82,7 @@ def mine(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
 
 def test_a_longer_deadline_does_not_change_the_faults() -> None:
     """A rare liveness violation would be lost if it were confirmed in a run with other faults."""
-    churn = {"every": "300ms", "jitter": "100ms", "crash": "a server", "restart_after": "50ms"}
+    churn = {"every": "300ms", "jitter": "100ms", "crash": "a server", "for": "50ms"}
     case = scenario([churn], seed=1, duration="4s", liveness={"heal_at": "3s", "within": "100ms"})
 
     def crashes(case: dict[str, Any]) -> list[Any]:

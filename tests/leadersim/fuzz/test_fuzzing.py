@@ -372,9 +372,9 @@ LARGE: dict[str, Any] = {
     "network": {"latency": {"uniform": ["1234us", "5678us"]}, "loss": "5%"},
     "clocks": {"drift": "90ppm"},
     "faults": [
-        {"at": "1s", "heal": True},
+        {"at": "1s", "heal": "all"},
         {"at": "12345ms", "pause": "leader", "for": "2s"},
-        {"every": "3s", "crash": "a follower", "restart_after": "1s"},
+        {"every": "3s", "crash": "a follower", "for": "1s"},
     ],
 }
 
@@ -464,7 +464,7 @@ def test_a_scenario_that_shrinking_leaves_large_is_reported(
     faults: int, is_reported: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     shrunk = {"seed": 0, "duration": "2s", "protocol": {"name": NOT_FINISHED.name}}
-    shrunk["faults"] = [{"at": "1s", "heal": True}] * faults
+    shrunk["faults"] = [{"at": "1s", "heal": "all"}] * faults
     monkeypatch.setattr(fuzzer, "minimize", lambda *_: shrunk)
     result = leadersim.fuzz(NOT_FINISHED.name, cases=1)
 
@@ -513,9 +513,9 @@ def test_a_minority_that_crashes_gets_smaller_with_the_cluster() -> None:
 
 def test_faults_keep_their_random_draws_when_another_is_removed() -> None:
     """A rare failure must not vanish when a fault that has no part in it is removed."""
-    crash = {"rate": "5/s", "crash": "a server", "restart_after": {"uniform": ["1ms", "900ms"]}}
+    crash = {"rate": "5/s", "crash": "a server", "for": {"uniform": ["1ms", "900ms"]}}
     case = {**LARGE, "schema": 2, "name": "a", "description": "b", "duration": "5s"}
-    case["faults"] = [{"at": "1s", "heal": True}, {"at": "2s", "heal": True}, crash]
+    case["faults"] = [{"at": "1s", "heal": "all"}, {"at": "2s", "heal": "all"}, crash]
 
     def crashes(case: dict[str, Any]) -> list[Any]:
         return [each for each in leadersim.run(case).records if type(each) is Crashed]
@@ -579,7 +579,7 @@ def test_a_cluster_that_waits_for_its_longest_timer_is_no_counterexample() -> No
         "seed": 1000123, "duration": "2010000us", "protocol": {"name": "zookeeper-ensemble", "nodes": 2},
         "network": {"latency": "2ms"}, "disk": {"fsync": "7ms"},
         "faults": [{"when": {"event": "saving", "nth": 2, "record": "current_epoch"}, "times": 1,
-                    "crash": "that node", "restart_after": "300ms"}],
+                    "crash": "that node", "for": "300ms"}],
         "liveness": {"heal_at": "1000000us", "within": "1000000us"},
     }  # fmt: skip
 
@@ -594,7 +594,7 @@ def test_a_client_that_waits_on_a_half_open_connection_is_no_counterexample() ->
     case = {
         "seed": 1, "duration": "17s", "liveness": {"heal_at": "8s", "within": "9s", "crash": "leader"},
         "protocol": {"name": "etcd", "nodes": 2, "servers": 4, "ttl": "3s"},
-        "faults": [watched | {"power_off": "that node", "restart_after": "1ms"}],
+        "faults": [watched | {"power_off": "that node", "for": "1ms"}],
     }  # fmt: skip
 
     assert check_case(with_extended_deadline(case)) is not None
@@ -605,12 +605,12 @@ def test_a_client_that_waits_on_a_half_open_connection_is_no_counterexample() ->
 def test_a_follower_must_catch_up_without_new_entries(protocol: str, violated: str | None) -> None:
     """A follower loses a snapshot that the mutant acknowledged, and no client causes another one."""
     corpus()
-    lost = {"when": {"event": "restored"}, "crash": "that node", "restart_after": "1ms"}
+    lost = {"when": {"event": "restored"}, "crash": "that node", "for": "1ms"}
     case = {
         "seed": 1, "duration": "4s", "protocol": {"name": protocol, "nodes": 3, "snapshot_entries": 30},
         "network": {"latency": "1ms"}, "disk": {"fsync": "1ms"},
         "workload": {"name": "database-primary", "rate": "25/s", "reads": "0%"},
-        "faults": [{"at": "500ms", "crash": "a follower", "restart_after": "1300ms"}, lost],
+        "faults": [{"at": "500ms", "crash": "a follower", "for": "1300ms"}, lost],
         "liveness": {"heal_at": "2250ms", "within": "1s", "crash": "clients"},
     }  # fmt: skip
 

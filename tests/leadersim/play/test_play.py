@@ -35,7 +35,7 @@ protocol: {name: raft, nodes: 3}
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: external-store, rate: 10/s}
 faults:
-  - {at: 1s..2s, crash: leader, restart_after: 1s, description: why}
+  - {at: 1s..2s, crash: leader, for: 1s, description: why}
   - {every: 2s, first: 4s, slow: a follower, factor: 2x, for: 100ms}
 """
 NEW = {"of": None, "kind": "partition", "at": 3.0, "for": 1.0, "who": ["leader"]}
@@ -63,7 +63,7 @@ def test_a_moved_fault_keeps_the_rest_of_its_entry(ground: Playground) -> None:
     setup["faults"].append({**NEW, "who": ["leader", "n3"]})
     found = ground.scenario(setup).written["faults"]
 
-    assert found[0] == {"at": "2.5s", "crash": "n2", "restart_after": "0.5s", "description": "why"}
+    assert found[0] == {"at": "2.5s", "crash": "n2", "for": "0.5s", "description": "why"}
     assert found[1] == ground.own.written["faults"][1]
     assert found[2] == {"at": "3s", "partition": (("leader", "n3"), ("others",)), "for": "1s"}
 

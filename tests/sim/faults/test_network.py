@@ -42,7 +42,7 @@ def test_cut_and_its_end(action: dict[str, Any], expected: set[Pair]) -> None:
 
 @pytest.mark.parametrize(("action", "expected"), SHAPES)
 def test_cut_without_end_lasts_until_healed(action: dict[str, Any], expected: set[Pair]) -> None:
-    cluster = world([{"at": "1s", **action}, {"at": "5s", "heal": True}])
+    cluster = world([{"at": "1s", **action}, {"at": "5s", "heal": "all"}])
 
     assert cut_now(at(cluster, 4999)) == expected
     assert cut_now(at(cluster, 5001)) == set()
@@ -108,7 +108,7 @@ def test_heal_ends_network_faults_only() -> None:
                 {"at": "1s", "crash": "n1"},
                 {"at": "1s", "cut": {"from": "n2", "to": "n3"}},
                 {"at": "1s", "degrade": {"from": "n3", "to": "n2", "loss": "100%"}, "for": "8s"},
-                {"at": "2s", "heal": True},
+                {"at": "2s", "heal": "all"},
             ]
         ),
         2001,
@@ -120,7 +120,7 @@ def test_heal_ends_network_faults_only() -> None:
 
 
 def test_healed_fault_does_not_end_twice() -> None:
-    cluster = at(world([{"at": "1s", "isolate": "n1", "for": "3s"}, {"at": "2s", "heal": True}]), 9999)
+    cluster = at(world([{"at": "1s", "isolate": "n1", "for": "3s"}, {"at": "2s", "heal": "all"}]), 9999)
 
     assert times_ms(cluster, FaultEnded) == [2000]
 

@@ -142,7 +142,7 @@ def test_term_condition() -> None:
         ("clock: {of: leader, step: -5s}", {"clock.step": -5 * S}),
         ("clock: {of: leader, rate: 5%}, for: 1s", {"clock.rate": 50_000_000}),
         ("clock: {of: leader, freeze: true}, for: 1s", {"clock.kind": "freeze"}),
-        ("heal: true", {"selectors": ()}),
+        ("heal: all", {"selectors": ()}),
     ],
 )
 def test_actions(written: str, expected: dict[str, Any]) -> None:

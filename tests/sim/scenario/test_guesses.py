@@ -11,7 +11,8 @@ from analysis.render.finding import CODE_OF_ANOMALY
 from leadersim.config import Network, Raft, Scenario
 from leadersim.faults import Crash
 from protocols.api import MS, SECOND
-from sim.errors import ScenarioError
+from sim.errors import ScenarioError, UserError
+from sim.rng.distributions import Uniform
 from sim.syntax.corrections import LINE_MAX
 from sim.syntax.quantities import duration
 from tests.sim.scenario.test_json_schema import mistakes
@@ -37,32 +38,42 @@ FORMS = {
     "clocks: {offset: {n1: 0, n2: 1s..2s}}": "clocks: {offset: {n1: 0s, n2: {uniform: [1s, 2s]}}}",
     "protocol: {name: raft, election_timeout: 1s..2s}": "protocol: {name: raft, election_timeout: [1s, 2s]}",
     "workload: {name: distributed-lock, hold: 1s}": "workload: {name: distributed-lock, hold: [1s, 1s]}",
+    "- {at: 1s, loss: 5%, nodes: [n1, follower]}": "- {at: 1s, loss: 5%, node: [n1, a follower]}",
     "warm_up: 0": "warm_up: 0s",
     "- {at: 0, crash: n1, for: 1s..2s}": "- {at: 0s, crash: n1, restart_after: {uniform: [1s, 2s]}}",
-    "- {at: {uniform: [1s, 2s]}, stop: n1, restart_after: never}": "- {at: 1s..2s, stop: n1}",
+    "- {at: {uniform: [1s, 2s]}, stop: n1}": "- {at: 1s..2s, stop: n1}",
     "expect: [downtime < 1s]": "expect: {downtime: < 1s}",
     "preconditions: {outages: 1..2}": "preconditions: [outages >= 1, outages <= 2]",
 }
 GUESSES = {
     "- {at: 2s, type: crash, target: leader}": "- {at: 2s, crash: leader}",
-    "- {time: 2s, kill: follower, duration: 1s}": "- {at: 2s, crash: a follower, restart_after: 1s}",
-    "- {at: 2s, crash: random, restart: 1s}": "- {at: 2s, crash: a contender, restart_after: 1s}",
+    "- {time: 2s, kill: follower, duration: 1s}": "- {at: 2s, crash: follower, for: 1s}",
+    "- {at: 2s, crash: random, restart: 1s}": "- {at: 2s, crash: random, for: 1s}",
     "- {at: 2s, every: 5s, pause: n1, for: 1s}": "- {first: 2s, every: 5s, pause: n1, for: 1s}",
     "- {from: 2s, until: 7s, partition: leader}": "- {at: 2s, partition: [leader, others], for: 5s}",
     "- {at: 2s, partition: halves}": "- {at: 2s, partition: [minority, others]}",
     "disk: {stalls: {every: 5s, for: 1s}}": "disk: {stalls: {every: 5s, length: 1s}}",
-    "- {at: 2s, clock_drift: leader, rate: -20%}": "- {at: 2s, clock: {of: leader, rate: -20%}}",
-    "- {at: 2s, drift: {n1: 5%}}": "- {at: 2s, clock: {of: n1, rate: 5%}}",
+    "- {at: 2s, clock_drift: leader, rate: -20%}": "- {at: 2s, drift: -20%, node: leader}",
+    "- {at: 2s, drift: {n1: 5%}}": "- {at: 2s, drift: 5%, node: n1}",
     "- {rate: 6/h, skew: n1, by: 3s}": "- {rate: 6/h, clock: {of: n1, step: 3s}}",
-    "- {at: 2s, delay: n1, by: 9ms, for: 1s}": "- {at: 2s, degrade: {from: n1, latency: 9ms}, for: 1s}",
+    "- {at: 2s, delay: n1, by: 9ms, for: 1s}": "- {at: 2s, latency: 9ms, node: n1, for: 1s}",
     "- {at: 2s, type: partition, nodes: [n1, n2]}": "- {at: 2s, partition: [[n1, n2], others]}",
     "- {crash: {node: non-leader, at: 2s}}": "- {at: 2s, crash: a follower}",
     "- {at: 2s, disk: n1, fsync: 1s}": "- {at: 2s, disk: {of: n1, fsync: 1s}}",
     "- {at: 2s, slow_disk: n1, latency: 1s}": "- {at: 2s, disk: {of: n1, fsync: 1s}}",
-    "- {at: 2s, loss: 5%, for: 1s}": "- {at: 2s, degrade: {loss: 5%}, for: 1s}",
+    "- {rate: 6/h, packet_loss: 5%, for: 1s..2s}": "- {rate: 6/h, loss: 5%, for: 1s..2s}",
+    "- {at: 0, loss: 5%, between: [leader, others]}": "- {at: 0, loss: 5%, node: leader}",
+    "- {at: 2s, loss: 5%, from: n1, for: 1s}": "- {at: 2s, degrade: {from: n1, loss: 5%}, for: 1s}",
+    "- {every: 9s, latency: 20ms, jitter: 5ms, for: 1s}": "- {every: 9s, latency: 15ms..25ms, for: 1s}",
+    "- {at: 2s, drift: -5%}": "- {at: 2s, drift: -5%, node: leader}",
+    "- {at: 2s, heal: true}": "- {at: 2s, heal: all}",
+    "- {at: 2s, stop: n1, restart_after: never}": "- {at: 2s, stop: n1}",
+    "network: {latency: 1ms..5ms, jitter: 1ms}": "network: {latency: 1ms..5ms}",
+    "network: {latency: 2ms, jitter: 5ms}": "network: {latency: 2ms, jitter: 2ms}",
+    "protocol: {name: raft, timeout: 1s..3s}": "protocol: {name: raft, election_timeout: 1s..3s}",
     "network: {rtt: 20ms}": "network: {latency: 10ms}",
-    "network: {delay: 100ms 20ms}": "network: {latency: {uniform: [80ms, 120ms]}}",
-    "latency: 1-5ms": "network: {latency: {uniform: [1ms, 5ms]}}",
+    "network: {delay: 100ms 20ms}": "network: {latency: 80ms..120ms}",
+    "latency: 1-5ms": "network: {latency: 1..5ms}",
     "disk: {fsync: {mean: 5ms, stddev: 1ms}}": "disk: {fsync: {normal: {mean: 5ms, sd: 1ms}}}",
     "network: {regions: {eu-1: [n1], us: [n2]}, latency: {eu-1-us: 40ms}}": (
         "network: {regions: {place: {n1: eu-1, n2: us}, matrix: {eu-1: {us: 80ms}}}}"
@@ -74,11 +85,11 @@ GUESSES = {
         "network: {regions: {place: {all: a}, matrix: {a: {a: 2ms}}}}"
     ),
     "- {at: 2s, crash: majority of servers}": "- {at: 2s, crash: majority}",
-    "- {at: 2s, restart: n1, for: 5s}": "- {at: 2s, stop: n1, restart_after: 5s}",
+    "- {at: 2s, restart: n1, for: 5s}": "- {at: 2s, stop: n1, for: 5s}",
     "- {at: 2s, degrade: {of: n1, loss: 5%}, for: 1s}": "- {at: 2s, degrade: {from: n1, loss: 5%}, for: 1s}",
     "- {at: 2s, partition: [n1, others], one_way: true}": "- {at: 2s, cut: {from: n1, to: others}}",
     "nodes: 5": "protocol: {name: raft, nodes: 5}",
-    "protocol: {type: raft, electionTimeout: 1s}": "protocol: {name: raft, election_timeout: [1s, 2s]}",
+    "protocol: {type: raft, electionTimeout: 1s}": "protocol: {name: raft, election_timeout: 1s..2s}",
     "protocol: {name: lease, ttl: 4s}": "protocol: {name: lease, timeout: 4s}",
     "workload: {name: job-scheduler, every: 5s}": "workload: {name: job-scheduler, interval: 5s}",
     "name: My test": "title: My test",
@@ -94,7 +105,7 @@ def test_another_form_gives_the_same_scenario(form: str, usual: str) -> None:
 
 
 def test_the_rate_of_a_clock_does_not_become_a_step_if_it_lacks_its_unit() -> None:
-    assert "clock: {of: leader, rate: 0.5}" in str(refuse("- {at: 2s, clock: leader, rate: 0.5}"))
+    assert "drift: 0.5, node: leader" in str(refuse("- {at: 2s, clock: leader, rate: 0.5}"))
 
 
 def test_constructors_accept_the_same_forms() -> None:
@@ -147,7 +158,7 @@ def test_a_guess_gets_a_corrected_line_that_loads(guess: str, corrected: str) ->
         "network: {latency: 1ms, delay: 2ms}",
         "- {at: 1s, crash: n1, for: 1s, restart_after: 2s}",
         "- {at: 1s, kill: n9}",
-        "- {at: 1s, drift: 5%}",
+        "network: {jitter: 5ms}",
         "- {at: [1s, 2s], crash: n1}",
     ],
 )
@@ -198,7 +209,7 @@ def test_an_override_is_not_copied_into_a_corrected_line() -> None:
 
 
 def test_no_mistake_hides_another() -> None:
-    text = "protocol: {name: raft, nodes: x}\nnemesis:\n- {at: 1, kill: random}\nexpect: {uptime: > 99%}"
+    text = "protocol: {name: raft, nodes: x}\nnemesis:\n- {at: 1, kill: any}\nexpect: {uptime: > 99%}"
 
     assert [(problem.line, problem.path) for problem in refuse(text).problems] == [
         (2, "protocol.nodes"),
@@ -209,3 +220,36 @@ def test_no_mistake_hides_another() -> None:
         (5, "expect.uptime"),
         (5, ""),  # the quotes
     ]
+
+
+@pytest.mark.parametrize(
+    "entry",
+    [
+        "- {at: 20s, latency: 400ms..900ms, for: 20s}",
+        "- {rate: 6/h, from: 1s, loss: {burst: {rate: 5%, length: 3}}, node: random, for: 1s}",
+        "- {every: 9s, jitter: 1s, loss: 30%, for: 1s}",
+        "- {when: {event: leader_elected}, delay: 1s, latency: {exponential: {mean: 1s}}, node: that node}",
+        "- {rate: 6/h, drift: 5%, for: 1s}",
+    ],
+)
+def test_latency_loss_and_drift_take_every_timing(entry: str) -> None:
+    leadersim.loads(complete(entry))
+    assert mistakes(complete(entry)) == []
+
+
+@pytest.mark.parametrize(
+    ("change", "low", "high"), [("seed=1", 15, 25), ("jitter=1ms", 19, 21), ("latency=50ms", 45, 55)]
+)
+def test_jitter_widens_the_latency_also_after_an_override(change: str, low: int, high: int) -> None:
+    scenario = leadersim.loads(complete("network: {latency: 20ms, jitter: 5ms}"))
+
+    assert leadersim.load(scenario, overrides=[change]).network.latency == Uniform(low * MS, high * MS)
+
+
+@pytest.mark.parametrize(
+    ("path", "written", "meant"),
+    [("drift", "0..10%", "0%,5%,10%"), ("nodes", "3..7", "3,5,7"), ("latency", "1ms..1s", "1ms,1s")],
+)
+def test_varying_one_range_gets_the_list_of_values(path: str, written: str, meant: str) -> None:
+    with pytest.raises(UserError, match=f"{path}={meant}$"):
+        leadersim.sweep("initial-election", vary={path: [written]}, seeds=1)

@@ -156,10 +156,10 @@ def test_contradictions_are_refused_with_both_lines(entries: tuple[str, str], or
         ("at: 5s, crash: n1", "at: 6s, restart: n1", "at: 7s, crash: n1"),
         ("at: 5s, crash: n1", "at: 6s, restart: a server", "at: 7s, crash: n1"),
         ("at: 5s, crash: [n1, n2]", "at: 7s, crash: n3"),
-        ("at: 5s, partition: [[n1], [others]]", "at: 6s, heal: true", "at: 7s, partition: [[n2], [others]]"),
+        ("at: 5s, partition: [[n1], [others]]", "at: 6s, heal: all", "at: 7s, partition: [[n2], [others]]"),
         ("at: 5s, partition: [[n1], [others]], for: 2s", "at: 7s, partition: [[n2], [others]]"),
         # Nobody knows when the first partition is healed.
-        ("at: 5s, partition: [[n1], [others]]", "rate: 1/s, heal: true", "at: 7s, ring: true"),
+        ("at: 5s, partition: [[n1], [others]]", "rate: 1/s, heal: all", "at: 7s, ring: true"),
         ("at: 5s, cut: {from: n1, to: n2}", "at: 7s, cut: {from: n2, to: n1}"),
         ("at: 5s, partition: [[n1], [others]]", "at: 7s, isolate: n3"),
         ("at: 5s, disk: {of: n1, stall: true}", "at: 7s, disk: {of: n1, lying: true}"),

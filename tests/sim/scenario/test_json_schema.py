@@ -76,7 +76,7 @@ faults:
   - {at: 180s, clock: {of: region us, step: -5s}}
   - {at: 181s, clock: {of: n1, rate: -5%}, for: 5s}
   - {at: 182s, clock: {of: n2, freeze: true}, for: 5s}
-  - {at: 190s, heal: true}
+  - {at: 190s, heal: all}
   - {at: 200s, crash: all}
   - {at: 210s, restart: all}
 stop_when: {event: leader_elected, nth: 9}
@@ -164,10 +164,10 @@ def test_every_shipped_scenario_is_valid_for_the_schema() -> None:
         ("tie_break: seeded", "tie_break: random", "tie_break"),
         ("duplicate: 1%", "duplicate: 0.01", "network.duplicate"),
         ("length: 200ms", "length: {unifrm: [1us, 2us]}", "disk.stalls.length"),
-        ("- {at: 190s, heal: true}", "- {at: 190s, every: 5s, heal: true}", "faults.18"),
-        ("- {at: 190s, heal: true}", "- {at: 190s}", "faults.18"),
-        ("- {at: 190s, heal: true}", "- {at: 190s, crash: a folower}", "faults.18"),
-        ("- {at: 190s, heal: true}", "- {at: 190s, crash: n1, times: 3}", "faults.18"),
+        ("- {at: 190s, heal: all}", "- {at: 190s, every: 5s, heal: all}", "faults.18"),
+        ("- {at: 190s, heal: all}", "- {at: 190s}", "faults.18"),
+        ("- {at: 190s, heal: all}", "- {at: 190s, crash: a folower}", "faults.18"),
+        ("- {at: 190s, heal: all}", "- {at: 190s, crash: n1, times: 3}", "faults.18"),
         ("leader_changes: 1..3", "leader_chnges: 1..3", "expect"),
         ("{name: raft, nodes: 5,", "{name: raft, nods: 5,", "protocol"),
     ],

@@ -83,7 +83,7 @@ scraps = st.one_of(
             "1e400",
             "999999999h",
             "all",
-            "heal: true",
+            "heal: all",
             "at: 1s",
             "region eu",
             "==",

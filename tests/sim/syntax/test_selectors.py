@@ -90,7 +90,7 @@ def test_a_single_server_is_the_majority_and_its_leader_is_in_the_minority() -> 
 
 def test_a_random_selector_can_choose_each_of_its_nodes() -> None:
     assert drawn("a follower") == {("n1",), ("n3",), ("n4",), ("n5",)}
-    assert drawn("a contender") == drawn("a server") == {(n,) for n in FIVE}
+    assert drawn("random") == drawn("a contender") == drawn("a server") == {(n,) for n in FIVE}
     assert drawn("each contender") == drawn("each server") == {(n,) for n in FIVE}
     assert drawn("a client") == {("c1",), ("c2",)}
 
@@ -185,7 +185,7 @@ def test_every_word_is_tested() -> None:
     """A new word needs a test here."""
     tested = {
         *("leader", "service leader", "followers", "a follower", "another follower", "others", "all"),
-        *("a contender", "a server", "a client", "that node", "majority", "minority"),
+        *("random", "a contender", "a server", "a client", "that node", "majority", "minority"),
         *("each contender", "each server"),
         *("majority with the leader", "majority without the leader"),
         *("minority with the leader", "minority without the leader"),

@@ -9,7 +9,7 @@ workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 5s..6s, isolate: leader}
   - {at: 8s..9s, isolate: leader}
-  - {at: 12s, heal: true}
+  - {at: 12s, heal: all}
 preconditions: [leader_changes >= 1]
 expect:
   # No majority is connected for 3 to 4 s; after the heal an election takes less than 1.5 s.

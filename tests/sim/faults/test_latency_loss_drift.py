@@ -1,0 +1,74 @@
+"""The faults `latency`, `loss` and `drift` act where they should, combine, and end."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+import leadersim
+from protocols.api import MS
+from sim.cluster.cluster import Cluster
+from sim.errors import ScenarioError
+from sim.rng.distributions import Constant
+from tests.support.faults import at, scenario, world
+
+PERCENT = 10_000_000
+
+
+def read_link(cluster: Cluster, source: str, target: str) -> tuple[float, float]:
+    """Return the latency in milliseconds and the loss that a message would meet now."""
+    spec = cluster.network.link(source, target)._lane_of(object()).spec
+    assert isinstance(spec.latency, Constant)
+    return spec.latency.value / MS, spec.loss.fraction
+
+
+def read_drifts(cluster: Cluster) -> dict[str, float]:
+    return {name: node.clock.rate_ppb / PERCENT for name, node in cluster.nodes.items()}
+
+
+def test_a_node_is_hit_in_both_directions_until_the_network_heals() -> None:
+    cluster = at(world([{"at": "1s", "loss": "100%", "node": "n1"}, {"at": "2s", "heal": "all"}]), 1500)
+    links = ("n1", "n2"), ("n2", "n1"), ("n2", "n3")
+
+    assert [cluster.network.is_cut(*link) for link in links] == [True, True, False]
+    at(cluster, 2500)
+    assert not any(cluster.network.is_cut(*link) for link in links)
+
+
+def test_latency_and_loss_combine_and_each_ends_alone() -> None:
+    cluster = world([{"at": "1s", "latency": "9ms", "for": "2s"}, {"at": "2s", "loss": "25%", "for": "2s"}])
+    seen = [read_link(at(cluster, time_ms), "n1", "n2") for time_ms in (1500, 2500, 3500, 4500)]
+
+    assert seen == [(9, 0), (9, 0.25), (1, 0.25), (1, 0)]
+
+
+@pytest.mark.parametrize("other", [{"latency": "5ms"}, {"degrade": {"from": "n2", "loss": "5%"}}])
+def test_a_fault_that_would_replace_the_latency_is_refused(other: dict[str, Any]) -> None:
+    with pytest.raises(ScenarioError, match="still active"):
+        world([{"at": "1s", "latency": "9ms", "node": "n1"}, {"at": "2s", "for": "1s", **other}])
+
+
+def test_drift_without_a_node_slows_each_leader_while_it_lasts() -> None:
+    crash = {"every": "2s", "crash": "leader", "for": "1s"}
+    cluster = world([{"at": "1s", "drift": "5%", "for": "2800ms"}, crash])
+    leaders = set()
+    for time_ms in (1500, 3500):
+        leaders.add(leader := at(cluster, time_ms).leader())
+        assert read_drifts(cluster) == {"n1": 5, "n2": 5, "n3": 5, leader: -5}
+
+    assert len(leaders) == 2
+    assert set(read_drifts(at(cluster, 5500)).values()) == {0}
+
+
+def test_drift_of_a_node_is_the_rate_error_of_its_clock_alone() -> None:
+    cluster = at(world([{"at": "1s", "drift": "5%", "node": "leader"}]), 1500)
+
+    assert read_drifts(cluster) == {"n1": 0, "n2": 0, "n3": 0, cluster.leader(): 5}
+
+
+@pytest.mark.parametrize(("keys", "is_idle"), [({"node": "all"}, True), ({"node": "n1"}, False), ({}, False)])
+def test_the_same_drift_on_all_clocks_tests_nothing(keys: dict[str, str], is_idle: bool) -> None:
+    result = leadersim.run(scenario([{"at": "1s", "drift": "5%", **keys}], duration="2s"))
+
+    assert ("fault-without-effect" in [finding.code for finding in result.verdict.findings]) == is_idle
