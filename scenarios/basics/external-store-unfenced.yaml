@@ -3,8 +3,8 @@ schema: 2
 name: external-store-unfenced
 description: A leader is paused between its leadership check and its write to a store. The store accepts the stale write.
 duration: 30s
-protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
-network: {latency: {uniform: [1ms, 5ms]}}
+protocol: {name: raft, nodes: 5, election_timeout: 150ms..300ms, heartbeat_interval: 50ms}
+network: {latency: 1ms..5ms}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: external-store, rate: 20/s, work: 40ms, fenced: false}
 faults:

@@ -4,7 +4,7 @@ name: five-nodes-and-a-store
 description: Five nodes elect a leader, which writes to a store. There are no faults; inject your own with leadersim play.
 duration: 60s
 protocol: {name: raft, nodes: 5}
-network: {latency: {uniform: [1ms, 5ms]}}
+network: {latency: 1ms..5ms}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: external-store, rate: 10/s, work: 20ms, fenced: false}
 preconditions: [detail.writes.accepted >= 500]

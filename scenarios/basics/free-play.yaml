@@ -7,7 +7,7 @@ description: >-
   a separate store.
 duration: 60s
 protocol: {name: raft, nodes: 5}
-network: {latency: {uniform: [1ms, 5ms]}}
+network: {latency: 1ms..5ms}
 # With a separate store, `work` keeps the leader between a read and its write, where a pause does harm.
 workload: {name: database-primary, rate: 5/s, clients: 1, arrival: steady, work: 250ms}
 preconditions: [detail.operations.ok >= 1]

@@ -5,13 +5,13 @@ description: The leader is killed, and later its successor is partitioned. The o
 warm_up: auto
 duration: 40s
 protocol: {name: raft, nodes: 5}
-network: {latency: {uniform: [1ms, 5ms]}, loss: 0.1%}
-clocks: {drift: {uniform: [-100ppm, 100ppm]}}
+network: {latency: 1ms..5ms, loss: 0.1%}
+clocks: {drift: -100ppm..100ppm}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 5/s}
 faults:
-  - {at: 2s..3s, crash: leader, restart_after: 15s}
-  - {at: 21s..22s, partition: [[leader], [others]]}
+  - {at: 2s..3s, crash: leader, for: 15s}
+  - {at: 21s..22s, partition: [leader, others]}
 preconditions: [leader_changes >= 2]
 expect:
   same_term: 0  # no term has two leaders

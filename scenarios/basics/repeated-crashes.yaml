@@ -3,12 +3,12 @@ schema: 2
 name: repeated-crashes
 description: The current leader is killed every 5 s and restarts 2 s later. The short outages of the elections add up.
 duration: 30s
-protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
-network: {latency: {uniform: [1ms, 5ms]}}
+protocol: {name: raft, nodes: 5, election_timeout: 150ms..300ms, heartbeat_interval: 50ms}
+network: {latency: 1ms..5ms}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s}
 faults:
-  - {every: 5s, until: 26s, crash: leader, restart_after: 2s}
+  - {every: 5s, until: 26s, crash: leader, for: 2s}
 preconditions: [leader_changes >= 5]
 expect:
   # There are five crashes. Each time, the old leader is down until long after the election, so another server wins.

@@ -4,7 +4,7 @@ name: bully-partition
 description: In the Bully algorithm, each side of a partition has its own coordinator, by design.
 duration: 30s
 protocol: {name: bully, nodes: 5}
-network: {latency: {uniform: [1ms, 5ms]}}
+network: {latency: 1ms..5ms}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 faults:
   - {at: 10s, partition: [[n1, n2], [n3, n4, n5]], for: 10s}

@@ -4,7 +4,7 @@ name: ring-crash
 description: The leader of a ring election is killed. The ring skips it, and the largest remaining id is elected.
 duration: 20s
 protocol: {name: ring, nodes: 5}
-network: {latency: {uniform: [1ms, 5ms]}}
+network: {latency: 1ms..5ms}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 faults:
   - {at: 10s, crash: leader}

@@ -8,7 +8,7 @@ description: >-
 duration: 10s
 names: {r1: database}
 protocol: {name: lock-server, timeout: 3s}
-network: {latency: {uniform: [1ms, 5ms]}}
+network: {latency: 1ms..5ms}
 workload: {name: distributed-lock, hold: [200ms, 400ms], resign: false}
 preconditions: [detail.writes.accepted >= 10]
 expect:

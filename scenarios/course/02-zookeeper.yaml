@@ -9,9 +9,9 @@ description: >-
 duration: 16s
 names: {s1: zookeeper}
 protocol: {name: zk-create-watch, servers: 1, session_timeout: 4s}
-network: {latency: {uniform: [4ms, 6ms]}}
+network: {latency: 4ms..6ms}
 faults:
-  - {at: 5.5s, crash: leader, restart_after: 8s}
+  - {at: 5.5s, crash: leader, for: 8s}
 preconditions: [leader_changes >= 1]
 expect:
   stale_leader_time: 0s

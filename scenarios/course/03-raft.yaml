@@ -7,10 +7,10 @@ description: >-
   random timeout, here 1 to 2 s, starts a new round, called a term, and asks for votes. Each node has one vote in a
   term, and a majority wins.
 duration: 16s
-protocol: {name: raft, nodes: 5, election_timeout: [1s, 2s], heartbeat_interval: 100ms}
-network: {latency: {uniform: [1ms, 5ms]}}
+protocol: {name: raft, nodes: 5, election_timeout: 1s..2s, heartbeat_interval: 100ms}
+network: {latency: 1ms..5ms}
 faults:
-  - {at: 5.5s, crash: leader, restart_after: 8s}
+  - {at: 5.5s, crash: leader, for: 8s}
 preconditions: [leader_changes >= 1]
 expect:
   # Any two majorities share a node, which votes only once.

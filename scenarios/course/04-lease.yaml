@@ -9,9 +9,9 @@ duration: 12s
 seed: 4  # any seed will do, but the messages are easier to read if n1 leads first
 names: {s1: lease-db}
 protocol: {name: lease, nodes: 2, timeout: 3s, poll_interval: 1s}
-network: {latency: {uniform: [1ms, 5ms]}}
+network: {latency: 1ms..5ms}
 faults:
-  - {at: 3.5s, crash: leader, restart_after: 8s}
+  - {at: 3.5s, crash: leader, for: 8s}
 preconditions: [leader_changes >= 1]
 expect:
   stale_leader_time: 0s

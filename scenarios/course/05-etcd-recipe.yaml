@@ -9,7 +9,7 @@ description: >-
 duration: 10s
 names: {s1: etcd1, s2: etcd2, s3: etcd3}
 protocol: {name: etcd-naive-key-per-node, ttl: 5s}
-network: {latency: {uniform: [1ms, 5ms]}}
+network: {latency: 1ms..5ms}
 preconditions: [detail.leaderships >= 3]
 expect:
   # All lead from the moment at which etcd has a leader of its own.

@@ -7,11 +7,11 @@ description: >-
   successor.
 duration: 24s
 protocol: {name: raft, nodes: 3, timeout: 1s}
-network: {latency: {uniform: [1ms, 5ms]}}
+network: {latency: 1ms..5ms}
 workload: {name: database-primary, rate: 10/s}
 faults:
-  - {at: 4s, crash: leader, restart_after: 12s}
-  - {at: 10s, crash: leader, restart_after: 11s}
+  - {at: 4s, crash: leader, for: 12s}
+  - {at: 10s, crash: leader, for: 11s}
 preconditions: [leader_changes >= 1]
 expect:
   # Two of three nodes are down from 10 s to 16 s.

@@ -8,10 +8,10 @@ description: >-
   final, once a majority has stored it.
 duration: 16s
 protocol: {name: raft, nodes: 5, timeout: 1s}
-network: {latency: {uniform: [1ms, 5ms]}}
+network: {latency: 1ms..5ms}
 workload: {name: database-primary, rate: 10/s}
 faults:
-  - {at: 5.5s, partition: [[leader], [others]], for: 8s}
+  - {at: 5.5s, partition: [leader, others], for: 8s}
 preconditions: [leader_changes >= 1]
 expect:
   # Two nodes believe that they lead, but the old one has no majority with which to commit.

@@ -7,7 +7,7 @@ description: >-
   But a process can freeze at any moment, for a garbage collection or while its virtual machine is moved.
 duration: 16s
 protocol: {name: lease, timeout: 3s}
-network: {latency: {uniform: [1ms, 5ms]}}
+network: {latency: 1ms..5ms}
 workload: {name: external-store, rate: 2/s, work: 499ms}
 faults:
   - {at: 5.25s, pause: leader, for: 6s}

@@ -8,7 +8,7 @@ description: >-
 duration: 16s
 names: {s1: lease-db, r1: storage}
 protocol: {name: lease, timeout: 3s}
-network: {latency: {uniform: [100us, 500us]}}
+network: {latency: 100us..500us}
 workload: {name: database-primary, rate: 10/s, clients: 1, arrival: steady, keys: 5, work: 200ms}
 faults:
   - {at: 5.25s, pause: leader, for: 6s}

@@ -8,7 +8,7 @@ description: >-
 duration: 16s
 names: {s1: lease-db, r1: executor}
 protocol: {name: lease, timeout: 3s}
-network: {latency: {uniform: [1ms, 5ms]}}
+network: {latency: 1ms..5ms}
 workload: {name: job-scheduler, interval: 500ms, work: 499ms}
 faults:
   - {at: 5.25s, pause: leader, for: 6s}

@@ -8,7 +8,7 @@ description: >-
 duration: 16s
 names: {s1: lock-server, r1: file}
 protocol: {name: lock-server, timeout: 3s}
-network: {latency: {uniform: [100us, 500us]}}
+network: {latency: 100us..500us}
 workload: {name: distributed-lock, hold: [1s, 1s], gap: 1ms, resign: false}
 faults:
   - {at: 5.25s, pause: leader, for: 6s}

@@ -8,7 +8,7 @@ description: >-
 duration: 16s
 names: {r1: registry}
 protocol: {name: raft, nodes: 3, timeout: 1s}
-network: {latency: {uniform: [100us, 500us]}}
+network: {latency: 100us..500us}
 workload: {name: config-updates, interval: 500ms}
 faults:
   - {at: 5.5s, partition: [[leader], [others, c1, c2]], for: 5s}

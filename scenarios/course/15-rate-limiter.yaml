@@ -8,7 +8,7 @@ description: >-
 duration: 16s
 names: {r1: backend}
 protocol: {name: raft, nodes: 3, timeout: 1s}
-network: {latency: {uniform: [1ms, 5ms]}}
+network: {latency: 1ms..5ms}
 workload: {name: rate-limiter, limit: 5, rate: 20/s}
 faults:
   - {at: 5.5s, partition: [[leader, c1], [others, c2]], for: 8s}

@@ -5,7 +5,7 @@ description: The machine of the lock's holder is cut off. Consul frees the lock 
 duration: 2min
 protocol: {name: consul-lock, nodes: 2}
 faults:
-  - {at: 5s..35s, partition: [[leader], [others]], for: 80s}
+  - {at: 5s..35s, partition: [leader, others], for: 80s}
 preconditions: [leader_changes >= 1]
 expect:
   # The successor leads after about 21 s. The holder has no deadline, and waits for its queries to fail.

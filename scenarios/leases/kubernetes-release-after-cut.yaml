@@ -7,7 +7,7 @@ duration: 50s
 protocol: {name: kubernetes, preset: controller-runtime, nodes: 25, release_on_cancel: true}
 network: {latency: 1ms}
 faults:
-  - {at: 30s, partition: [[leader], [servers]], for: 18s, description: loss of all requests}
+  - {at: 30s, partition: [leader, servers], for: 18s, description: loss of all requests}
 preconditions: [leader_changes >= 1]
 expect:
   # The leader stops 12 s after its last renewal, as it would without a release, plus 5 s for the release request. A

@@ -6,11 +6,11 @@ duration: 45s
 seed: 2  # the renewal must time out, and another replica must poll before the successor renews: about one run in four
 # `release_checks_holder: true` simulates the fix of client-go 0.38.
 protocol: {name: kubernetes, preset: controller-runtime, release_on_cancel: true}
-network: {latency: {uniform: [1ms, 3ms]}}
+network: {latency: 1ms..3ms}
 disk: {fsync: 1ms}
 faults:
   # The pause begins while the API server stores a renewal.
-  - {when: {event: saving, nth: 3}, pause: leader, for: {uniform: [23s, 25s]}}
+  - {when: {event: saving, nth: 3}, pause: leader, for: 23s..25s}
 preconditions: [leader_changes >= 1]
 expect:
   # The successor loses a valid Lease, and goes on leading until its renew deadline of 10 s has passed.

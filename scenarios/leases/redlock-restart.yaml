@@ -9,8 +9,8 @@ workload: {name: external-store, rate: 20/s}
 faults:
   # s4 and s5 are unreachable while the lock is acquired, so the holder's majority is s1, s2 and s3.
   - {at: 0s, partition: [[s4, s5], [others]], for: 5s}
-  - {at: 5.2s, partition: [[leader], [others]], for: 4s}
-  - {at: 5.3s, crash: s3, restart_after: 10ms}
+  - {at: 5.2s, partition: [leader, others], for: 4s}
+  - {at: 5.3s, crash: s3, for: 10ms}
 preconditions: [leader_changes >= 1]
 expect:
   split_brain_time: "> 0s"

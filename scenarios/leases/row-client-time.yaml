@@ -5,7 +5,7 @@ description: Contenders compare the row's expiry time with their own wall clocks
 duration: 20s
 protocol:
   {name: lease, ttl: 3s, renew_interval: 1s, poll_interval: 250ms, time: client, unsafe: true}
-network: {latency: {uniform: [1ms, 2ms]}}
+network: {latency: 1ms..2ms}
 workload: {name: job-scheduler, interval: 500ms, late_after: 200ms}
 faults:
   - {at: 8s, clock: {of: followers, step: 10s}}

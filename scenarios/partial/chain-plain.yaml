@@ -3,8 +3,8 @@ schema: 2
 name: chain-plain
 description: In a cluster of three, the link between the leader and one follower fails. In plain Raft the follower deposes the leader, possibly several times.
 duration: 27s
-protocol: {name: raft, nodes: 3, election_timeout: [500ms, 1s], heartbeat_interval: 100ms}
-network: {latency: {uniform: [1ms, 5ms]}}
+protocol: {name: raft, nodes: 3, election_timeout: 500ms..1s, heartbeat_interval: 100ms}
+network: {latency: 1ms..5ms}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:

@@ -4,7 +4,7 @@ name: chained-zab
 description: The link between the leader n3 and n1 fails; n2 reaches both. In Zab, n1 enters the LOOKING state, which only asks for votes and deposes no leader.
 duration: 30s
 protocol: {name: zookeeper-ensemble, nodes: 3, tick_time: 100ms, sync_limit: 5}
-network: {latency: {uniform: [1ms, 5ms]}}
+network: {latency: 1ms..5ms}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:

@@ -4,7 +4,7 @@ name: patroni-partition
 description: The primary and a client are partitioned from the rest. What it confirms until its demotion is lost.
 duration: 100s
 protocol: {name: patroni, use_pg_rewind: true}
-network: {latency: {uniform: [200us, 1ms]}}
+network: {latency: 200us..1ms}
 workload: {name: database-primary, rate: 10/s}
 faults:
   - {at: 30s..40s, partition: [[leader, c1], [others]], for: 45s}

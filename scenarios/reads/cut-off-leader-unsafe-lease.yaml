@@ -7,13 +7,13 @@ seed: 2  # whether a read is stale depends on when CheckQuorum comes due; it is 
 protocol:
   name: raft
   nodes: 3
-  election_timeout: [1s, 2s]
+  election_timeout: 1s..2s
   heartbeat_interval: 100ms
   pre_vote: true
   check_quorum: true
   voter_stickiness: true
   reads: unsafe_lease
-network: {latency: {uniform: [1ms, 5ms]}}
+network: {latency: 1ms..5ms}
 workload: {name: database-primary, rate: 60/s, clients: 2, reads: 70%, keys: 1}
 faults:
   - {at: 5s, partition: [[leader, c1], [others, c2]], for: 4s}

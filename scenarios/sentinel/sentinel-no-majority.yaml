@@ -6,7 +6,7 @@ duration: 50s
 protocol: {name: redis-sentinel, down_after_milliseconds: 5s, sentinels: 2, quorum: 1, replicas: 1}
 workload: {name: database-primary, rate: 10/s, arrival: steady, clients: 1}
 faults:
-  - {at: 10s, power_off: [n1, s1], restart_after: 30s}
+  - {at: 10s, power_off: [n1, s1], for: 30s}
 preconditions: [detail.leaderships >= 2]
 expect:
   downtime: ">= 30s"  # until the master itself is back

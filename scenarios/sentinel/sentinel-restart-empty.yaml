@@ -6,7 +6,7 @@ duration: 20s
 protocol: {name: redis-sentinel, down_after_milliseconds: 5s, persistence: none}
 workload: {name: database-primary, rate: 10/s, arrival: steady, clients: 1}
 faults:
-  - {at: 10s, crash: leader, restart_after: 1s}
+  - {at: 10s, crash: leader, for: 1s}
 preconditions: [detail.leaderships >= 2]
 expect:
   lost_writes: [">= 98", "<= 101"]  # all that was written in 10 s. With the default, rdb, all since the last snapshot.

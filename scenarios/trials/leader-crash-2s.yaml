@@ -3,8 +3,8 @@ schema: 2
 name: leader-crash-2s
 description: A short trial of one leader crash, with no workload, for sweeps over thousands of seeds.
 duration: 2s
-protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
-network: {latency: {uniform: [1ms, 5ms]}}
+protocol: {name: raft, nodes: 5, election_timeout: 150ms..300ms, heartbeat_interval: 50ms}
+network: {latency: 1ms..5ms}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 faults:
   - {at: 1s, crash: leader}

@@ -3,8 +3,8 @@ schema: 2
 name: leader-crash-stop
 description: A short trial of one leader crash that ends as soon as the second leader is elected.
 duration: 2s
-protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 50ms}
-network: {latency: {uniform: [1ms, 5ms]}}
+protocol: {name: raft, nodes: 5, election_timeout: 150ms..300ms, heartbeat_interval: 50ms}
+network: {latency: 1ms..5ms}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 faults:
   - {at: 1s, crash: leader}

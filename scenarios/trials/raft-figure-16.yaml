@@ -4,10 +4,10 @@ name: raft-figure-16
 description: The experiment of Figure 16 in the Raft paper, which measures how long five servers take to replace a crashed leader. Two of the four survivors lack a log entry.
 duration: 60s
 # Raft Figure 16 and Dissertation §9.3: five servers, heartbeats at half the shortest timeout.
-protocol: {name: raft, nodes: 5, election_timeout: [150ms, 300ms], heartbeat_interval: 75ms}
+protocol: {name: raft, nodes: 5, election_timeout: 150ms..300ms, heartbeat_interval: 75ms}
 # The papers say only that a broadcast takes about 15 ms. One delay model serves for all ten timeout ranges.
-network: {latency: {uniform: [1ms, 3ms]}}
-disk: {fsync: {uniform: [4ms, 9ms]}}
+network: {latency: 1ms..3ms}
+disk: {fsync: 4ms..9ms}
 # Two of the four survivors lack an entry, so they cannot be elected.
 initial: {log_lengths: [2, 2, 2, 1, 1]}
 faults:

@@ -4,11 +4,11 @@ name: zk-client-crash
 description: The leader of a ZooKeeper election is killed. The ensemble expires its session, and the next client in the queue takes over.
 duration: 30s
 protocol: {name: zookeeper, session_timeout: 4s}
-network: {latency: {uniform: [200us, 1ms]}}
+network: {latency: 200us..1ms}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 workload: {name: external-store, rate: 20/s}
 faults:
-  - {at: 12s, crash: leader, restart_after: 10s}
+  - {at: 12s, crash: leader, for: 10s}
 preconditions: [leader_changes >= 1]
 expect:
   stale_leader_time: 0s

@@ -4,11 +4,11 @@ name: zk-ensemble-leader-crash
 description: The ensemble's leader is killed. Followers see the connection reset at once, so tickTime does not matter.
 duration: 40s
 protocol: {name: zookeeper-ensemble}
-network: {latency: {uniform: [200us, 1ms]}}
+network: {latency: 200us..1ms}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
-  - {at: 12s, crash: leader, restart_after: 5s}
+  - {at: 12s, crash: leader, for: 5s}
 preconditions: [leader_changes >= 1]
 expect:
   stale_leader_time: 0s

@@ -4,7 +4,7 @@ name: zk-herd
 description: Sixty contenders watch the same list of children, so one departure wakes them all (the herd effect).
 duration: 20s
 protocol: {name: zookeeper, nodes: 60, recipe: herd, session_timeout: 10s}
-network: {latency: {uniform: [200us, 1ms]}}
+network: {latency: 200us..1ms}
 faults:
   - {at: 6s, crash: leader}
 preconditions: [leader_changes >= 1]

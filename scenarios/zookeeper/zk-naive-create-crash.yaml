@@ -4,7 +4,7 @@ name: zk-naive-create-crash
 description: An election from tutorials, in which a client leads as soon as it sees the znode deleted. The leader crashes, and both watchers lead.
 duration: 30s
 protocol: {name: zk-naive-create, session_timeout: 4s}
-network: {latency: {uniform: [200us, 1ms]}}
+network: {latency: 200us..1ms}
 workload: {name: external-store, rate: 20/s}
 faults:
   - {at: 12s, crash: leader}
