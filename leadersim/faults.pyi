@@ -226,7 +226,7 @@ class Drift(_Drift):
             times: with `when`: the maximum number of occurrences (default 1)
             stream: the number of its random stream (default: its index in the list)
             description: your own name for the fault, which results then use
-            for_: the duration (default: until healed)
+            for_: the duration (default: unlimited)
             node: only the clocks of these nodes
         """
 

@@ -14,7 +14,7 @@ from sim.faults.wording import describe_selector, with_duration
 from sim.rng.distributions import Constant, Distribution, get_for_node
 from sim.syntax.base import Model, RateError, SignedDuration, validation_error
 from sim.syntax.corrections import suggest_value
-from sim.syntax.distributions import DurationDistribution, FsyncDistribution
+from sim.syntax.distributions import DurationDistribution, FaultDuration, FsyncDistribution
 from sim.syntax.quantities import rate_error
 from sim.syntax.selectors import Nodes, Selector, Targets
 from sim.trace.records import ClockChanged, DiskWritten, FaultStarted
@@ -244,6 +244,7 @@ class Drift(Fault):
     hits_machine = True
     drift: RateError = Field(description="the bound; with `node`, the rate error: 5% is fast and -5% is slow")
     node: Targets | None = Field(None, description="only the clocks of these nodes")
+    for_: FaultDuration | None = Field(None, alias="for", description="the duration (default: unlimited)")
 
     @model_validator(mode="after")
     def _check_bound(self) -> Self:
