@@ -1,4 +1,4 @@
-/* built by `make -C page bundles` from sources with a hash of 576ae759d7db3e0366eb97a1819671f9cf4164876d24bd61f599ebf5383e5572
+/* built by `make -C page bundles` from sources with a hash of e310249d452b64ffa56592b063f30eef61981fd58c94cda7244773394e99fd1b
   With Preact:
   The MIT License (MIT)
   
