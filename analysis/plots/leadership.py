@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from matplotlib.artist import Artist
 from matplotlib.axes import Axes
+from matplotlib.container import Container
 from matplotlib.lines import Line2D
 
 from analysis.formatting import format_count
@@ -80,7 +81,7 @@ def lanes(source: Source, ax: Axes | None = None) -> Axes:
     run = found[0].result()
     rows, facts = ["cluster", *nodes_of(run.records)], run.metrics.facts
     ax = axes_or_new(ax, 1.9 + 0.3 * len(rows))
-    legend: dict[str, Artist | None] = dict.fromkeys(("leader", "follower", "candidate"))
+    legend: dict[str, Artist | Container | None] = dict.fromkeys(("leader", "follower", "candidate"))
 
     def span(row: float, interval: Period, height: float, fill: str, hatch: str = "") -> None:
         from_ns = max(0, interval.from_ns)  # what happened in the warm-up is drawn at the left edge
@@ -90,12 +91,16 @@ def lanes(source: Source, ax: Axes | None = None) -> Axes:
         left, width = from_ns / 1e9, width_ns / 1e9
         ax.barh(row, width, height, left, color=fill, hatch=hatch, edgecolor="white", linewidth=0, zorder=2)
 
+    # Leaders and followers have several colours, and their entries in the legend show them all.
+    samples: dict[str, dict[str, Line2D]] = {}
     for part in (part for part in parts(run.records) if part.condition != "not started"):
         (name, height), hatch = _ROLES[part.role], CONDITIONS.get(part.condition, "")
         color = _color(part)
         span(rows.index(part.node), part, height, color, hatch)
         name = "not leading" if part.role == "follows" and part.leadership < 0 else name
-        legend[name] = Line2D([], [], color=color, linewidth=12 * height, solid_capstyle="butt")
+        by_color = samples.setdefault(name, {})
+        by_color[color] = Line2D([], [], color=color, linewidth=12 * height, solid_capstyle="butt")
+        legend[name] = Container([by_color[each] for each in (*HUES, INK, QUIET) if each in by_color])
         legend[part.condition] = swatch("", QUIET, hatch)
     for outage in outages(facts):
         hatch = "" if outage.recovered else "\\\\\\"

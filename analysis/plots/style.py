@@ -20,7 +20,9 @@ import numpy as np
 import pandas as pd
 from matplotlib.artist import Artist
 from matplotlib.axes import Axes
+from matplotlib.container import Container
 from matplotlib.figure import Figure
+from matplotlib.legend_handler import HandlerTuple
 from matplotlib.patches import Patch
 from matplotlib.ticker import MultipleLocator
 from matplotlib.transforms import ScaledTranslation
@@ -213,8 +215,11 @@ def swatch(name: str, color: str, hatch: str = "") -> Patch:
     return Patch(facecolor=color, hatch=hatch, edgecolor="white", linewidth=0.4, label=name)
 
 
-def legend_below(ax: Axes, handles: Sequence[Artist], columns: int = 1, title: str = "") -> None:
-    """Add a legend below the label of the x axis, where it covers no data."""
+def legend_below(ax: Axes, handles: Sequence[Artist | Container], columns: int = 1, title: str = "") -> None:
+    """Add a legend below the label of the x axis, where it covers no data.
+
+    The artists of a container stand side by side in one entry.
+    """
     if not handles:
         return
     for handle in handles:
@@ -224,6 +229,7 @@ def legend_below(ax: Axes, handles: Sequence[Artist], columns: int = 1, title: s
     ax.legend(
         handles=handles, ncols=columns, title=fill(title, 100) or None, title_fontsize=8, alignment="left",
         borderaxespad=0, loc="upper left", bbox_to_anchor=(0, 0), bbox_transform=below,
+        handler_map={Container: HandlerTuple(ndivide=None, pad=0)},
     )  # fmt: skip
 
 

@@ -13,6 +13,7 @@ import pytest
 from matplotlib.axes import Axes
 from matplotlib.colors import to_hex
 from matplotlib.figure import Figure
+from matplotlib.lines import Line2D
 from matplotlib.text import Text
 
 import leadersim
@@ -80,6 +81,15 @@ INCIDENT: dict[str, Any] = {
     "names": {"n1": "billing-worker-eu-central-1-blue"},
     "faults": [{"at": "23:59:59", "crash": "leader", "description": "power cut"}],
 }
+
+
+def test_the_legend_of_lanes_has_the_colour_of_every_leader() -> None:
+    """With only one of the two, the other leader would pass for a follower. Its lines are the thickest."""
+    legend: Any = plots.lanes(split_brain()).get_legend()
+    lines = legend.findobj(Line2D)
+    thickest = max(each.get_linewidth() for each in lines)
+
+    assert [each.get_color() for each in lines if each.get_linewidth() == thickest] == list(HUES[:2])
 
 
 def test_lanes_have_ticks_at_round_times_of_day() -> None:
