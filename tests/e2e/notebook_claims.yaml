@@ -40,11 +40,11 @@
 3-how-long:
   the fastest, with a median of 0.17 s: times["50%"].idxmin() == "[150ms, 300ms]" and round(times["50%"].min(), 2) == 0.17
   The narrow range detects the crash sooner: >-
-    (phases := leadersim.phases(sweep, by=timeout).pivot(index=timeout, columns="phase", values="mean_time"))
-    .detection.idxmin() == "[150ms, 155ms]"
-  split the vote: phases.failed_rounds["[150ms, 155ms]"] > 0.15
+    (phases := sweep.leader_changes.groupby(timeout).mean(numeric_only=True))
+    .detection_time.idxmin() == "[150ms, 155ms]"
+  split the vote: phases.failed_rounds_time["[150ms, 155ms]"] > 0.15
   its slowest election took more than 2 s: times["max"]["[150ms, 155ms]"] > 2
-  over 90% of its time on detecting: (phases.detection / times["mean"])["[500ms, 1s]"] > 0.9
+  over 90% of its time on detecting: (phases.detection_time / times["mean"])["[500ms, 1s]"] > 0.9
   5 ms of randomness gives a long tail, and with 50 ms no election took more than 513 ms: >-
     paper.runs.groupby(timeout).election_time.max().gt(0.513).tolist() == [True, False]
   The median for 5 ms is 0.16 s here: >-
@@ -56,11 +56,13 @@
   With the Raft log that is harmless: log.split_brain.empty and not log.violations
   accepts 58 stale writes: store.metrics["stale_writes"] == 58
   a pause that outlasts the lease causes one stale write: >-
-    (stale := pauses.runs.pivot_table("stale_writes", "faults_0_for", "workload_fenced"))
-    .loc[[6, 8], False].round().eq(1).all()
-  harmless only because the lease survives it: pauses.runs.query("`faults_0_for` == 2").leader_changes.eq(0).all()
+    stale.loc[[6, 8], False].round().eq(1).all()
+  harmless only because the lease survives it: pauses.runs.query("faults_0_for == 2").leader_changes.eq(0).all()
   A 4 s pause is sometimes enough: 0 < stale.loc[4, False] < 1
   With fencing there are no stale writes: stale[True].eq(0).all()
+  writes once more when it wakes: >-
+    incident.metrics["stale_writes"] == 1 and incident.leaderships.start[1] < incident.anomalies.time[0]
+    and abs(incident.anomalies.time[0] - incident.leaderships.end[0]) < 0.1
   Within the bound of 1% there is no overlap: >-
     (overlap := clocks.configurations.set_index("drift").split_brain_time_max)[0.01] == 0 and overlap.iloc[1:].gt(0).all()
   for about 2.5 s at a drift of 25%: abs(overlap[0.25] - 2.5) < 0.1
