@@ -9,7 +9,6 @@ import pandas as pd
 from matplotlib.axes import Axes
 from matplotlib.ticker import PercentFormatter
 
-from analysis import tables
 from analysis.formatting import (
     format_duration,
     format_time_of_day,
@@ -35,9 +34,9 @@ from analysis.plots.style import (
     swatch,
 )
 from analysis.summary.runs import line_title
+from analysis.tables import per_run, phase_breakdown
 from analysis.tables.across_runs import By, group_columns, group_rows
 from analysis.tables.per_run import Source, run_columns, sweeps
-from analysis.tables.phase_breakdown import PHASES, phase_groups
 from sim.errors import UserError
 
 # Failover times ----------------------------------------------------------------------------------
@@ -79,10 +78,10 @@ def failover_cdf(
         raise UserError(f"metric {metric!r} is not one of {', '.join(TIMES)}")
     which, planned = TIMES[metric]
     captions = Captions(source)
-    changes = tables.leader_changes(captions.source)
+    changes = per_run.table(captions.source, "leader_changes")
     table = changes[changes["planned"] == planned].reset_index(drop=True)
     has_runs = not any(isinstance(part, pd.DataFrame) for part in captions.source)
-    runs = tables.runs(captions.source) if has_runs else changes
+    runs = per_run.runs(captions.source) if has_runs else changes
     keys = group_columns(runs if by is None else table, by)
     of_run = [key for key in keys if key in run_columns(runs)]
 
@@ -157,7 +156,9 @@ def cdf(
 
 # Failover phases ---------------------------------------------------------------------------------
 
-_PHASES = dict(zip(PHASES, [(QUIET, "////"), *((color, "") for color in SERIES[:7])], strict=True))
+_PHASES = dict(
+    zip(phase_breakdown.PHASES, [(QUIET, "////"), *((color, "") for color in SERIES[:7])], strict=True)
+)
 """The fill and hatch of each phase. The first is hatched because it is not part of the election."""
 MAX_FAILOVERS = 30
 
@@ -188,12 +189,14 @@ def failover_phases(source: Source, by: By = None, ax: Axes | None = None) -> Ax
         'crash at 10 s'
     """
     loaded = sweeps(source)
-    table = tables.failover_phases(loaded)
+    table = phase_breakdown.failover_phases(loaded)
     captions = Captions(loaded)
-    notes = list(captions.describe_omissions(tables.runs(loaded), "failover_time", "handover_time"))
+    notes = list(captions.describe_omissions(per_run.runs(loaded), "failover_time", "handover_time"))
     if not len(table):
         return footnote(placeholder(axes_or_new(ax), "no leader changes"), notes)
-    keys = phase_groups(table, by)
+    keys = group_columns(table, by)
+    if by is None and table["planned"].nunique() > 1:
+        keys.append("planned")  # handovers are not pooled with failures
     if by is None and len(table[run_columns(table)].drop_duplicates()) <= 1:
         if len(table) > MAX_FAILOVERS:
             notes.append(
@@ -201,19 +204,20 @@ def failover_phases(source: Source, by: By = None, ax: Axes | None = None) -> Ax
             )
         table, keys = table.head(MAX_FAILOVERS), ["cause"]
         table = table.assign(cause=[_cause_and_time(row, start_of(loaded)) for row in rows_of(table)])
-    groups = list(group_rows(tables.phases(table, keys), keys))
+    groups = list(group_rows(table, keys))
     ax = axes_or_new(ax, 1.5 + 0.42 * len(groups) + 0.2 * len(notes))
     drawn = set()
-    for y, (_, phases) in enumerate(groups):
-        left, count, lost = 0.0, phases["failovers"].max(), phases["not_recovered"].max()
-        for row in rows_of(phases[phases["mean_time"] > 0]):
-            bar(ax, y, left, row["mean_time"], _PHASES[row["phase"]])
-            left += row["mean_time"]
-            drawn.add(row["phase"])
-        annotate_row(ax, y, _phases_remark(left, count, lost))
+    for y, (_, rows) in enumerate(groups):
+        left, elected = 0.0, rows[rows["new_leader"].notna()]
+        for phase in _PHASES:
+            if (mean := elected[f"{phase}_time"].mean()) > 0:
+                bar(ax, y, left, mean, _PHASES[phase])
+                left += mean
+                drawn.add(phase)
+        annotate_row(ax, y, _phases_remark(left, len(elected), rows["not_recovered"].sum()))
     label_rows(ax, [captions.label(keys, key) for key, _ in groups])
     ax.set(xlim=(0, None), xlabel="time since the onset (s)")
-    legend_below(ax, [swatch(name.replace("_", " "), *_PHASES[name]) for name in PHASES if name in drawn], 3)
+    legend_below(ax, [swatch(name.replace("_", " "), *_PHASES[name]) for name in _PHASES if name in drawn], 3)
     return footnote(ax, notes)
 
 

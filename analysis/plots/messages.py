@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from matplotlib.axes import Axes
 
-from analysis import tables
 from analysis.plots.captions import Captions
 from analysis.plots.style import (
     SERIES,
@@ -19,6 +18,7 @@ from analysis.plots.style import (
     placeholder,
     swatch,
 )
+from analysis.tables import per_run
 from analysis.tables.across_runs import By, group_columns, group_rows
 from analysis.tables.per_run import Source, require
 from sim.errors import UserError
@@ -51,7 +51,7 @@ def message_cost(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
         'messages per simulated second'
     """
     captions = Captions(source)
-    table = tables.runs(captions.source)
+    table = per_run.runs(captions.source)
     require(table, ["messages_per_second"])
     notes = list(captions.describe_omissions(table, "messages_per_second"))
     table = table.dropna(subset="messages_per_second")
@@ -61,7 +61,7 @@ def message_cost(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
     groups = list(group_rows(table, keys))
     ax = axes_or_new(ax, 1.4 + 0.45 * len(groups))
     try:
-        sent = tables.messages(captions.source)
+        sent = per_run.table(captions.source, "messages")
         kinds = sent["type"].where(
             sent["type"].isin(sent["type"].value_counts().index[:MAX_MESSAGE_TYPES]), "others"
         )

@@ -18,7 +18,7 @@ from analysis.plots.style import (
     footnote,
     placeholder,
 )
-from analysis.tables.across_runs import configuration_columns, group_rows, is_censored
+from analysis.tables.across_runs import configuration_columns, group_rows
 from analysis.tables.per_run import Source, require
 
 
@@ -70,7 +70,9 @@ def heat_map(
     metric = column_name(str(metric))
     require(table, (x, y, metric))
     require(table.select_dtypes("number"), [metric])
-    values = table[metric].astype("float64").mask(is_censored(table, metric), np.inf)
+    values = (
+        table[metric].astype("float64").mask(table.filter([metric + AT_LEAST]).notna().any(axis=1), np.inf)
+    )
     cells = pd.crosstab(
         table[y], table[x], values, aggfunc=lambda cell: cell.dropna().sum() / (cell.count() or np.nan)
     )

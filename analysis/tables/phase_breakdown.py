@@ -8,12 +8,11 @@ from operator import attrgetter
 
 import pandas as pd
 
-from analysis.measures.columns import Row, series, with_columns
+from analysis.measures.columns import series, with_columns
 from analysis.measures.election_time import LeaderChange
 from analysis.measures.timeline import Interval, overlap_ns
 from analysis.result import Result
-from analysis.tables.across_runs import By, by_group, group_columns
-from analysis.tables.per_run import Source, require, run_columns, table
+from analysis.tables.per_run import Source, run_columns, table
 from sim.trace.records import Crashed, Message, Record, Saved, Synced
 
 PHASES = (
@@ -33,7 +32,7 @@ def failover_phases(source: Source) -> pd.DataFrame:
     of the run, or if the protocol has no such phase.
 
     Args:
-        source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `leader_changes`.
+        source: A `Result`, a `Sweep`, a path for `read`, a list of these, or their `leader_changes`.
 
     Returns:
         A DataFrame with one row per leader change, and these columns:
@@ -65,89 +64,7 @@ def failover_phases(source: Source) -> pd.DataFrame:
         0  crash          0.2     0.05      0.3
         1  crash          NaN      NaN      NaN
     """
-    if isinstance(source, pd.DataFrame) and "client_discovery_time" in source.columns:
-        require(
-            source,
-            ["cause", "planned", "new_leader", "not_recovered", *(f"{phase}_time" for phase in PHASES)],
-        )
-        return source
-    return _phases(table(source, "leader_changes", _with_disk_waits))
-
-
-def phases(source: Source, by: By = None) -> pd.DataFrame:
-    """Return the mean duration of each phase of the timed leader changes.
-
-    Args:
-        source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `failover_phases`.
-        by: The column or columns to group by. By default each configuration is a group, and its
-            planned handovers are another, if it has both kinds.
-
-    Returns:
-        A DataFrame with one row per group and phase. It has the columns of `by`, followed by:
-
-        - `phase` (string): a phase of `failover_phases`, without the suffix `_time`.
-        - `mean_time` (seconds): mean over the failovers that elected a leader and finished the phase.
-        - `failovers` (integer): the number of failovers in that mean.
-        - `not_recovered` (integer): failovers in which no new leader had served by the end of the run.
-
-    Raises:
-        UserError: There is no such column.
-        TraceError: A file is missing, corrupt or from another version.
-
-    Example:
-        >>> import leadersim
-        >>> table = leadersim.phases(leadersim.examples.three_elections())
-        >>> table.query("failovers > 0")[["phase", "mean_time", "failovers", "not_recovered"]].round(3)
-                      phase  mean_time  failovers  not_recovered
-        0           blocked    0.00          1              1
-        1         detection    0.20          1              1
-        2     failed_rounds    0.00          1              1
-        3         candidacy    0.00          1              1
-        4             votes    0.05          1              1
-        6     first_service    0.03          1              1
-        7  client_discovery    0.02          1              1
-    """
-
-    def rows_of(rows: pd.DataFrame) -> list[Row]:
-        durations = {
-            phase: rows.loc[rows["new_leader"].notna(), f"{phase}_time"].dropna() for phase in PHASES
-        }
-        not_recovered = int(rows["not_recovered"].sum())
-        return [
-            {
-                "phase": phase,
-                "mean_time": values.mean(),
-                "failovers": len(values),
-                "not_recovered": not_recovered,
-            }
-            for phase, values in durations.items()
-        ]
-
-    rows = failover_phases(source)
-    columns = {"phase": "string", "mean_time": "float64", "failovers": "int64", "not_recovered": "int64"}
-    return by_group(rows, phase_groups(rows, by), columns, rows_of)
-
-
-def phase_groups(rows: pd.DataFrame, by: By) -> list[str]:
-    """Return the columns that `by` stands for. By default, handovers are not pooled with failures."""
-    keys = group_columns(rows, by)
-    return [*keys, "planned"] if by is None and rows["planned"].nunique() > 1 else keys
-
-
-def _with_disk_waits(run: Result) -> pd.DataFrame:
-    """Return the leader changes of a run. A full trace adds how long two of their phases waited for disks."""
-    if run.level != "full" or not run.details:
-        return run.leader_changes.copy()
-    waits, changes = DiskWaits(run.records, run.details), run.metrics.facts.leader_changes
-    return run.leader_changes.assign(
-        votes_disk_time=series(map(waits.votes_ns, changes), "float") / 1e9,
-        service_disk_time=series(map(waits.first_service_ns, changes), "float") / 1e9,
-    )
-
-
-def _phases(changes: pd.DataFrame) -> pd.DataFrame:
-    """Compute the phases of leader changes, without the waits for disks where they are known."""
-    changes = changes.reset_index(drop=True)
+    changes = table(source, "leader_changes", _with_disk_waits).reset_index(drop=True)
     waits = changes.reindex(columns=["votes_disk_time", "service_disk_time"])
     votes, service = waits["votes_disk_time"], waits["service_disk_time"]
     # Rounding removes the error of the subtraction: times are whole nanoseconds.
@@ -163,6 +80,17 @@ def _phases(changes: pd.DataFrame) -> pd.DataFrame:
         client_discovery_time=(changes["answer_time"] - changes["failover_time"]).clip(lower=0),
         total_time=changes[["answer_time", "failover_time"]].max(axis=1).where(changes["recovered"]),
         not_recovered=~changes["recovered"],
+    )
+
+
+def _with_disk_waits(run: Result) -> pd.DataFrame:
+    """Return the leader changes of a run. A full trace adds how long two of their phases waited for disks."""
+    if run.level != "full" or not run.details:
+        return run.leader_changes.copy()
+    waits, changes = DiskWaits(run.records, run.details), run.metrics.facts.leader_changes
+    return run.leader_changes.assign(
+        votes_disk_time=series(map(waits.votes_ns, changes), "float") / 1e9,
+        service_disk_time=series(map(waits.first_service_ns, changes), "float") / 1e9,
     )
 
 

@@ -46,9 +46,7 @@ def test_every_public_function_has_an_example(name: str) -> None:
 def test_table_function_documents_every_column(name: str) -> None:
     """The columns are those of a real table, so a new one cannot stay undocumented."""
     function = getattr(tables, name)
-    options: dict[str, list[str]] = {"by": []} if name == "phases" else {}
-    source = [three_elections()] if name != "messages" else [split_brain()]
-    columns = {column.removesuffix("_at_least") for column in function(source, **options).columns}
+    columns = {column.removesuffix("_at_least") for column in function(three_elections()).columns}
 
     assert columns - documented(function) == set()
 

@@ -28,7 +28,7 @@ def analyse(folder: Path) -> None:
     """Read the tables of the sweep, and compute everything that the analysis offers for one."""
     frames = {name: per_run.table(folder, name) for name in SIZES}
     assert sum(map(len, frames.values())) == sum(SIZES.values())
-    tables.phases(tables.failover_phases(frames["leader_changes"]))
+    tables.failover_phases(frames["leader_changes"]).groupby("protocol").mean(numeric_only=True)
 
 
 def read(folder: Path) -> None:

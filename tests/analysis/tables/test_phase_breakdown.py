@@ -70,18 +70,11 @@ def test_a_crash_ends_what_was_being_written() -> None:
 def test_failover_that_is_not_over_is_open() -> None:
     """Its phases are missing, and means are over the others."""
     rows = tables.failover_phases(three_elections())
-    means = tables.phases(rows)
 
     assert rows["not_recovered"].tolist() == [False, True]
-    assert means["not_recovered"].unique().tolist() == [1]
-    assert means.set_index("phase")["mean_time"]["detection"] == pytest.approx(0.2)
+    assert rows["detection_time"].mean() == pytest.approx(0.2)
 
 
 def test_run_without_failovers_has_empty_phases() -> None:
     """The start of a run is no fail-over."""
-    found = tables.phases(nothing_happened())
-
-    assert (len(found), list(found.columns)) == (
-        0,
-        ["protocol", "phase", "mean_time", "failovers", "not_recovered"],
-    )
+    assert tables.failover_phases(nothing_happened()).empty
