@@ -142,6 +142,9 @@ def _doubt_clocks(facts: Facts, name: str, value: float) -> Iterator[Doubt]:
         yield Doubt("needs-fast-leader", value + gain_s, fix)
     elif gain_s > _NEGLIGIBLE_GAIN_S and name in _COUNTS_OF_A_FAST_LEADER:
         yield Doubt("needs-fast-leader", inf, fix)
+    if name in ("anomalies.early_start.max", *_COUNTS_OF_A_FAST_LEADER):
+        for index in start.worst_case_drifts:
+            yield Doubt("needs-fast-leader", inf, {f"faults.{index}.node": "leader"})
 
 
 # Metrics without a value ----------------------------------------------------------------------------
