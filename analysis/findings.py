@@ -27,10 +27,8 @@ from sim.trace.records import (
     AnomalyDetected,
     BoundMeasured,
     ErrorLogged,
-    FaultStarted,
     Logged,
     MetDeviation,
-    Paused,
     ProcessRaised,
     ProcessWaiting,
     ReadsChecked,
@@ -44,6 +42,7 @@ ANOMALY_CODES = {anomaly_metric(anomaly): code for anomaly, code in CODE_OF_ANOM
 _STUCK = ("convergence", "progress", "lasting_split")
 """The liveness properties that a hosted program violates by waiting forever."""
 LOGGED_ERRORS_MAX = LOSSES_MAX = 3
+_CLOCK_BOUNDS = ("clock_rate", "clock_error")
 _BOUNDS = {"clock_rate": "clock drift", "clock_error": "clock error", "delay": "message delay"}
 
 
@@ -96,7 +95,7 @@ def _find_all(metrics: Metrics) -> Iterator[Finding]:
     yield from _find_lost_commit(facts)
     yield from _find_repeated_terms(metrics)
     yield from _split_brain(metrics)
-    yield from _find_exceeded_assumptions(facts)
+    yield from _find_exceeded_clock_bounds(facts)
     if facts.overload is None:  # an overload explains why a cluster does not recover
         yield from _recovery(metrics)
     yield from _find_limits(facts)
@@ -227,30 +226,12 @@ def _split_brain(metrics: Metrics) -> Iterator[Finding]:
         yield Finding("split-brain-at-end")
 
 
-def _find_exceeded_assumptions(facts: Facts) -> Iterator[Finding]:
-    """Yield the limits of the protocol that the run exceeded, if they can explain its stale leaders."""
-    writers = {(write.node, write.term) for write in facts.stale_writes}
-    faults = [
-        change.fault for change in facts.leader_changes if (change.old.node, change.old.term) in writers
-    ]
-    faults += [incident.fault for incident in facts.split_brain]
-    if not faults:
-        return
-    is_relevant = {
-        "pause": any(fault is None or _has_paused(facts, fault) for fault in faults),
-        "delay": any(fault is None or fault.category != "pause" for fault in faults),
-    }
-    if facts.start.has_fenced_store:  # it is there for pauses and delays
-        is_relevant = {"pause": False, "delay": False}
+def _find_exceeded_clock_bounds(facts: Facts) -> Iterator[Finding]:
+    """Yield the protocol's limits on clocks that a run with split brain exceeded. No event shows those."""
     for held in bounds(facts.of(BoundMeasured)):
-        if held.property == linearizability.PROPERTY:  # a read lease has no part in who leads
-            continue
-        if held.exceeded_by and is_relevant.get(held.bound, True):  # a clock is wrong whatever else happens
+        is_of_leaders = held.property != linearizability.PROPERTY  # a read lease has no part in who leads
+        if facts.split_brain and held.exceeded_by and is_of_leaders and held.bound in _CLOCK_BOUNDS:
             yield Finding("assumption-exceeded", bound_fields(facts.start.protocol, asdict(held)))
-
-
-def _has_paused(facts: Facts, fault: FaultStarted) -> bool:
-    return any(isinstance(hit.start, Paused) for hit in facts.interruptions_by(fault))
 
 
 def bound_fields(protocol: str, row: Row) -> dict[str, str]:

@@ -128,14 +128,17 @@ def format_share(fraction: float) -> str:
     return format_percent(fraction if rounded == 1 else rounded)
 
 
-def format_mean_share(fraction: float) -> str:
-    """Format an availability with just enough digits to tell how much is missing from 100%.
+def format_time_share(fraction: float, like: float | None = None) -> str:
+    """Format a share of the time with just enough digits to tell how far it is from 100% and from 0%.
 
-    >>> [format_mean_share(fraction) for fraction in (0.7936, 0.9712, 0.99983, 1.0)]
-    ['79%', '97.1%', '99.983%', '100%']
+    With `like`, it gets as many decimals as that share does.
+
+    >>> [format_time_share(fraction) for fraction in (0.7936, 0.9712, 0.99983, 1.0, 0.0035)]
+    ['79%', '97.1%', '99.983%', '100%', '0.35%']
     """
-    missing_percent, decimals = round(100 * (1 - fraction), 8), 0
-    while 0 < missing_percent * 10**decimals < 5:
+    share = fraction if like is None else like
+    distance_percent, decimals = round(100 * min(share, 1 - share), 8), 0
+    while 0 < distance_percent * 10**decimals < 5:
         decimals += 1
     return f"{fraction:.{decimals}%}"
 

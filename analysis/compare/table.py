@@ -24,7 +24,7 @@ from analysis.compare.three_results import (
     per_run,
 )
 from analysis.findings import ANOMALY_CODES
-from analysis.formatting import format_mean_share, format_seconds
+from analysis.formatting import format_seconds, format_time_share
 from analysis.measures.distribution import format_observed
 from analysis.measures.metrics import METRICS, list_labelled
 from analysis.render import LABELS, Column, Table
@@ -54,7 +54,11 @@ class Quantity(NamedTuple):
 
 def has_protocols_across(cases: Cases) -> bool:
     """Return whether `tabulate_across` suits these cases, rather than `tabulate_in_rows`."""
-    return len({case.scenario for case in cases.each}) > 1 and 1 < len(cases.protocols) <= _ACROSS_MAX
+    return (
+        len({case.scenario for case in cases.each}) > 1
+        and cases.has_rivals
+        and len(cases.protocols) <= _ACROSS_MAX
+    )
 
 
 def tabulate_across(cases: Cases) -> Table:
@@ -66,7 +70,7 @@ def tabulate_across(cases: Cases) -> Table:
             rows.append([f"  {title}", *cells])
     for case in cases.each:
         rows += _list_lines(case)
-    return Table([Column(), *map(Column, cases.protocols)], rows)
+    return Table([Column(names_row=True), *map(Column, cases.protocols)], rows)
 
 
 def _list_lines(case: Case) -> Iterator[list[str]]:
@@ -95,7 +99,9 @@ def tabulate_in_rows(cases: Cases, by: Sequence[Dimension]) -> Table:
     quantities = [
         *_choose_verdict(summaries),
         Quantity("median election time", _format_election_with_spread),
-        Quantity("longest", lambda summary: format_observed(summary.percentile("election_time", "max"))),
+        Quantity(
+            "longest election", lambda summary: format_observed(summary.percentile("election_time", "max"))
+        ),
         Quantity("split brain", format_split_brain),
         Quantity(f"mean\n{availability_title(summaries)}", _format_availability_with_spread),
         *_choose_one_leader(summaries),
@@ -109,17 +115,17 @@ def tabulate_in_rows(cases: Cases, by: Sequence[Dimension]) -> Table:
             return [NOT_RUN, *("" for _ in quantities[1:])]
         return [quantity.cell(summary) for quantity in quantities]
 
-    if len(cases.protocols) == 1:
+    if not cases.has_rivals:
         names = [Column(_wrap(dimension.name), names_row=True) for dimension in by]
         rows = [[*(dimension.text_of[each] for dimension in by), *list_cells(each)] for each in summaries]
-        return Table([*names, *columns], rows)
+        return Table([*names, *columns], rows, may_transpose=True)
     rows = [
         [add_settings(case.scenario, case.settings), protocol, *list_cells(summary)]
         for case in cases.each
         for protocol, summary in case.by_protocol.items()
     ]
     if len(cases.each) == 1:
-        return Table([Column(), *columns], [row[1:] for row in rows])
+        return Table([Column(), *columns], [row[1:] for row in rows], may_transpose=True)
     return Table([Column(), Column(), *columns], rows, has_groups=True)
 
 
@@ -140,7 +146,7 @@ def _format_availability_with_spread(summary: Summary) -> str:
     text, spread = format_availability(summary), per_run(summary, "availability")
     if spread is None or spread.interval is None:
         return text
-    return _add_spread(text, *map(format_mean_share, spread.interval))
+    return _add_spread(text, *(format_time_share(end, like=spread.typical.value) for end in spread.interval))
 
 
 def _add_spread(typical: str, low: str, high: str) -> str:
@@ -161,9 +167,11 @@ def _add_spread(typical: str, low: str, high: str) -> str:
 
 
 def _choose_verdict(summaries: Sequence[Summary]) -> Iterator[Quantity]:
-    """Yield the verdicts of those that did not pass. "PASSED" would praise a row with any availability."""
+    """Yield the verdicts unless all passed. "PASSED" would praise a row with any availability."""
     if any(summary.status != "pass" for summary in summaries):
-        yield Quantity("verdict", lambda summary: "" if summary.status == "pass" else LABELS[summary.status])
+        yield Quantity(
+            "verdict", lambda summary: "ok" if summary.status == "pass" else LABELS[summary.status]
+        )
 
 
 def _choose_late_writes(summaries: Sequence[Summary]) -> Iterator[Quantity]:
@@ -205,7 +213,7 @@ def _choose_further(summaries: Sequence[Summary]) -> Iterator[Quantity]:
 def _format_service_by_one_leader(summary: Summary) -> str:
     shares = summary.values("availability").values()
     return (
-        format_mean_share(max(0, fmean(shares) - measure_service_in_split_brain(summary))) if shares else "-"
+        format_time_share(max(0, fmean(shares) - measure_service_in_split_brain(summary))) if shares else "-"
     )
 
 

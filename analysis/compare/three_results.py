@@ -7,7 +7,7 @@ from statistics import fmean
 from typing import NamedTuple
 
 from analysis.confidence import FEWEST_FOR_A_MEAN, Estimate
-from analysis.formatting import format_mean_share
+from analysis.formatting import format_time_share
 from analysis.measures.columns import AT_LEAST, Row
 from analysis.measures.distribution import Observed, format_observed
 from analysis.render.finding import MODEL_LIMIT
@@ -95,7 +95,7 @@ def format_split_brain(runs: Runs) -> str:
 def format_availability(runs: Runs) -> str:
     """Return the mean availability, or "-" if no run measured it."""
     shares = runs.values("availability").values()
-    return format_mean_share(fmean(shares)) if shares else "-"
+    return format_time_share(fmean(shares)) if shares else "-"
 
 
 def format_late_writes(runs: Runs) -> str:

@@ -161,7 +161,10 @@ class _Writer:
             headings = {index: group for index, (previous, group) in enumerate(groups) if group != previous}
             table = _with_columns(table, range(1, len(table.columns)))
         room = self._room(table)
-        for part in _split(_stack_prose(table, room), room):
+        parts = list(_split(_stack_prose(table, room), room))
+        if table.may_transpose:
+            parts = min(parts, list(_split(_transpose(table), room)), key=len)
+        for part in parts:
             yield self._table(part, headings)
 
     def _table(self, table: Table, headings: Mapping[int, str]) -> str:
@@ -261,7 +264,7 @@ def _words(text: str, width: int) -> Iterator[str]:
 
 def _escape_table(table: Table) -> Table:
     columns = [replace(column, title=escape_lines(column.title)) for column in table.columns]
-    return Table(columns, [[escape(cell) for cell in row] for row in table.rows], table.has_groups)
+    return replace(table, columns=columns, rows=[[escape(cell) for cell in row] for row in table.rows])
 
 
 def _cell(text: str, column: Column, width: int, is_last: bool = False) -> str:
@@ -328,6 +331,12 @@ def _stack_prose(table: Table, width: int) -> Table:
         if third:
             rows.append(["", " " * _INDENT + third])
     return Table(table.columns[:2], rows)
+
+
+def _transpose(table: Table) -> Table:
+    titles = [" ".join(column.title.split()) for column in table.columns]
+    (corner, *names), *rows = zip(titles, *table.rows, strict=True)
+    return Table([Column(corner, names_row=True), *(Column(name, "number") for name in names)], rows)
 
 
 def _with_columns(table: Table, indexes: Sequence[int]) -> Table:

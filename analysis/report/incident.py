@@ -139,8 +139,6 @@ def _conclusion(verdict: Conclusion, metrics: Metrics, analysis: Analysis | None
     """Return the verdict in the user's names, followed by the cause if that is known."""
     sentences = [_in_own_names(verdict.finding, metrics) if verdict.finding else "", verdict.text]
     label = verdict.label
-    if verdict.status == "pass" and metrics["downtime"]:  # the figures stand far below the verdict
-        sentences.insert(0, f"{_describe_downtime(metrics.facts)}.")
     if analysis is not None:
         if analysis.finding.code != (verdict.finding and verdict.finding.code):  # say whose cause it is
             sentences.append(_subject(analysis.finding, metrics))
@@ -181,7 +179,9 @@ def _downtime(metrics: Metrics) -> Iterator[Block]:
     if not facts.availability.downtime_ns and not outages:
         yield Paragraph(f"There was no downtime {period}.")
         return
-    total = _describe_downtime(facts)
+    total = f"The downtime was {format_duration(facts.availability.downtime_ns)}"
+    if outages and not outages[-1].recovered:
+        total = f"The downtime was at least {format_duration(facts.availability.downtime_ns)}"
     if outages:
         total += f", in {format_count(len(outages), 'outage')}"
     share = format_percent(metrics["availability"])
@@ -199,13 +199,6 @@ def _downtime(metrics: Metrics) -> Iterator[Block]:
         yield Paragraph(f"These are the {len(rows)} outages with the most downtime.", minor=True)
     if any(outage.is_partial for outage in longest):
         yield Paragraph("Downtime is the time that the average client was not served.", minor=True)
-
-
-def _describe_downtime(facts: Facts) -> str:
-    downtime = format_duration(facts.availability.downtime_ns)
-    if facts.outages and not facts.outages[-1].recovered:
-        return f"The downtime was at least {downtime}"
-    return f"The downtime was {downtime}"
 
 
 def _cause(outage: Outage) -> str:
