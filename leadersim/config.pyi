@@ -348,7 +348,7 @@ class Patroni(_Protocol):
         """
 
 class Raft(_Protocol):
-    def __init__(self, *, nodes: int | None = None, election_timeout: Sequence[_duration] | str | _Raft_election_timeout_uniform | _duration | None = None, heartbeat_interval: _duration | None = None, pre_vote: bool | None = None, check_quorum: bool | None = None, voter_stickiness: bool | None = None, reads: str | None = None, clock_drift_bound: float | str | None = None, leadership_transfer: bool | None = None, membership: str | None = None, voters: int | None = None, learners: int | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['pysyncobj-0.3'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, election_timeout: Sequence[_duration] | str | _Raft_election_timeout_uniform | _duration | None = None, heartbeat_interval: _duration | None = None, pre_vote: bool | None = None, check_quorum: bool | None = None, leader_lease_timeout: _duration | None = None, voter_stickiness: bool | None = None, reads: str | None = None, clock_drift_bound: float | str | None = None, leadership_transfer: bool | None = None, membership: str | None = None, voters: int | None = None, learners: int | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['pysyncobj-0.3'] | None = None) -> None:
         r"""Raft: one leader per term, elected by a majority, replicates a log
 
         Args:
@@ -357,6 +357,7 @@ class Raft(_Protocol):
             heartbeat_interval: Interval between the leader's heartbeats. Must be shorter than the minimum election_timeout; a third to a tenth of it is typical.
             pre_vote: A server starts an election only after a majority has confirmed that it would vote for it. This keeps a server that rejoins after a partition from disrupting the leader.
             check_quorum: The leader steps down if it has not heard from a majority during an election timeout.
+            leader_lease_timeout: The leader steps down if it has not heard from a majority for this long (hashicorp/raft uses 500ms). Requires check_quorum. Must be longer than two heartbeats and at most the minimum election timeout. 0 checks once per election timeout, as etcd does.
             voter_stickiness: A server ignores vote requests if it has heard from a leader within the minimum election timeout. This keeps a removed server from deposing the leader, and lease reads rely on it.
             reads: How reads are served: log (as a log entry), read_index (after a heartbeat round), lease (locally during the leader's lease; requires voter_stickiness) or unsafe_lease (ReadOnlyLeaseBased of etcd's Raft library, which checks no clock and can be stale; requires check_quorum). The etcd server uses read_index.
             clock_drift_bound: For reads: lease, the assumed maximum ratio between the rates of two clocks. The lease is shortened by this factor.

@@ -115,7 +115,7 @@ def _find_seeds_never_served(runs: Runs) -> set[int]:
 def _on_the_workload(runs: Runs, has_faults: bool) -> Iterator[Finding]:
     """Yield what the workload could not measure, and the risk of losing its writes."""
     intervals = runs.values("operations.interval").values()
-    if intervals and has_faults and fmean(intervals) > 2 * runs.setting("client_deadline"):
+    if intervals and has_faults and fmean(intervals) >= 2 * runs.setting("client_deadline"):
         yield Finding("rare-requests", {"interval": fmean(intervals)})
     has_failover = any(row["new_leader"] and not row["planned"] for row in runs.rows("leader_changes"))
     if has_failover and runs.setting("is_asynchronous"):

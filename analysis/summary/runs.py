@@ -9,7 +9,7 @@ from functools import cached_property
 from itertools import product
 from typing import Any, Self
 
-from analysis.confidence import Estimate, difference, mean
+from analysis.confidence import Estimate, mean
 from analysis.findings import ANOMALY_CODES
 from analysis.measures.columns import AT_LEAST, Row, Rows, by_line, cause_of, times_of
 from analysis.measures.distribution import Distribution, Observed, largest
@@ -135,19 +135,6 @@ class Runs:
         """
         values = self.values(metric)
         return mean([*values.values()]) if values and not self.lower_bounds(metric) else None
-
-    def minus(self, other: Runs, metric: str) -> Estimate | None:
-        """Return the mean difference of a metric from another summary's, paired by seed, or None as `mean`.
-
-        Args:
-            other: The summary of another configuration, run with the same seeds.
-            metric: The name of a metric.
-        """
-        ours, theirs = self.values(metric), other.values(metric)
-        seeds = [seed for seed in ours if seed in theirs]
-        if not seeds or self.mean(metric) is None or other.mean(metric) is None:
-            return None
-        return difference([ours[seed] for seed in seeds], [theirs[seed] for seed in seeds])
 
     def distribution(self, metric: str, label: str = "", affected: bool = False) -> Distribution:
         """Return the distribution of a metric over the runs, including its censored values.

@@ -59,6 +59,7 @@ class EtcdParameters(RaftParameters):
     candidate_timeout: ClassVar[tuple[int, int]] = NO_RANGE  # type: ignore[misc]
     polled_contact: ClassVar[bool] = False  # type: ignore[misc]
     check_quorum: bool = inherit("check_quorum", True, internal=True)
+    leader_lease_timeout: int = inherit("leader_lease_timeout", 0, internal=True)
     voter_stickiness: bool = inherit("voter_stickiness", True, internal=True)
     announce_commits: bool = inherit("announce_commits", True)
     reads: str = inherit("reads", "read_index", internal=True)

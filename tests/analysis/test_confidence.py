@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 from scipy.stats import binom
 
-from analysis.confidence import Estimate, difference, is_rarer, mean, proportion, quantile
+from analysis.confidence import Estimate, is_rarer, mean, proportion, quantile
 
 
 def test_the_limits_of_a_median_are_those_of_the_sign_test() -> None:
@@ -70,18 +70,6 @@ def test_the_interval_of_a_mean_reaches_farther_to_the_rare_long_values() -> Non
     assert found.low is not None
     assert found.high is not None
     assert found.high - found.value > 1.5 * (found.value - found.low)
-
-
-def test_a_difference_is_taken_run_by_run() -> None:
-    """What both share, however much it varies, does not count."""
-    theirs = [float(i * i) for i in range(100)]
-    found = difference([their + 1 + i % 2 for i, their in enumerate(theirs)], theirs)
-
-    assert found.value == 1.5
-    assert found.low is not None
-    assert found.low > 1.39
-    with pytest.raises(ValueError, match="longer"):
-        difference([1.0], [1.0, 2.0])
 
 
 def test_a_count_is_rarer_if_chance_would_hardly_make_it_so() -> None:

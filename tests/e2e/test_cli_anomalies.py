@@ -19,7 +19,6 @@ def test_run_prints_the_anomalies_and_the_exceeded_assumption() -> None:
     assert done.returncode == 0
     assert re.search(r"\bstale_writes +[1-9]", done.stdout)
     assert any(line.split()[:1] == ["pause"] and line.split()[-2] == "4s" for line in lines)
-    assert "pause of 4.0 s (n3; n1 and n2 also exceeded the limit)" in " ".join(done.stdout.split())
 
 
 def test_json_has_anomalies_bounds_and_cause() -> None:

@@ -121,7 +121,8 @@ def test_a_student_takes_the_course_on_a_phone(browser: Any, server: PlayServer)
         if number < len(LESSONS):
             page.get_by_role("button", name="Continue").click()
 
-    page.locator(".comparison tr", has_text="paused").get_by_role("button", name="fencing").first.click()
+    page.locator(".comparison tr", has_text="on waking").wait_for()
+    page.locator(".comparison tr", has_text="paused").get_by_role("button").last.click()
     page.locator("label.fence").click()
     verdict.locator(".anomaly").wait_for()
     opened.until(lambda: "fence=off" in page.url)

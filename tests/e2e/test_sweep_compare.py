@@ -29,11 +29,9 @@ def test_compare_pairs_the_runs_of_two_protocols(toy: Path, monkeypatch: pytest.
     arguments = ("compare", toy, "--protocol", "raft,other", "--seeds", "5", "--jobs", "1")
     done = leadersim(*arguments, "--json")
     assert done.returncode == 0, done.stderr
-    (found,) = json.loads(done.stdout)["differences"]
+    raft, other = json.loads(done.stdout)["configurations"]
 
-    assert found["protocol"] == "other"
-    assert found["to"]["protocol"] == "raft"
-    assert found["means"]["downtime"] == {"value": 0.0, "interval": [None, None]}
+    assert (other["protocol"], other["means"]) == ("other", raft["means"])
 
 
 def test_compare_needs_two_protocols(toy: Path) -> None:
@@ -43,11 +41,13 @@ def test_compare_needs_two_protocols(toy: Path) -> None:
     assert "two or more names" in done.stderr
 
 
-def test_compare_names_the_settings_left_out(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_compare_names_the_timeout_that_a_protocol_could_not_take(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     """The table must not seem to compare the protocols with the same timeout."""
     file = tmp_path / "raft.yaml"
     file.write_text("{duration: 4s, protocol: {name: raft, election_timeout: [400ms, 800ms]}}", "utf-8")
 
     status(["compare", str(file), "--protocol", "raft,etcd-cluster", "--seeds", "1", "--jobs", "1"])
 
-    assert "etcd-cluster: The scenario's election_timeout cannot" in " ".join(capsys.readouterr().out.split())
+    assert "raft 400ms and etcd-cluster 1s" in " ".join(capsys.readouterr().out.split())

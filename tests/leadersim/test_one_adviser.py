@@ -114,10 +114,13 @@ def test_other_users_of_raft_need_ten_round_trips_too(protocol: Any, fix: dict[s
     assert broken(far_apart(protocol))[0].fields["fix"] == fix
 
 
-def test_only_naive_recipes_break_a_rule_by_default() -> None:
+def test_only_naive_recipes_and_zookeepers_short_session_break_a_rule_by_default() -> None:
     defaults = {name: from_dict({"duration": "1s", "protocol": name}) for name in registry.BUILT_IN}
 
-    assert [name for name, each in defaults.items() if bool(broken(each)) != ("naive" in name)] == []
+    assert [name for name, each in defaults.items() if bool(broken(each)) != ("naive" in name)] == [
+        "zk-create-watch",
+        "zookeeper",
+    ]
 
 
 def test_the_environment_has_the_longest_median_round_trips() -> None:

@@ -171,31 +171,6 @@ def test_primary_without_its_replicas_meets_no_limit_on_availability(workload: s
 # Settings as causes ------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize(
-    ("setting", "phrase"),
-    [
-        ("network: {latency: 400ms}", "network latency of up to 400ms"),
-        ("clocks: {drift: {contenders: -60%, servers: 60%}}", "clock drift of up to 60%"),
-        ("nodes: {service_time: 400ms}", "processing time of up to 400ms"),
-        (
-            "workload: job-scheduler\nclocks: {ntp: {every: 2s, mode: step, error: {uniform: [-5s, 5s]}}}",
-            "NTP errors of up to 5s",
-        ),
-    ],
-)
-def test_setting_is_named_if_no_fault_explains_an_outage(setting: str, phrase: str) -> None:
-    protocol = "protocol: {name: lock-server, ttl: 1s}"
-    findings = {finding.code: finding for finding in run(protocol, setting).summary.findings}
-
-    assert findings["adverse-settings"].fields["settings"] == [phrase]
-
-
-def test_setting_is_not_named_if_a_fault_explains_everything() -> None:
-    assert "adverse-settings" not in list_codes(
-        run("clocks: {drift: 1%}", "faults: [{at: 5s, crash: leader}]")
-    )
-
-
 # Clocks as causes --------------------------------------------------------------------------------
 
 

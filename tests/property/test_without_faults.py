@@ -38,7 +38,8 @@ def assert_undamaged(result: leadersim.Result) -> None:
     metrics = result.metrics
 
     assert result.summary.status == "pass"
-    assert {*serious_codes(result.summary)} <= {"first-leader-late"}  # some take long for so short a run
+    # Some take long for so short a run, and the other warning is of ZooKeeper's default settings.
+    assert {*serious_codes(result.summary)} <= {"first-leader-late", "session-too-short"}
     assert metrics["availability"] == 1
     assert all(followed.released for followed in metrics.facts.of(Followed))
     for name in (

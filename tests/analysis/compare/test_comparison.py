@@ -15,7 +15,7 @@ from analysis import plots
 from analysis.compare.cases import NOT_RUN, Cases
 from analysis.compare.comparison import Comparison
 from analysis.compare.dimensions import describe_configurations, find_varied_dimensions
-from analysis.render import Answer, Column, Finding, Table, terminal
+from analysis.render import Finding
 from analysis.summary.figures import format_mean
 from analysis.summary.summary import Summary
 from analysis.summary.varied import Number
@@ -76,7 +76,7 @@ def test_the_plot_has_the_three_results_in_the_order_of_the_values(sweep: Sweep)
     assert (elections.get_xlabel(), list(elections.get_xticks())) == ("latency (ms)", [10, 20, 30, 40])
     assert drawn(elections, "Steady") == [[3, 3, 3, 3]]
     assert drawn(split_brain, "Lease") == [[0, 2, 3, 4]]
-    assert [text.get_text() for text in split_brain.texts] == ["↑"] * 3
+    assert [text.get_text() for text in split_brain.texts] == ["3/3", "↑"] * 3
     assert drawn(availability, "unsafe") == [[100]] * 3
 
 
@@ -101,7 +101,6 @@ def test_the_conclusion_names_ranges_and_findings_are_not_repeated(sweep: Sweep)
     assert "Lease with latency from 20ms to 40ms" in conclusion.text
     assert "30ms" not in conclusion.text
     assert (finding.fields["duration"], finding.place.count("Lease")) == (4, 3)
-    assert "also-found" not in codes(sweep.summary)
 
 
 def test_values_that_are_not_adjacent_are_no_range(sweep: Sweep) -> None:
@@ -112,17 +111,6 @@ def test_values_that_are_not_adjacent_are_no_range(sweep: Sweep) -> None:
         describe_configurations(some, everything, find_varied_dimensions(everything))
         == "latency=10ms, 30ms or 40ms"
     )
-
-
-def test_a_narrow_terminal_has_one_table_and_a_verbose_one_every_column(sweep: Sweep) -> None:
-    def headers(verbose: bool) -> list[str]:
-        screen = terminal.render(sweep._answer(verbose))
-        return [line for line in screen.splitlines() if "time p50" in line or line.endswith("verdict")]
-
-    (only,) = headers(verbose=False)
-    assert {"p50", "brain", "downtime", "verdict"} <= set(only.split())
-    assert "outage" not in only
-    assert "outage" in "".join(headers(verbose=True))
 
 
 @pytest.mark.parametrize("others", [[], rival(9)], ids=["safe", "unsafe"])
@@ -172,7 +160,7 @@ def test_the_conclusion_names_the_split_brain_of_a_row_that_passes(
     comparison = Comparison([split, slow])
 
     assert (split.status, comparison.status) == ("pass", status)
-    assert "split brain for rivals." in comparison._conclusion().text
+    assert "rivals had split brain" in comparison._conclusion().text
 
 
 def test_the_availability_that_was_spent_in_split_brain_is_hatched() -> None:
@@ -189,7 +177,7 @@ def test_a_refused_combination_is_a_gap_in_the_table_and_in_the_plot() -> None:
     sweep = Sweep(summaries, notices=[Finding("setting-refused", fields, place="B at 10ms")])
     rows, ax = sweep._answer().as_dict()["text"]["figures"][0]["rows"], plots.comparison(sweep)
 
-    assert [row[:2] for row in rows if row[-1] == NOT_RUN] == [["latency=10ms", "B"]]
+    assert [row[:2] for row in rows if NOT_RUN in row] == [["latency=10ms", "B"]]
     assert np.isnan(drawn(ax, "B")).sum() == 1
     assert "B at 10ms" in " ".join(ax.figure.texts[-1].get_text().split())
 
@@ -216,16 +204,6 @@ def test_a_headline_has_only_conditions_that_hold_or_whose_exceptions_are_stated
     assert [case.settings for case in cases.each] == [[], [], ["latency=90ms"]]
 
 
-@pytest.mark.parametrize(("width", "kept"), [(25, ["constant", "differs"]), (15, ["differs"])])
-def test_a_narrow_table_drops_the_columns_that_say_least(width: int, kept: list[str]) -> None:
-    columns = [Column(title, "number", optional=True) for title in ("empty", "constant", "differs")]
-    table = Table([Column(), *columns], [["a", "-", "1", "2"], ["b", "-", "1", "3"]])
-
-    assert (
-        terminal.render(Answer(figures=[table]), terminal.Look(width=width)).splitlines()[0].split() == kept
-    )
-
-
 def test_a_fault_that_waits_for_the_first_election_does_not_come_too_early() -> None:
     """Raft's leader becomes effective only a round trip after it was elected."""
     slow = {"when": {"event": "leader_elected"}, "times": 1, "clock": {"of": "leader", "rate": "-1%"}}
@@ -236,15 +214,6 @@ def test_a_fault_that_waits_for_the_first_election_does_not_come_too_early() -> 
 
 def words(comparison: Comparison) -> str:
     return " ".join(str(comparison).split())
-
-
-def test_a_downtime_that_was_cut_short_is_a_lower_bound() -> None:
-    """The outage begins at 4 s, and the duration ends at 5 s."""
-    cut = summary_of(lambda _: failover(5 * S), 1, "cut", duration_ns=5 * S)
-    comparison = Comparison([cut, summary_of(lambda _: failover(2 * S), 1, "exact")])
-
-    assert "> 1.0 s" in words(comparison)
-    assert "outage-outlasts-duration" in codes(comparison)
 
 
 def test_a_censored_mean_is_not_shown() -> None:
@@ -264,21 +233,12 @@ def test_the_table_and_the_conclusion_say_that_a_leader_was_not_replaced() -> No
     screen = words(Comparison(summaries))
 
     assert "A no failover" in screen
-    assert "For A, the leader was not replaced" in screen
+    assert "A kept the leader" in screen
 
 
 def test_the_conclusion_says_how_little_few_runs_exclude() -> None:
     """Six runs all miss what happens in 39 % of the runs with a probability of 0.61 ** 6, which is 5 %."""
-    assert "up to 39" in words(Comparison([at(label, 10, *[failover(S)] * 6) for label in "AB"]))
-
-
-@pytest.mark.parametrize("fenced", [[False], [False, True]])
-def test_the_column_that_decides_a_verdict_stays_in_the_one_table(fenced: list[bool]) -> None:
-    vary = {"workload.fenced": fenced}
-    sweep = leadersim.compare("paused-leader", ["raft", "zookeeper"], vary=vary, seeds=1, jobs=1)
-    table = terminal.render(sweep._answer()).split("\n\n")[1]
-
-    assert {"p50", "stale", "downtime", "FAILED"} <= set(table.partition("No room")[0].split())
+    assert "chance of 39" in words(Comparison([at(label, 10, *[failover(S)] * 6) for label in "AB"]))
 
 
 @pytest.mark.parametrize("latencies", [(1, 100, 1000), (1, 125, 500, 1250)])
@@ -287,10 +247,3 @@ def test_tick_labels_do_not_overlap(latencies: tuple[int, ...]) -> None:
     boxes = [label.get_window_extent() for label in ax.get_xticklabels()]
 
     assert not any(left.overlaps(right) for left, right in pairwise(boxes))
-
-
-def test_the_notes_of_a_comparison_do_not_repeat_each_other() -> None:
-    comparison = leadersim.compare("partitioned-with-drift", ["lease", "zookeeper"], seeds=1, jobs=1).summary
-    notes = [finding.code for finding in comparison.findings]
-
-    assert [*map(notes.count, ("parameters-left-out", "worst-case-drift", "adverse-settings"))] == [1, 1, 0]

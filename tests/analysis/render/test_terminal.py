@@ -100,7 +100,7 @@ def test_the_verdict_is_last_and_its_finding_is_said_once() -> None:
 
 
 def test_details_are_shown_only_if_verbose() -> None:
-    answer = Answer(findings=[Finding("client-timeout", {"timeout": 7})])
+    answer = Answer(findings=[Finding("model-remark", {"notice": "7.0 s"})])
 
     assert "7.0 s" not in render(answer)
     assert "7.0 s" in render(replace(answer, verbose=True))

@@ -89,7 +89,7 @@ def test_the_picture_the_table_and_the_events_have_the_same_downtimes(number: in
 def test_no_serious_finding_is_folded_away() -> None:
     """Harm has its own part, and any other warning stands at the top. Notes are for engineers."""
     run = ten_seconds(*failover(S), AnomalyTotal(10 * S, "jobs_missed", 4))
-    warning, note = Finding("outage-outlasts-duration"), Finding("same-leader-again")
+    warning, note = Finding("clients-cut-off", {"share": 0.5}), Finding("notice", {"notice": "a remark"})
     page = page_of(run, warning, note)
 
     assert page.listed == [warning]

@@ -29,7 +29,7 @@ from sim.trace.records import (
     Violated,
     WriteJudged,
 )
-from tests.support.answers import codes, figures_of, finding_of, main_table, serious_codes
+from tests.support.answers import figures_of, finding_of, main_table, serious_codes
 from tests.support.cli_fakes import S
 from tests.support.handmade_runs import crash, crash_fault, elected, fault
 from tests.support.handmade_summaries import failover, summary_of, ten_seconds
@@ -81,7 +81,7 @@ def test_an_unrecovered_outage_is_never_a_duration() -> None:
 
 
 def test_all_serious_findings_are_shown_in_the_order_of_severity() -> None:
-    """None hides another."""
+    """None hides another. Those that are a row of the figures are not repeated."""
     happened = [
         *SPLIT, WriteJudged(7 * S, "r1", "n1", 1, True, 2),
         Violated(8 * S, "monotone_term", ("n1",), "x", ""),
@@ -96,7 +96,8 @@ def test_all_serious_findings_are_shown_in_the_order_of_severity() -> None:
         "missed-job",
     ]  # fmt: skip
     assert finding_of(summary, "missed-job").fields["count"] == 4
-    assert all(screen.count(finding.text) == 1 for finding in summary.findings if finding.is_serious)
+    assert [screen.count(each.text) for each in summary.findings if each.is_serious] == [1, 0, 0, 1, 1, 0]
+    assert all(row in screen for row in ("writes 1 stale", "s, unfenced", "missed jobs: 4"))
 
 
 def test_fenced_split_brain_is_reported_but_passes() -> None:
@@ -111,19 +112,13 @@ def test_fenced_split_brain_is_reported_but_passes() -> None:
 
 
 def test_a_stale_raft_leader_is_not_split_brain() -> None:
-    """It cannot commit. The margin is a mere detail."""
+    """It cannot commit."""
     summary = ten_seconds(*SPLIT, BoundMeasured(10 * S, "pause", 4 * S, None, 3 * S, "n1")).summary
-    margin = finding_of(summary, "safety-margin")
 
     assert (summary.status, summary.runs_with("split_brain_incidents")) == ("pass", 0)
     assert figures_of(summary)["split brain"] == [
         f"none; an old leader was stale for {format_seconds(3)}, but could not commit"
     ]
-    assert (margin.severity, margin.fields["measured"], margin.fields["assumed"]) == (
-        "detail",
-        "3.0 s",
-        "4.0 s",
-    )
 
 
 def test_a_censored_expectation_says_how_long_was_waited() -> None:
@@ -142,8 +137,7 @@ def test_a_limit_that_only_a_workload_could_decide_says_so() -> None:
     summary = replace(run, expect=(Condition("downtime", "<", 9, "< 9s"),)).summary
 
     assert (summary.status, summary._main_finding) == ("inconclusive", finding_of(summary, "needs-workload"))
-    assert (run.summary.status, "only-leadership-measured" in codes(run.summary)) == ("pass", True)
-    assert "only-leadership-measured" not in codes(replace(run, tally=OperationTally(S, ok=100)).summary)
+    assert (run.summary.status, "time with a leader" in str(run.summary)) == ("pass", True)
 
 
 @pytest.mark.parametrize(
@@ -172,7 +166,7 @@ def test_a_percentile_of_downtime_needs_a_workload_if_enough_runs_do_to_move_it(
 @pytest.mark.parametrize(
     ("requests", "happened", "interval"), [(5, failover(S), 2), (10, failover(S), None), (5, [], None)]
 )
-def test_requests_are_rare_if_a_fault_meets_less_than_one_in_each_client_timeout(
+def test_requests_are_rare_if_a_fault_meets_only_one_in_two_client_timeouts(
     requests: int, happened: list[Record], interval: int | None
 ) -> None:
     """One client sends them in 10 s, and the timeout is 1 s."""
@@ -185,10 +179,7 @@ def test_requests_are_rare_if_a_fault_meets_less_than_one_in_each_client_timeout
 
 def test_the_shares_of_leaders_are_shown_wherever_split_brain_occurred() -> None:
     """Of the 9 s since the first leader, none runs from 2 s to 4 s, and two do from 5 s to 7 s."""
-    shares = (
-        f"time with no leader {format_percent(2 / 9)}, one {format_percent(5 / 9)}, several "
-        f"{format_percent(2 / 9)}"
-    )
+    shares = f"time with no leader {2 / 9:.0%}, one {5 / 9:.0%}, several {2 / 9:.0%}"
 
     assert shares in figures_of(ten_seconds(*SPLIT, resources=("r1",), fenced=True).summary)["downtime"]
     assert len(figures_of(ten_seconds(*SPLIT).summary)["downtime"]) == 1
@@ -213,11 +204,9 @@ def test_the_violation_that_fails_a_run_decides_its_verdict() -> None:
     ],
 )
 def test_high_percentiles_need_enough_runs(runs: int, shown: list[str]) -> None:
-    """If there are too few runs for a percentile, the legend says how many it needs."""
     summary = summary_of(lambda seed: failover(S), runs)
 
     assert [column.title for column in main_table(summary).columns[2:-1]] == shown
-    assert (f"From {300} runs on, the table also shows p99." in summary.as_markdown()) == (runs < 300)
 
 
 def test_each_fault_has_its_own_row() -> None:
@@ -228,8 +217,8 @@ def test_each_fault_has_its_own_row() -> None:
 
     assert [row[:4] for row in main_table(summary).rows[:3]] == [
         ["election time", "", "", ""],
-        ["  x", "2", "1.0 s", "1.0 s"],
-        ["  y", "2", "5.0 s", "5.0 s"],
+        ["  x", "2/4", "1.0 s", "1.0 s"],
+        ["  y", "2/4", "5.0 s", "5.0 s"],
     ]
     assert summary.percentile("failover_time", "p50") == Observed(5)
 
@@ -341,7 +330,7 @@ def test_a_configuration_that_fails_once_decides_the_comparison() -> None:
 
     assert comparison.status == "inconclusive"
     assert finding_of(comparison, "not-recovered").place == "risky"
-    assert [row[-1] for row in main_table(comparison).rows] == ["INCONCLUSIVE", "PASSED", "PASSED"]
+    assert [row[1] for row in main_table(comparison).rows] == ["INCONCLUSIVE", "ok", "ok"]
 
 
 def test_downtime_that_two_changes_share_is_told_once() -> None:

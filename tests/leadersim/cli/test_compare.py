@@ -55,7 +55,7 @@ def test_a_lease_that_only_timing_spared_is_inconclusive(pause: str, fenced: boo
 )
 def test_a_cut_off_holder_is_said_to_count_as_leading(changes: dict[str, object], is_favoured: bool) -> None:
     scenario = WARM | {"faults": [{"at": "1s", "partition": ["leader", "servers"]}]} | changes
-    assert ("favours" in str(compare(scenario, ["lease", "raft"], seeds=1, jobs=1))) == is_favoured
+    assert ("comparable" in str(compare(scenario, ["lease", "raft"], seeds=1, jobs=1))) == is_favoured
 
 
 def test_the_fix_of_a_broken_rule_suits_all_protocols() -> None:
@@ -94,7 +94,7 @@ def test_one_row_that_fails_decides_the_exit_code(command: str, tmp_path: Path) 
     done = leadersim(command, "toy.yaml", "--protocol=lease,raft", "--seeds=2", "--jobs=1", folder=tmp_path)
 
     assert done.returncode == 1
-    assert done.stdout.index("  FAILED\n") < done.stdout.index("  PASSED\n")
+    assert "FAILED  lease broke the limit on downtime." in done.stdout
 
 
 @pytest.mark.parametrize(

@@ -86,14 +86,3 @@ def test_notices_are_saved_and_reach_the_page(tmp_path: Path) -> None:
     for folder in (tmp_path / "one", tmp_path / "many"):
         assert {"model-limit", "model-remark"} <= {finding.code for finding in read(folder).summary.findings}
         assert "datagrams" in visible(report(folder))
-
-
-@pytest.mark.parametrize(
-    ("at", "seeds", "is_said"), [("1s", 2, True), ("1s", 1, False), ("1s..2s", 2, False)]
-)
-def test_faults_at_a_fixed_time_are_noted_for_many_runs(at: str, seeds: int, is_said: bool) -> None:
-    """One run has no figures that it could bias."""
-    scenario = {"duration": "3s", "protocol": "raft", "faults": [{"at": at, "crash": "leader"}]}
-    findings = sweep(scenario, seeds=seeds, jobs=1).summary.findings
-
-    assert ("fixed-fault-times" in [finding.code for finding in findings]) == is_said

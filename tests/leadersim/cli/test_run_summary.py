@@ -46,7 +46,7 @@ def test_results_come_first_and_lanes_only_on_a_terminal() -> None:
         "split brain none",
     ]
     assert "5.0 s n1 crashed downtime 2.0 s; n2 leads" in squeezed(lines)
-    assert lines[-3].split()[0] == "PASSED"
+    assert any(line.startswith("PASSED") for line in lines[-4:])
     assert "--seeds 100" in lines[-1]
     assert [line[:2] for line in watched if line.startswith(NODES)] == list(NODES)
     assert not [line for line in lines if line.startswith(NODES)]

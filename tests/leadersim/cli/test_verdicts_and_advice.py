@@ -101,8 +101,7 @@ def test_the_finding_that_fails_a_sweep_is_not_crowded_out() -> None:
     conclusion = leadersim.sweep(scenarios, seeds=1, jobs=1).summary._answer().conclusion
 
     assert conclusion is not None
-    assert conclusion.finding is not None
-    assert (conclusion.finding.code, conclusion.finding.place) == ("split-brain", "s1600")
+    assert conclusion.text.startswith("s1600 had unfenced split brain. s1000, s1200 and s1400 had")
 
 
 @pytest.mark.slow

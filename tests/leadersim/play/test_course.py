@@ -332,33 +332,30 @@ def cell(row: str, protocol: str) -> dict[str, Any]:
 @pytest.mark.slow
 def test_the_last_lesson_has_the_runs_of_the_shipped_comparison() -> None:
     """tests/scenarios/test_comparison.py checks the conclusions that the lesson draws from them."""
-    own_log = {"protocol": "raft", "workload": {"name": "database-primary", "rate": "2/s"}}
-    protocols: dict[str, Any] = {
-        "raft": "raft",
-        "lease": "lease",
-        "zookeeper": "zookeeper",
-        "raft-log": own_log,
-    }
-    runs = sweep("comparison", protocols=protocols, seeds=[1], jobs=1).runs
+    compared = sweep("comparison", protocols=["raft", "lease", "zookeeper"], seeds=1, jobs=1)
+    runs, table = compared.runs, compared.summary.as_dict()["text"]["figures"][0]["rows"]
 
+    assert [line["cells"] for line in shipped("16-comparison").compare(len(runs))] == [
+        row[1:] for row in table
+    ]
     for row, protocol, digest in zip(runs.scenario, runs.protocol, runs.digest, strict=True):
-        assert shipped("16-comparison").draw(cell(row, protocol))["digest"] == digest
+        assert shipped("16-comparison").draw(cell(row, protocol) | {"seed": 0})["digest"] == digest
 
 
-def test_all_need_fencing_for_a_separate_store() -> None:
-    """A pause interrupts a write in nine of ten runs."""
+def test_a_separate_store_needs_fencing() -> None:
+    """A pause interrupts a write in about half of the runs."""
     lesson, in_need = shipped("16-comparison"), set()
     for protocol in lesson.protocols:
-        outcomes = (lesson.glance(cell("paused-leader", protocol) | {"seed": seed}) for seed in range(3))
-        if any(outcome["rejected_writes"] for outcome in outcomes):
+        scenario = lesson.scenario(cell("paused-leader", protocol))
+        if any(run(scenario, seed=seed).metrics["rejected_writes"] for seed in range(5)):
             in_need.add(protocol)
 
     check_answer(
         "16-comparison",
         {
             "lease": in_need == {"lease"},
-            "services": in_need == {"lease", "zookeeper"},
-            "all": in_need == {"raft", "lease", "zookeeper"},
+            "stores": in_need == {"lease", "zookeeper"},
+            "none": not in_need,
         },
     )
 

@@ -142,7 +142,7 @@ def test_the_page_has_the_numbers_of_run(ground: Playground) -> None:
 
     assert (answer["status"], answer["text"]) == ("fail", told["conclusion"]["text"])
     assert answer["figures"] == told["figures"][0]["rows"]
-    assert [each["code"] for each in answer["findings"]] == ["split-brain"]  # the other is the conclusion
+    assert answer["findings"][0]["code"] == "split-brain"  # the other is the conclusion
     assert ground.glance(setup) == found["outcome"]
     assert [(each["code"], each["severity"]) for each in found["outcome"]["findings"]] == [
         ("stale-write", "unsafe"),

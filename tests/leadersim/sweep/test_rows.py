@@ -25,7 +25,7 @@ CRASH = {
     "faults": [{"at": "6s", "crash": "leader"}],
     "expect": {"election_time.max": "< 1ms"},
 }
-VARY = {"timeout": ["1s", "2s"], "network.latency": ["1ms..2ms"]}
+VARY = {"timeout": ["1s", "2s"], "network.latency": ["{uniform: [1ms, 2ms]}"]}
 
 
 @pytest.fixture(scope="module")

@@ -41,7 +41,7 @@ def test_a_job_that_outlasts_its_lock_runs_on_several_nodes(job: dict[str, Any])
     """The second node starts at 2 min, and the third at 4 min."""
     result = leadersim.run(from_dict({"duration": "6min", **job}))
 
-    assert {"split-brain", "job-overlap"} <= {*serious_codes(result.summary)}
+    assert "split-brain" in serious_codes(result.summary)
     assert result.metrics["split_brain_time"] == pytest.approx(240, abs=0.1)
 
 

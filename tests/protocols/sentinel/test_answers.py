@@ -74,9 +74,9 @@ def test_lost_writes_are_not_called_failed() -> None:
     assert "failed, were lost or took" in " ".join(figures_of(found)["writes"])
 
 
-def test_a_comparison_says_how_clients_find_the_master() -> None:
+def test_a_comparison_says_whose_replication_can_lose_writes() -> None:
     result = leadersim.compare(scenario({"crash": "leader"}), ["redis-sentinel", "raft"], seeds=1, jobs=1)
-    assert finding_of(result.summary, "no-health-check").place == "redis-sentinel"
+    assert finding_of(result.summary, "asynchronous-replication").place == "redis-sentinel"
 
 
 def test_a_failover_does_not_wait_for_a_rare_write() -> None:

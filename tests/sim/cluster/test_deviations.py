@@ -235,18 +235,10 @@ def test_a_note_is_about_what_a_fault_hit(protocol: str, keys: str, phrase: str)
     assert [phrase in note for note in notes] == ([True] if phrase else [])
 
 
-def test_only_the_assumption_that_explains_the_split_brain_is_named() -> None:
-    """The slow replies exceed a limit too, but the two leaders come from the freeze."""
-    slow = "{at: 3s, degrade: {from: s1, latency: 6s}, for: 20s}"
-    result = run("kubernetes", f"duration: 150s, faults: [{slow}, {{at: 90s, freeze: leader, for: 28s}}]")
-
-    assert result.assumptions["exceeded_by"].count() == 2
-    assert fields_of(result, "assumption-exceeded", "bound") == ["pause"]
-
-
 def test_the_note_on_unseen_harm_names_the_faults_that_can_cause_it() -> None:
     slow = "{at: 1s, degrade: {latency: 5ms}, for: 1s, description: slow switch}"
-    result = run("raft", f"faults: [{slow}, {{at: 3s, crash: leader}}]")
+    rare = "{name: external-store, rate: 20/min}"
+    result = run("raft", f"workload: {rare}, faults: [{slow}, {{at: 3s, crash: leader}}]")
 
     assert fields_of(result, "only-leadership-measured", "causes") == [["slow switch"]]
 

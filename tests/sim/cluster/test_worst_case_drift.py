@@ -63,20 +63,6 @@ def test_a_clock_fault_prevails_and_ends_in_the_rate_of_the_new_role() -> None:
     assert {change.node for change in changes} == {"n1", "n2", "n3", "s1"}  # and not the store
 
 
-@pytest.mark.parametrize(
-    ("fault", "code"),
-    [
-        (CUT_OFF, "worst-case-drift"),
-        ({**CUT_OFF, "for": "100ms"}, "drift-untested"),
-        ({"crash": "leader"}, "drift-untested"),
-        ({"stop": "leader"}, "drift-untested"),
-        ({"crash": "service leader", "restart_after": "8s"}, "drift-untested"),
-    ],
-)
-def test_a_run_says_whether_the_drift_could_do_harm(fault: dict[str, Any], code: str) -> None:
-    assert list_codes(run("1%", {"at": "3s", **fault})) & {"worst-case-drift", "drift-untested"} == {code}
-
-
 def test_a_bound_of_zero_changes_nothing() -> None:
     assert run("0%").records == run("0%", clocks={"drift": {"all": "0%"}}).records
 

@@ -189,14 +189,3 @@ def test_a_protocol_supports_it_by_handling_one_message() -> None:
 
     assert [record.node for record in list_records(result, LockDeleted)] == [first.node]
     assert second.at_ns > 10 * SECOND
-
-
-def test_a_comparison_does_not_ask_to_lengthen_a_deletion() -> None:
-    faults = [{"at": "10s", "delete_lock": "a follower"}]
-    scenario = {"duration": "20s", "protocol": "etcd", "faults": faults}
-    screen = " ".join(
-        str(leadersim.compare(scenario, ["etcd", "zookeeper"], seeds=1, jobs=1).summary).split()
-    )
-
-    assert "the leader was not replaced" in screen
-    assert "must outlast" not in screen

@@ -66,6 +66,7 @@ from sim.trace.records import (
     TimerFired,
     TimerSet,
     Violated,
+    WaitBegan,
     WriteJudged,
     WritePending,
 )
@@ -110,7 +111,7 @@ SAMPLE: list[Record] = [
     Crashed(21, "n1", "crash", False),
     NodeAssessed(21, "n1", True, False, False), NodeAssessed(21, "n2", False, True, False),
     ElectionAssessed(21, "no quorum", "One of two."), ElectionAssessed(21, None, ""),
-    LastContact(21, "n1", 14), ClientFailed(21, "c1", 5, 21),
+    WaitBegan(21, "n1", "waited {lasts_ns}", 3), LastContact(21, "n1", 14), ClientFailed(21, "c1", 5, 21),
     DeliveryOverdue(21, "r1", 5, 21), Overloaded(21, "n1", 5),
     Exited(21, "n2", "lease lost", -1),
     StartRefused(22, "n1", "checksum mismatch"),
@@ -248,9 +249,9 @@ def test_a_corrupt_line_is_named(written: Path, corruption: str) -> None:
         (b'{"kind":"run_started"}\n', ":1: not a leadersim trace"),
         (
             b'{"format":"leadersim-trace","version":1}\n',
-            ":1: trace version 1; this leadersim reads version 8. Run the",
+            ":1: trace version 1; this leadersim reads version 9. Run the",
         ),
-        (b'{"format":"leadersim-trace"}\n', ":1: trace version None; this leadersim reads version 8"),
+        (b'{"format":"leadersim-trace"}\n', ":1: trace version None; this leadersim reads version 9"),
     ],
 )
 def test_a_file_that_is_no_trace_or_newer_is_refused(tmp_path: Path, content: bytes, message: str) -> None:

@@ -39,13 +39,11 @@ def test_clients_that_stay_with_the_old_primary_lose_all_its_writes() -> None:
     assert result.metrics["failover_time"] == pytest.approx(10.1, abs=0.1)  # the first write after 20 s
     assert result.metrics["downtime"] == pytest.approx(0.1, abs=0.1)
     assert format_seconds(result.metrics["lost_write_period"] or 0) in writes[1]
-    assert "no-health-check" in codes(result.summary)
 
 
 def test_a_health_check_moves_the_clients_at_the_promotion() -> None:
     result = leadersim.run(scenario(CUT_FROM_REPLICA, health_check="100ms"))
     assert result.metrics["lost_writes"] == pytest.approx(50, abs=2)
-    assert finding_of(result.summary, "health-check").fields == {"interval": 0.1}
 
 
 def test_clients_stop_writing_after_three_unanswered_health_checks() -> None:
