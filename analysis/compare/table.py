@@ -39,6 +39,7 @@ from analysis.summary.figures import (
 from analysis.summary.limits import format_breaches, format_worst
 from analysis.summary.runs import anomaly_title
 from analysis.summary.summary import Summary
+from sim.trace.expectation import split_percentile
 
 _ACROSS_MAX = 3
 """So many protocols fit side by side in 80 columns."""
@@ -137,16 +138,15 @@ def _wrap(title: str) -> str:
 
 def _format_election_with_spread(summary: Summary) -> str:
     text, spread = format_election_time(summary), election_time(summary)
-    if spread is None or spread.interval is None:
-        return text
-    return _add_spread(text, *map(format_seconds, spread.interval))
+    return _add_spread(text, *map(format_seconds, spread.interval)) if spread and spread.interval else text
 
 
 def _format_availability_with_spread(summary: Summary) -> str:
-    text, spread = format_availability(summary), per_run(summary, "availability")
+    spread = per_run(summary, "availability")
     if spread is None or spread.interval is None:
-        return text
-    return _add_spread(text, *(format_time_share(end, like=spread.typical.value) for end in spread.interval))
+        return "-"
+    mean = spread.typical.value
+    return _add_spread(*(format_time_share(share, like=mean) for share in (mean, *spread.interval)))
 
 
 def _add_spread(typical: str, low: str, high: str) -> str:
@@ -199,7 +199,7 @@ def _choose_further(summaries: Sequence[Summary]) -> Iterator[Quantity]:
         yield Quantity("median handover time", lambda each: format_observed(each.typical("handover_time")))
     # A short timeout has the best availability even while it deposes leaders that were merely slow.
     is_partly_timed = any(0 < summary.runs_with_election_time < summary.runs for summary in summaries)
-    if is_partly_timed or len(set(map(_format_leader_changes, summaries))) > 1:
+    if is_partly_timed or len(set(map(_format_leader_changes, summaries)) - {"-"}) > 1:
         yield Quantity("leader changes per run", _format_leader_changes)
     for metric in list_labelled():
         if any(summary.values(metric) for summary in summaries):
@@ -207,7 +207,8 @@ def _choose_further(summaries: Sequence[Summary]) -> Iterator[Quantity]:
 
     limits = ((check.name, check.limit) for summary in summaries for check in summary._limits)
     for name, limit in dict.fromkeys(limits):
-        yield Quantity(f"worst {name}\n(limit {limit})", partial(_format_limit, name, limit))
+        title = name if split_percentile(name, METRICS)[1] else f"worst {name}"
+        yield Quantity(f"{title}\n(limit {limit})", partial(_format_limit, name, limit))
 
 
 def _format_service_by_one_leader(summary: Summary) -> str:
@@ -236,5 +237,6 @@ def _format_limit(name: str, limit: str, summary: Summary) -> str:
             continue
         if check.outcome == "ok":
             return format_worst(check)
-        return f"{format_worst(check)}, {check.outcome} {format_breaches(check, summary)}".rstrip()
+        outcome = f"{check.outcome} {format_breaches(check, summary)}".rstrip()
+        return outcome if check.observed is None else f"{format_worst(check)}, {outcome}"
     return "-"

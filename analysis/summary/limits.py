@@ -14,36 +14,38 @@ from analysis.summary.rows import checks_in
 from analysis.summary.runs import Runs
 from sim.trace.expectation import split_percentile
 
+_TITLES = ("observed", "median run", "worst run", "in runs")
 _OUTCOMES = {"ok": "ok", "failed": "FAILED", "unknown": "UNKNOWN"}
 
 
 def tabulate_limits(limits: Sequence[Check], runs: Runs) -> Table:
     """Return a row for each of these checks, which are merged over all runs."""
-    titles = ["observed"]
-    if runs.runs > 1:
-        titles = ["median run", "worst run"]
-    has_breaches = runs.runs > 1 and any(format_breaches(check, runs) for check in limits)
-    if has_breaches:
-        titles.append("in runs")
-    rows = []
-    for check in limits:
-        row = [_OUTCOMES[check.outcome], check.name, check.limit]
-        if runs.runs > 1:
-            row.append(_format_median(check, runs))
-        row.append(format_worst(check))
-        if has_breaches:
-            row.append(format_breaches(check, runs))
-        rows.append(row)
-    figures = [Column(title, "number") for title in titles]
-    return Table([Column(), Column(names_row=True), Column("limit"), *figures], rows)
+    figures = [_list_figures(check, runs) for check in limits]
+    titles = [title for title in _TITLES if any(own.get(title) for own in figures)]
+    rows = [
+        [_OUTCOMES[check.outcome], check.name, check.limit, *(own.get(title, "") for title in titles)]
+        for check, own in zip(limits, figures, strict=True)
+    ]
+    return Table(
+        [Column(), Column(names_row=True), Column("limit"), *(Column(title, "number") for title in titles)],
+        rows,
+    )
+
+
+def _list_figures(check: Check, runs: Runs) -> dict[str, str]:
+    if runs.runs == 1 or split_percentile(check.name, METRICS)[1]:  # there is only one value
+        return {"observed": format_worst(check)}
+    return {
+        "median run": _format_median(check, runs),
+        "worst run": format_worst(check),
+        "in runs": format_breaches(check, runs),
+    }
 
 
 def format_worst(check: Check) -> str:
     """Return the value by which a check was judged, or why it has none."""
-    metric, percentile = split_percentile(check.name, METRICS)
-    if text := format_observation(check):
-        return f"{percentile} {text}".lstrip()
-    return "no failover" if check.outcome == "ok" and metric in TIMES else "-"
+    is_spared = check.outcome == "ok" and split_percentile(check.name, METRICS)[0] in TIMES
+    return format_observation(check) or ("no failover" if is_spared else "-")
 
 
 def format_breaches(check: Check, runs: Runs) -> str:
@@ -54,13 +56,13 @@ def format_breaches(check: Check, runs: Runs) -> str:
 
 
 def _format_median(check: Check, runs: Runs) -> str:
-    """Return the median of what a check observed in each run. A limit on a percentile has none."""
+    """Return the median of what a check observed in each run."""
     values = Distribution(check.name, "")
     for run in runs.rows("runs"):
         for own in checks_in(run):
             if own.subject == check.subject and own.observed is not None:
                 values.add(run["seed"], Observed(own.observed, own.is_lower_bound))
     median = values.percentile("p50")
-    if median is None or split_percentile(check.name, METRICS)[1]:
+    if median is None:
         return "-"
     return format_worst(check._replace(observed=median.value, is_lower_bound=median.censored))

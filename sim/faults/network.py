@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 from itertools import combinations, product
-from typing import TYPE_CHECKING, Annotated, Any, Literal, Self
+from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, NamedTuple, Self, cast
 
 from pydantic import Field, model_validator
 
@@ -23,7 +23,6 @@ if TYPE_CHECKING:
     from protocols.api import Group, ProtocolSpec
     from protocols.common.tcp import Connection
     from sim.engine.kernel import Steps
-    from sim.engine.network.spec import LinkSpec
     from sim.trace.records import FaultStarted
 
 _ALL, _OTHERS = Selector(("all",)), Selector(("others",))
@@ -388,6 +387,7 @@ class LinkFault(Fault):
     category = "degrade"
     heals = True
     hits_machine = True
+    is_two_way: ClassVar[bool] = True
 
     @property
     def properties(self) -> LinkChanges:
@@ -399,10 +399,59 @@ class LinkFault(Fault):
         loss = self.properties.loss
         return replace(super().record(on), intermittent=loss is not None and 0 < loss.fraction < 1)
 
-    def _list_ends(self, on: ActiveFault) -> list[Nodes]:
-        """Return the nodes of both selectors. As for `isolate`, `all` includes clients and stores."""
-        ends = zip(self.selectors, on.groups, strict=True)
-        return [tuple(on.world.nodes) if end == _ALL else nodes for end, nodes in ends]
+    def begin(self, on: ActiveFault) -> None:
+        """Override the properties of the links until the fault ends, together with those of other faults."""
+        # As for `isolate`, the other end of a link may be any node, including clients and stores.
+        sides = zip(self.selectors, on.groups, strict=True)
+        sources, targets = (tuple(on.world.nodes) if end == _ALL else nodes for end, nodes in sides)
+        pairs = both_ways(sources, targets) if self.is_two_way else between(sources, targets)
+        links = dict.fromkeys(on.without_loopback(pairs))
+        active = cast("dict[ActiveFault, _Override]", on.held.setdefault("link properties", {}))
+
+        def end() -> None:
+            del active[on]
+            _apply_overrides(active, links)
+            on.world.network.restore(on)
+
+        active[on] = _Override(links, getattr(self.properties, "message", None), self.properties.changes())
+        _apply_overrides(active, links)
+        on.at_end(end)
+
+
+class _Override(NamedTuple):
+    """What an active `LinkFault` does."""
+
+    links: Collection[Pair]
+    message: str | None  # the only type of message that it affects, if not all
+    changes: Mapping[str, Any]  # of the fields of `LinkSpec`
+
+
+def _apply_overrides(active: Mapping[ActiveFault, _Override], links: Collection[Pair]) -> None:
+    """Give these links what all active faults set, and of two values of one property the worse.
+
+    Otherwise `loss: 1%` would heal a link that an earlier `loss: 100%` has cut.
+    """
+    # A link uses its newest degradation that suits a message, so those for one type must come last.
+    for on, own in sorted(active.items(), key=lambda item: item[1].message is not None):
+        network, specs = on.world.network, {}
+        alike = [other for other in active.values() if other.message in (None, own.message)]
+        for link in (link for link in links if link in own.links):
+            changes = [change for other in alike if link in other.links for change in other.changes.items()]
+            if len(alike) > 1:
+                changes.sort(key=lambda change: _rate_severity(*change))
+            specs[link] = replace(network.spec(*link), only=own.message, **dict(changes))
+        network.degrade(on, specs, f"fault {on.stream_number} at {on.env.now}")
+
+
+def _rate_severity(name: str, value: Any) -> float:
+    """Return a number that is higher for the worse of two values of a field of `LinkSpec`."""
+    from sim.rng.sampling import quantiles  # late, since it imports numpy
+
+    if name in ("latency", "reorder_by"):
+        return quantiles(value, [0.99])[0]
+    if name == "loss":
+        return float(value.fraction)
+    return -float(value) if name == "bytes_per_second" else float(value or 0)
 
 
 class _OneProperty(LinkFault):
@@ -425,25 +474,9 @@ class _OneProperty(LinkFault):
         ends = {} if self.selectors[0] == _ALL else {"to and from": name_nodes(on.groups[0])}
         return f"{_links(ends)} had {_degradations(self._as_written())}"
 
-    def begin(self, on: ActiveFault) -> None:
-        """Set the property until the fault ends. A link can have a `latency` and a `loss` at once."""
-        network, active = on.world.network, on.held.setdefault("link properties", {})
-
-        def apply_active() -> None:
-            specs: dict[Pair, LinkSpec] = {}
-            for pairs, changes in active.values():
-                for pair in pairs:
-                    specs[pair] = replace(specs.get(pair) or network.spec(*pair), **changes)
-            network.degrade("link properties", specs, f"fault {on.stream_number} at {on.env.now}")
-
-        active[on] = on.without_loopback(both_ways(*self._list_ends(on))), self.properties.changes()
-        apply_active()
-        on.at_end(apply_active)
-        on.at_end(lambda: active.pop(on))  # which runs first
-
     def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Resource]:
-        """Return the links in both directions."""
-        return super().touches(groups) | super().touches(groups[::-1])
+        """Return its nodes as one. A second value for just these may be meant to replace the first."""
+        return frozenset({(self.main_key(), name_nodes(groups[0]))})
 
 
 _LINKS_OF = "only the links to and from these nodes (default: all links)"
@@ -454,7 +487,6 @@ class Latency(_OneProperty):
 
     example = "{at: 10s, latency: 400ms..900ms, for: 5s}"
     noun = "latency change"
-    acts_on = "latency"
     latency: DurationDistribution = Field(description="the one-way latency, which replaces the usual one")
     node: Targets = Field("all", validate_default=True, description=_LINKS_OF)
 
@@ -467,7 +499,6 @@ class Loss(_OneProperty):
 
     example = "{at: 10s, loss: 30%, for: 5s}"
     noun = "period of packet loss"
-    acts_on = "loss"
     loss: LossField = Field(description="fraction of messages that are lost, or a burst model")
     node: Targets = Field("all", validate_default=True, description=_LINKS_OF)
 
@@ -480,6 +511,8 @@ class Degrade(LinkFault):
 
     example = "{at: 10s, degrade: {loss: 20%, latency: 50ms}, for: 5s}"
     noun = "network degradation"
+    acts_on = "degradation"
+    is_two_way = False
     degrade: _Degrading = Field(description="the links and their new properties")
     for_: RequiredDuration
 
@@ -494,14 +527,6 @@ class Degrade(LinkFault):
     def properties(self) -> LinkChanges:
         """The properties that it sets."""
         return self.degrade
-
-    def begin(self, on: ActiveFault) -> None:
-        """Override the properties of the links until the fault ends."""
-        network, changes = on.world.network, {**self.degrade.changes(), "only": self.degrade.message}
-        pairs = between(*self._list_ends(on))
-        specs = {pair: replace(network.spec(*pair), **changes) for pair in on.without_loopback(pairs)}
-        network.degrade(on, specs, f"fault {on.stream_number} at {on.env.now}")
-        on.at_end(lambda: network.restore(on))
 
     @classmethod
     def describe(cls, entry: Mapping[str, Any]) -> str:
@@ -526,9 +551,9 @@ class Degrade(LinkFault):
         return f"{links} had {_degradations(written)}{_only(written)}"
 
     def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Resource]:
-        """Return the latency and the loss of its links. Those of different message types do not conflict."""
+        """Return its links. Degradations of different message types do not conflict."""
         only = f" of {self.degrade.message}" if self.degrade.message else ""
-        return frozenset((what + only, link) for what in ("latency", "loss") for link in between(*groups))
+        return frozenset((what + only, link) for what, link in super().touches(groups))
 
     @property
     def classes(self) -> dict[tuple[str, ...], str]:

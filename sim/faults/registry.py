@@ -31,7 +31,7 @@ FAULTS: dict[str, type[Fault]] = {
     for module in (process, admin, network, requests, disk_and_clock)
     for name, kind in vars(module).items()
     if isinstance(kind, type) and issubclass(kind, Fault) and kind.begin is not Fault.begin
-    if not name.startswith("_")
+    if not name.startswith("_") and kind is not network.LinkFault
 }
 """The built-in faults, by their key in `faults:`."""
 

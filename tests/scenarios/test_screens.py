@@ -93,3 +93,15 @@ def test_a_drift_that_slows_the_leader_does_not_test_for_early_jobs(
         "expect": {"anomalies.early_starts": 0},
     }
     assert leadersim.run(CRASH | changes).status == status
+
+
+@pytest.mark.parametrize(
+    "later", [{"latency": "3ms"}, {"loss": "1%"}, {"degrade": {"from": "leader", "duplicate": "1%"}}]
+)
+@pytest.mark.parametrize("only", [{}, {"message": "append_entries"}])
+def test_a_milder_fault_does_not_heal_a_link(only: dict[str, str], later: dict[str, Any]) -> None:
+    """No heartbeat arrives for 8 s, and the election timeout is at most 4 s."""
+    silence = {"at": "1s", "degrade": {"from": "leader", "loss": "100%", **only}, "for": "8s"}
+    faults = [silence, {"at": "1100ms..1200ms", "for": "8s", **later}]
+
+    assert leadersim.run(CRASH | {"faults": faults}).metrics["leader_changes"]

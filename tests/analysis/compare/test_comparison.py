@@ -160,7 +160,7 @@ def test_the_conclusion_names_the_split_brain_of_a_row_that_passes(
     comparison = Comparison([split, slow])
 
     assert (split.status, comparison.status) == ("pass", status)
-    assert "rivals had split brain" in comparison._conclusion().text
+    assert "rivals relied on fencing against split brain" in comparison._conclusion().text
 
 
 def test_the_availability_that_was_spent_in_split_brain_is_hatched() -> None:

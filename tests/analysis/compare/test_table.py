@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from analysis.compare.comparison import Comparison
-from analysis.render import terminal
+from analysis.render import Finding, terminal
 from analysis.summary.summary import Summary
 from sim.trace.records import Record, WriteJudged
 from tests.support.cli_fakes import S
@@ -39,8 +39,8 @@ def test_faults_go_down_and_a_harm_has_a_line_only_where_it_occurred() -> None:
         "writes to", "crash", "pause", "late writes, fenced", "split brain", "served by one leader",
     ]  # fmt: skip
     assert read_column(comparison, "B")[1].split() == ["3.0", "s", f"{6 / 9:.0%}"]
-    assert "B had split brain" in comparison._conclusion().text
-    assert "A had late writes" in comparison._conclusion().text
+    assert "B relied on fencing against split brain" in comparison._conclusion().text
+    assert "A relied on fencing against late writes" in comparison._conclusion().text
 
 
 def test_split_brain_has_a_count_and_a_length_and_is_no_gain() -> None:
@@ -72,3 +72,11 @@ def test_scenarios_with_their_own_protocols_leave_no_gaps() -> None:
     comparison = Comparison([configure("x", "A", failover(S)), configure("y", "B", failover(S))])
 
     assert [row[:2] for row in comparison._tabulate().rows] == [["x", "A"], ["y", "B"]]
+
+
+def test_the_last_line_names_a_warning_and_the_heading_an_unequal_number_of_runs() -> None:
+    warning = Finding("clients-cut-off", {"share": 0.5})
+    comparison = Comparison([configure("x", "A", [], [])._with_notices([warning]), configure("x", "B", [])])
+
+    assert f"A got a warning: {warning.title}" in comparison._conclusion().text
+    assert "1 to 2 runs" in str(comparison)

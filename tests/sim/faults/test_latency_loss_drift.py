@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 import pytest
 
 import leadersim
@@ -43,10 +41,12 @@ def test_latency_and_loss_combine_and_each_ends_alone() -> None:
     assert seen == [(9, 0), (9, 0.25), (1, 0.25), (1, 0)]
 
 
-@pytest.mark.parametrize("other", [{"latency": "5ms"}, {"degrade": {"from": "n2", "loss": "5%"}}])
-def test_a_fault_that_would_replace_the_latency_is_refused(other: dict[str, Any]) -> None:
+def test_a_second_latency_is_refused_only_for_the_same_nodes() -> None:
+    first = {"at": "1s", "latency": "9ms", "node": "n1"}
+
+    world([first, first | {"node": "n2"}])
     with pytest.raises(ScenarioError, match="still active"):
-        world([{"at": "1s", "latency": "9ms", "node": "n1"}, {"at": "2s", "for": "1s", **other}])
+        world([first, first | {"at": "2s", "latency": "1ms"}])
 
 
 def test_drift_without_a_node_slows_each_leader_while_it_lasts() -> None:
