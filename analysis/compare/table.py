@@ -91,7 +91,7 @@ def _list_lines(case: Case) -> Iterator[list[str]]:
 def _format_main_cell(summary: Summary | None) -> str:
     if summary is None:
         return NOT_RUN
-    return f"{format_election_time(summary):6}  {format_availability(summary)}"
+    return f"{format_election_time(summary) + _count_timed_runs(summary):6}  {format_availability(summary)}"
 
 
 def tabulate_in_rows(cases: Cases, by: Sequence[Dimension]) -> Table:
@@ -104,7 +104,7 @@ def tabulate_in_rows(cases: Cases, by: Sequence[Dimension]) -> Table:
             "longest election", lambda summary: format_observed(summary.percentile("election_time", "max"))
         ),
         Quantity("split brain", format_split_brain),
-        Quantity(f"mean\n{availability_title(summaries)}", _format_availability_with_spread),
+        Quantity(f"mean {availability_title(summaries)}", _format_availability_with_spread),
         *_choose_one_leader(summaries),
         *_choose_late_writes(summaries),
         *_choose_further(summaries),
@@ -127,7 +127,7 @@ def tabulate_in_rows(cases: Cases, by: Sequence[Dimension]) -> Table:
     ]
     if len(cases.each) == 1:
         return Table([Column(), *columns], [row[1:] for row in rows], may_transpose=True)
-    return Table([Column(), Column(), *columns], rows, has_groups=True)
+    return Table([Column(), Column(), *columns], rows, has_groups=True, may_transpose=True)
 
 
 def _wrap(title: str) -> str:
@@ -138,7 +138,15 @@ def _wrap(title: str) -> str:
 
 def _format_election_with_spread(summary: Summary) -> str:
     text, spread = format_election_time(summary), election_time(summary)
-    return _add_spread(text, *map(format_seconds, spread.interval)) if spread and spread.interval else text
+    if spread and spread.interval:
+        text = _add_spread(text, *map(format_seconds, spread.interval))
+    return text + _count_timed_runs(summary)
+
+
+def _count_timed_runs(summary: Summary) -> str:
+    """Return what must follow an election time that only some of the runs had, and otherwise ""."""
+    timed = summary.runs_with_election_time
+    return f" in {timed:,}/{summary.runs:,}" if 0 < timed < summary.runs else ""
 
 
 def _format_availability_with_spread(summary: Summary) -> str:
@@ -198,8 +206,7 @@ def _choose_further(summaries: Sequence[Summary]) -> Iterator[Quantity]:
     if any(summary.times("handover_time") for summary in summaries):
         yield Quantity("median handover time", lambda each: format_observed(each.typical("handover_time")))
     # A short timeout has the best availability even while it deposes leaders that were merely slow.
-    is_partly_timed = any(0 < summary.runs_with_election_time < summary.runs for summary in summaries)
-    if is_partly_timed or len(set(map(_format_leader_changes, summaries)) - {"-"}) > 1:
+    if len(set(map(_format_leader_changes, summaries)) - {"-"}) > 1:
         yield Quantity("leader changes per run", _format_leader_changes)
     for metric in list_labelled():
         if any(summary.values(metric) for summary in summaries):

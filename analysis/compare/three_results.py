@@ -81,7 +81,8 @@ def format_election_time(runs: Runs) -> str:
     median = runs.typical("election_time")
     if median is not None or not runs.values("period"):
         return format_observed(median)
-    return "no failover" if runs.runs_with("leaderships") else "no leader"
+    leaderless = list(runs.values("leaderships").values()).count(0)
+    return f"no leader in {leaderless:,}/{runs.runs:,}" if leaderless else "no failover"
 
 
 def format_split_brain(runs: Runs) -> str:

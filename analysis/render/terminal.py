@@ -155,15 +155,15 @@ class _Writer:
         return self._console.width if is_brief and not self._look.watched else self._look.width
 
     def _tables(self, table: Table) -> Iterator[str]:
-        headings = {}
+        headings, whole = {}, table
         if table.has_groups:
             groups = pairwise(["", *(row[0] for row in table.rows)])
             headings = {index: group for index, (previous, group) in enumerate(groups) if group != previous}
             table = _with_columns(table, range(1, len(table.columns)))
         room = self._room(table)
         parts = list(_split(_stack_prose(table, room), room))
-        if table.may_transpose:
-            parts = min(parts, list(_split(_transpose(table), room)), key=len)
+        if whole.may_transpose and len(turned := list(_split(_transpose(whole), room))) < len(parts):
+            parts, headings = turned, {}
         for part in parts:
             yield self._table(part, headings)
 

@@ -17,9 +17,9 @@ from analysis.formatting import (
     format_count,
     format_duration,
     format_instant,
-    format_percent,
     format_seconds,
     format_share,
+    format_time_share,
 )
 from analysis.measures.facts import Facts
 from analysis.measures.metrics import Metrics
@@ -184,7 +184,7 @@ def _downtime(metrics: Metrics) -> Iterator[Block]:
         total = f"The downtime was at least {format_duration(facts.availability.downtime_ns)}"
     if outages:
         total += f", in {format_count(len(outages), 'outage')}"
-    share = format_percent(metrics["availability"])
+    share = format_time_share(metrics["availability"])
     if facts.has_workload:
         yield Paragraph(f"{total}. The service was available {share} of the time {period}.")
     else:

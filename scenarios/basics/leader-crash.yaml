@@ -14,4 +14,4 @@ faults:
   - {at: 21s..22s, partition: [leader, others]}
 preconditions: [leader_changes >= 2]
 expect:
-  same_term: 0  # no term has two leaders
+  lost_writes: 0  # a new leader has all committed entries

@@ -476,7 +476,7 @@ class _OneProperty(LinkFault):
 
     def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Resource]:
         """Return its nodes as one. A second value for just these may be meant to replace the first."""
-        return frozenset({(self.main_key(), name_nodes(groups[0]))})
+        return frozenset({(f"{self.main_key()} of {groups[0]}", "")})
 
 
 _LINKS_OF = "only the links to and from these nodes (default: all links)"

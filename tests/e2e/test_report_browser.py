@@ -28,7 +28,7 @@ def file(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return a report of two runs: a short one with all messages, and a hand-made one with incidents."""
     path = tmp_path_factory.mktemp("report") / "report.html"
     short = ["duration=4s", "faults.0.at=1s", "faults.1.at=3s", "faults.1.for=500ms", "workload.rate=20/s"]
-    short += ["warm_up=0s", "faults.0.restart_after=2s"]
+    short += ["warm_up=0s", "faults.0.for=2s"]
     runs = run("leader-crash", trace="full", overrides=short), split_brain()
     path.write_text(report([gather([each]) for each in runs]))  # not as a comparison of the two
     return path

@@ -101,7 +101,7 @@ def test_a_named_module_is_found_by_the_workers(theirs: Path, tmp_path: Path) ->
 
     assert executed(theirs) == [], done.stderr
     assert done.returncode == 0, done.stderr
-    assert "PASSED  Nothing unsafe happened in 8 runs." in done.stdout
+    assert "PASSED  Nothing unsafe happened." in done.stdout
 
 
 def test_python_m_does_not_import_libraries_from_the_folder(

@@ -21,7 +21,7 @@ import pytest
 import yaml
 
 import leadersim
-from analysis.formatting import format_duration, format_value
+from analysis.formatting import format_duration, format_time_share
 from analysis.render.catalogue import catalogue
 from analysis.render.terminal import Look, render
 from leadersim._cli import status
@@ -287,4 +287,4 @@ def test_the_figures_of_a_run_are_the_values_of_its_json() -> None:
     executed("report saved -o page.html")
 
     for text in (executed("run pause.yaml").out, visible(Path("page.html").read_text("utf-8"))):
-        assert {*durations, format_value(metrics["availability"], "fraction")} <= figures(text)
+        assert {*durations, format_time_share(metrics["availability"])} <= figures(text)

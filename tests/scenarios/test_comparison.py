@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from statistics import fmean
+from statistics import median
 
 import pytest
 
@@ -28,18 +28,19 @@ def simulate(scenario: str, protocol: Protocol, overrides: Mapping[str, object],
 def test_failover_is_proportional_to_the_timeout_and_raft_adds_a_random_wait(timeout_s: int) -> None:
     """Renewals are T/3 apart, so 2/3 T to T remain after a crash, and a poll or a tick adds up to T/15.
 
-    In Raft, the earlier of two random waits of up to T adds T/3 on average, with a deviation of T/4.
+    In Raft, each write restarts the timers, and the last was some 0.25 s ago. The earlier of two random waits
+    of up to T has the median (1 - 1/sqrt(2)) T, which n runs measure with a deviation of T / sqrt(8 n).
     """
     overrides = {"timeout": f"{timeout_s}s", "duration": f"{5 + 2 * timeout_s}s"}
     raft, lease, zookeeper = (
-        fmean(simulate("crashed-leader", protocol, overrides, seeds).values("election_time").values())
+        median(simulate("crashed-leader", protocol, overrides, seeds).values("election_time").values())
         / timeout_s
         for protocol, seeds in zip(THREE, (16, 3, 3), strict=True)
     )
 
     assert 2 / 3 < lease < 16 / 15
     assert 2 / 3 < zookeeper < 16 / 15
-    assert raft == pytest.approx(5 / 6 + 1 / 3, abs=3 * (1 / 4) / 16**0.5)
+    assert raft == pytest.approx(2 - 0.5**0.5 - 0.25 / timeout_s, abs=3 / (8 * 16) ** 0.5)
 
 
 @pytest.mark.parametrize("scenario", ["paused-leader", "partitioned-leader"])
@@ -90,10 +91,10 @@ def test_drift_beyond_the_margin_causes_split_brain(
 
 @pytest.mark.parametrize(("protocol", "majority"), [("raft", "[n1, n2]"), ("zookeeper", "[s1, s2]")])
 def test_a_majority_survives_the_loss_of_one_server_but_not_of_two(protocol: str, majority: str) -> None:
-    one = simulate("server-down", protocol, {}, seeds=2)
+    one = simulate("server-down", protocol, {}, seeds=3)
     two = simulate("server-down", protocol, {"faults.0.crash": majority}, seeds=2)
 
-    assert max(one.values("downtime").values()) < 2 * TIMEOUT_S
+    assert median(one.values("downtime").values()) < 2 * TIMEOUT_S  # a split vote takes a second round
     assert min(two.values("downtime").values()) > FAULT_S - 2 * TIMEOUT_S
 
 

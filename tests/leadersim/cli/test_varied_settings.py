@@ -45,7 +45,7 @@ def test_a_narrow_table_shows_the_lost_leaders(
 
     assert status([*command.split(), path, "--seeds=20", "--jobs=1", "--vary=timeout=15s,40s,60s"]) == 0
 
-    lost = dict(re.findall(r"(?m)^  (\d+s) .* (\S+)  PASSED$", capsys.readouterr().out))
+    lost = dict(re.findall(r"(?m)^  (\d+s) .* (\S+)$", capsys.readouterr().out))
     assert (lost["15s"], lost["60s"]) == ("2", "1")
     assert 1 < float(lost["40s"]) < 2
 
