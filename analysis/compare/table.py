@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
+from operator import attrgetter
 from statistics import fmean
 from textwrap import fill
 from typing import NamedTuple
@@ -25,6 +26,7 @@ from analysis.compare.three_results import (
 )
 from analysis.findings import ANOMALY_CODES
 from analysis.formatting import format_seconds, format_time_share
+from analysis.grouping import group_by
 from analysis.measures.distribution import format_observed
 from analysis.measures.metrics import METRICS, list_labelled
 from analysis.render import LABELS, Column, Table
@@ -212,8 +214,15 @@ def _choose_further(summaries: Sequence[Summary]) -> Iterator[Quantity]:
         if any(summary.values(metric) for summary in summaries):
             yield Quantity(f"mean {METRICS[metric].label}", partial(format_mean, metric))
 
-    limits = ((check.name, check.limit) for summary in summaries for check in summary._limits)
-    for name, limit in dict.fromkeys(limits):
+    yield from _choose_limits(summaries)
+
+
+def _choose_limits(summaries: Sequence[Summary]) -> Iterator[Quantity]:
+    """Yield the limits that all share, and any that is not met. A folder may have dozens of others."""
+    checks = (check for summary in summaries for check in summary._limits)
+    for (name, limit, _), alike in group_by(checks, attrgetter("subject")).items():
+        if len(alike) < len(summaries) and all(check.outcome == "ok" for check in alike):
+            continue
         title = name if split_percentile(name, METRICS)[1] else f"worst {name}"
         yield Quantity(f"{title}\n(limit {limit})", partial(_format_limit, name, limit))
 

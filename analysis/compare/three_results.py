@@ -81,16 +81,20 @@ def format_election_time(runs: Runs) -> str:
     median = runs.typical("election_time")
     if median is not None or not runs.values("period"):
         return format_observed(median)
+    if runs.times("handover_time"):
+        return "handover"
     leaderless = list(runs.values("leaderships").values()).count(0)
     return f"no leader in {leaderless:,}/{runs.runs:,}" if leaderless else "no failover"
 
 
 def format_split_brain(runs: Runs) -> str:
     """Return in how many runs there was split brain, and its median length in those."""
-    count, spread = format_runs_with("split_brain_time", runs), split_brain_time(runs)
+    count = format_runs_with("split_brain_time", runs)
+    # A `Spread` would need scipy, which the course does not have in a browser.
+    median = runs.distribution("split_brain_time", affected=True).percentile("p50")
     if is_split_only_on_waking(runs):
         return f"{count}, on waking"
-    return f"{count}, {format_observed(spread.typical)}" if spread and spread.typical.value else count
+    return count if median is None else f"{count}, {format_observed(median)}"
 
 
 def format_availability(runs: Runs) -> str:

@@ -86,7 +86,7 @@ def of_only_run(sweep: Sweep, analysis: Analysis | None = None) -> Answer | None
 
 
 def _comparison(sweep: Sweep, comparison: Comparison) -> Answer:
-    """Return the plot and the table, followed by a folded section for each row."""
+    """Return the table and the plot, followed by a folded section for each row."""
     names = {summary: comparison.name(summary) for summary in sweep.summaries}
     worst = sorted(names, key=lambda summary: rank_of(summary.status))[:MAX_CONFIGURATIONS]
     rows = [
@@ -104,7 +104,7 @@ def _comparison(sweep: Sweep, comparison: Comparison) -> Answer:
         if described:
             blocks.insert(0, Section("The scenarios", [Table([Column(), Column()], list(described.items()))]))
     blocks.append(Section("Watch or replay a run of each configuration", rows))
-    figures = [_plot("The three results", plots.comparison(sweep)), *answer.figures]
+    figures = [*answer.figures, _plot("The three results", plots.comparison(sweep))]
     return replace(answer, subject=subject, figures=figures, blocks=blocks)
 
 

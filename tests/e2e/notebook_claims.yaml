@@ -38,17 +38,17 @@
     round(result.outages.length.sum(), 1) == 0.5 and round(result.metrics["availability"], 2) == 0.95
 
 3-how-long:
-  the fastest, with a median of 0.17 s: times["50%"].idxmin() == "[150ms, 300ms]" and round(times["50%"].min(), 2) == 0.17
+  the fastest, with a median of 0.17 s: times["50%"].idxmin() == "150ms..300ms" and round(times["50%"].min(), 2) == 0.17
   The narrow range detects the crash sooner: >-
     (phases := sweep.leader_changes.groupby(timeout).mean(numeric_only=True))
-    .detection_time.idxmin() == "[150ms, 155ms]"
-  split the vote: phases.failed_rounds_time["[150ms, 155ms]"] > 0.15
-  its slowest election took more than 2 s: times["max"]["[150ms, 155ms]"] > 2
-  over 90% of its time on detecting: (phases.detection_time / times["mean"])["[500ms, 1s]"] > 0.9
+    .detection_time.idxmin() == "150ms..155ms"
+  split the vote: phases.failed_rounds_time["150ms..155ms"] > 0.15
+  its slowest election took more than 2 s: times["max"]["150ms..155ms"] > 2
+  over 90% of its time on detecting: (phases.detection_time / times["mean"])["500ms..1s"] > 0.9
   5 ms of randomness gives a long tail, and with 50 ms no election took more than 513 ms: >-
     paper.runs.groupby(timeout).election_time.max().gt(0.513).tolist() == [True, False]
   The median for 5 ms is 0.16 s here: >-
-    round((narrow := paper.runs.groupby(timeout).get_group("[150ms, 155ms]").election_time.dropna()).median(), 2) == 0.16
+    round((narrow := paper.runs.groupby(timeout).get_group("150ms..155ms").election_time.dropna()).median(), 2) == 0.16
   About half of the elections need a second round: 0.4 < narrow.gt(0.2).mean() < 0.6
 
 4-split-brain:

@@ -105,3 +105,18 @@ def test_a_milder_fault_does_not_heal_a_link(only: dict[str, str], later: dict[s
     faults = [silence, {"at": "1100ms..1200ms", "for": "8s", **later}]
 
     assert leadersim.run(CRASH | {"faults": faults}).metrics["leader_changes"]
+
+
+def test_a_comparison_has_a_column_for_a_limit_that_all_share_or_that_is_not_met() -> None:
+    shared = {"leader_changes": 1}
+    scenarios = [
+        CRASH | {"name": "a", "expect": shared | {"downtime": "< 1min"}},
+        CRASH | {"name": "b", "expect": shared | {"outages": 0}},
+    ]
+    table = leadersim.sweep(scenarios, seeds=2, jobs=1).summary.as_dict()["text"]["figures"][0]
+
+    assert [title.split()[1] for title in table["columns"] if "limit" in title] == [
+        "leader_changes",
+        "outages",
+    ]
+    assert table["rows"][1][-2:] == ["1", "1, failed 2/2"]

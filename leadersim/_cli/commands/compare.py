@@ -22,12 +22,12 @@ def compare(**flags: Any) -> Exit:
         --vary drift=0%,10%,30% --seeds 10 -o plot.svg
     leadersim compare crashed-leader --protocol raft,mine:SPEC \\
         --protocol 'short={name: lease, timeout: 2s}' \\
-        --protocol 'log={protocol: raft, workload: database-primary}'
+        --protocol 'elector={protocol: raft, workload: external-store}'
     leadersim compare my.yaml --vary timeout=15s,40s,60s
 
     A name keeps those settings of the scenario that the protocol has, and a mapping replaces them all.
-    Each protocol must meet `expect:` and `preconditions:`, except those of a shipped example.
-    The verdict and the exit code are those of the worst row.
+    Each protocol must meet `preconditions:`, and `expect:` unless that is of a shipped example.
+    The verdict and the exit code are those of the worst configuration.
 
     With --vary, one protocol is enough, and the default is the scenario's own.
     """
