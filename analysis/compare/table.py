@@ -82,7 +82,7 @@ def _list_lines(case: Case) -> Iterator[list[str]]:
     # Late writes come first: a protocol that has no split brain after a pause still needs fencing.
     quantities = [*_choose_verdict(case.summaries), *_choose_late_writes(case.summaries)]
     if any(summary.runs_with("split_brain_time") for summary in case.summaries):
-        quantities.append(Quantity("split brain", format_split_brain))
+        quantities.append(_describe_split_brain(case.summaries))
     for title, cell in (*quantities, *_choose_one_leader(case.summaries), *_choose_further(case.summaries)):
         yield [
             "  " + title.replace("\n", " "),
@@ -105,7 +105,7 @@ def tabulate_in_rows(cases: Cases, by: Sequence[Dimension]) -> Table:
         Quantity(
             "longest election", lambda summary: format_observed(summary.percentile("election_time", "max"))
         ),
-        Quantity("split brain", format_split_brain),
+        _describe_split_brain(summaries),
         Quantity(f"mean {availability_title(summaries)}", _format_availability_with_spread),
         *_choose_one_leader(summaries),
         *_choose_late_writes(summaries),
@@ -130,6 +130,11 @@ def tabulate_in_rows(cases: Cases, by: Sequence[Dimension]) -> Table:
     if len(cases.each) == 1:
         return Table([Column(), *columns], [row[1:] for row in rows], may_transpose=True)
     return Table([Column(), Column(), *columns], rows, has_groups=True, may_transpose=True)
+
+
+def _describe_split_brain(summaries: Sequence[Summary]) -> Quantity:
+    has_length = any(map(has_lasting_split, summaries))
+    return Quantity("split brain\n(runs, median)" if has_length else "split brain", format_split_brain)
 
 
 def _wrap(title: str) -> str:

@@ -120,3 +120,10 @@ def test_a_comparison_has_a_column_for_a_limit_that_all_share_or_that_is_not_met
         "outages",
     ]
     assert table["rows"][1][-2:] == ["1", "1, failed 2/2"]
+
+
+def test_the_last_line_names_a_broken_limit_beside_the_harm() -> None:
+    cut_off = {"workload": "external-store", "faults": [{"at": "1s", "partition": ["leader", "others"]}]}
+    conclusion = leadersim.run(CRASH | cut_off | {"expect": {"leader_changes": 0}}).summary._conclusion()
+
+    assert conclusion.text == "The run also had unfenced split brain, and broke the limit on leader_changes."

@@ -36,17 +36,18 @@ def test_faults_go_down_and_a_harm_has_a_line_only_where_it_occurred() -> None:
     comparison = Comparison([*crashes, configure("pause", "A", LATE), configure("pause", "B", SPLIT)])
 
     assert [title.strip() for title in read_column(comparison, "")] == [
-        "writes to", "crash", "pause", "late writes, fenced", "split brain", "served by one leader",
+        "writes to", "crash", "pause", "late writes, fenced", "split brain (runs, median)",
+        "served by one leader",
     ]  # fmt: skip
     assert read_column(comparison, "B")[1].split() == ["3.0", "s", f"{6 / 9:.0%}"]
-    assert "B relied on fencing against split brain" in comparison._conclusion().text
-    assert "A relied on fencing against late writes" in comparison._conclusion().text
+    assert "B in pause relied on fencing against split brain" in comparison._conclusion().text
+    assert "A in pause relied on fencing against late writes" in comparison._conclusion().text
 
 
 def test_split_brain_has_a_count_and_a_length_and_is_no_gain() -> None:
     comparison = Comparison([configure("x", "A", SPLIT, [], []), configure("x", "B", [], [], [])])
 
-    assert read_column(comparison, "split brain") == ["1/3, 3.0 s", "0/3"]
+    assert read_column(comparison, "split brain (runs, median)") == ["1/3, 3.0 s", "0/3"]
     assert read_column(comparison, "mean availability") == ["100%", "100%"]
     assert read_column(comparison, "served by one leader") == [f"{1 - 3 / 27:.0%}", "100%"]
 
