@@ -128,7 +128,9 @@ def library(
     create = partial(LogServer if log else Server, words)
     role = Role("contender", "n", lambda settings: settings.nodes, create, LogDisk if log else Disk)
     summary = f"the library behind the adapter {Path(words[0]).name}"
-    return ProtocolSpec(name, summary, parameters, (role,), check_all, files=_list_files(words))
+    return ProtocolSpec(
+        name, summary, parameters, (role,), check_all, files=_list_files(words), exclusive_leadership=False
+    )
 
 
 def _check_parameters(parameters: type) -> None:

@@ -1,4 +1,4 @@
-"""The part of the pytest plugin that shows the result behind a failed `assert`, as its command would.
+"""The part of the pytest plugin that shows the result behind a failed `assert`, and what a search survived.
 
 Like the rest of the plugin, it imports the engine only for a test that has used it.
 """
@@ -24,6 +24,8 @@ if TYPE_CHECKING:
     from analysis.render import Answer
 
 FORGOTTEN = "This test ignores a search that did not pass. Write `assert leadersim.fuzz(...)`."
+EVIDENCE = "leadersim_evidence"
+"""The name of the property in which a report carries the line of a passed search, also to a JUnit file."""
 
 
 @pytest.hookimpl(hookwrapper=True)
@@ -53,10 +55,13 @@ def pytest_runtest_call() -> None:
 
 
 @pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_makereport(call: pytest.CallInfo[None]) -> Generator[None, Any, None]:
-    """Add the result that did not pass to the traceback, which xdist and JUnit files also keep."""
-    report = (yield).get_result()
+def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, Any, None]:
+    """Add the test's results to its report, which xdist and JUnit files also keep."""
     test = current_test.get()
+    if test:
+        item.user_properties += [(EVIDENCE, line) for line in test.evidence]
+        test.evidence.clear()
+    report = (yield).get_result()
     if not (test and call.excinfo and report.failed and hasattr(report.longrepr, "addsection")):
         return
     suspects = list(_find_operands(call.excinfo))
@@ -66,6 +71,23 @@ def pytest_runtest_makereport(call: pytest.CallInfo[None]) -> Generator[None, An
         # In `assert result.verdict.ok`, the result has more to show than its verdict.
         shown = next((result for result in failed if hasattr(result, "_answer")), failed[0])
         report.longrepr.addsection("leadersim", _describe(shown))
+        crash = report.longrepr.reprcrash  # pytest's summary shows the first line of its message
+        if crash and call.excinfo.errisinstance(AssertionError) and hasattr(shown, "_summarize"):
+            crash.message = f"{_defuse(shown._summarize())}\n{crash.message}"
+
+
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
+    """Say what each search has survived, because the report of a test that passes is not shown."""
+    for report in terminalreporter.stats.get("passed", ()):
+        for name, line in getattr(report, "user_properties", ()):
+            if name == EVIDENCE:
+                terminalreporter.write_line(_defuse(f"leadersim: {report.nodeid}: {line}"))
+
+
+def _defuse(line: str) -> str:
+    from sim.escaping import defuse_ci_commands, escape
+
+    return defuse_ci_commands(escape(line))
 
 
 def _find_operands(excinfo: pytest.ExceptionInfo[BaseException]) -> Iterator[object]:

@@ -20,6 +20,8 @@ sys.dont_write_bytecode = False
 os.environ.setdefault("HYPOTHESIS_STORAGE_DIRECTORY", str(ROOT / ".cache" / "hypothesis"))
 os.environ["LEADERSIM_CACHE_DIR"] = str(ROOT / ".cache" / "check")  # and not that of the user
 os.environ["LEADERSIM_COUNTEREXAMPLES"] = ""  # no search may profit from that of another test
+# Searches use one process with and without xdist, since tests patch leadersim itself.
+os.environ.setdefault("PYTEST_XDIST_WORKER", "main")
 
 # A background job or nohup ignores these, and so would the programs that tests start and then interrupt.
 for name in {"SIGHUP", "SIGINT", "SIGQUIT"} & signal.Signals.__members__.keys():

@@ -96,6 +96,7 @@ def shrink(case: Case, fails: Fails, budget_s: float) -> Case:
         _fewer_faults,
         _fewer_nodes,
         shrinker.shorter,
+        _shorter_outages,
         _fewer_blocks,
         _default_settings,
         _single_times,
@@ -243,6 +244,15 @@ def _default_settings(case: Case) -> Iterator[Case]:
     if len(own) > 1:
         yield {**case, "protocol": {key: value for key, value in settings.items() if key not in own}}
     yield from (without(case, ("protocol", key)) for key in own)
+
+
+def _shorter_outages(case: Case) -> Iterator[Case]:
+    """Yield the case with a long fault half as long, which shows how long an outage the bug needs."""
+    if not case.get("liveness", {}).get("each_must_lead"):
+        return
+    for index, fault in enumerate(case.get("faults", ())):
+        if is_duration(fault.get("for")) and duration(fault["for"]) > SHORT_NS:
+            yield put(case, ("faults", index, "for"), write_duration(duration(fault["for"]) // 2))
 
 
 def _single_times(case: Case) -> Iterator[Case]:

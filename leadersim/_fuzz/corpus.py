@@ -19,7 +19,7 @@ from typing import Any
 
 from analysis.measures.metrics import METRICS
 from leadersim._cases.editing import Case
-from leadersim._cases.oracle import DEADLINE_FACTOR, STEPS, Trial
+from leadersim._cases.oracle import STEPS, STEPS_MAX, Trial
 from leadersim._fuzz.random_parameters import timeouts_of
 from leadersim._fuzz.scenarios.generate import case_name
 from leadersim._run.current_test import current_test
@@ -131,7 +131,7 @@ class Corpus:
             except UserError as error:
                 self.skip(path, error)
                 continue
-            yield Trial(case, DEADLINE_FACTOR * max(STEPS), source=path)
+            yield Trial(case, STEPS_MAX, source=path)
 
     def skip(self, path: Path | str, error: UserError | str) -> None:
         """Note that a file cannot be used."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, fields, replace
 from itertools import count
@@ -83,7 +84,7 @@ def fuzz(
     ignore: Sequence[str] = (),
     lose_state: bool = False,
     out: Path | str | None = None,
-    jobs: int = 1,
+    jobs: int | None = None,
     scheduler: str | None = None,
 ) -> FuzzResult:
     """Search for a violation of a protocol's guarantees, and shrink it.
@@ -115,7 +116,7 @@ def fuzz(
         cases: The maximum number of test cases. The first run of a file does not count.
         seconds: The CPU time of the search, in seconds per job. Finishing the last test case and shrinking
             may exceed it by half, or by about 6 s if that is more. `FuzzResult.skipped` lists what was cut
-            short.
+            short. Saved counterexamples do not count against it.
         seed: Selects the sequence of test cases.
         first: Where to continue an earlier search, which has printed this number. It replaces `seed`.
         keep: Names of protocol settings to leave at their defaults.
@@ -127,7 +128,8 @@ def fuzz(
         out: A file to which a counterexample is written, besides the corpus. Further failures of a
             service are written beside it, with a number in their names, and so is one test case for each kind
             of violation that does not count.
-        jobs: The number of processes that run test cases.
+        jobs: The number of processes that run test cases. The default is one per core, but only one under
+            pytest-xdist, which occupies the cores itself.
         scheduler: The address or scheduler file of a Dask cluster to use instead of local processes.
 
     Returns:
@@ -156,6 +158,8 @@ def fuzz(
     )
     files = Corpus(target.protocol, target.keep, folder, trusted=trusted, is_cache=corpus is None)
     campaign = FuzzCampaign(target, first_case(seed) if first is None else first, files, paths)
+    if jobs is None and "PYTEST_XDIST_WORKER" in os.environ:
+        jobs = 1
     campaign.run(SearchLimits(seconds, cases), jobs, scheduler)
     result = campaign.result()
     if out is not None:
@@ -163,9 +167,12 @@ def fuzz(
             result = result._saved(out)
         except UserError as error:  # the verdict must still be reported
             result = replace(result, skipped=(*result.skipped, f"saving the counterexample: {error}"))
-    if (test := current_test.get()) and not result.ok:
-        test.searches.append(result)
-        test.unread.add(result)
+    if test := current_test.get():
+        if result.ok:
+            test.evidence.append(f"{result.protocol}: {result._summarize()}")
+        else:
+            test.searches.append(result)
+            test.unread.add(result)
     return result
 
 

@@ -26,8 +26,9 @@ from analysis.render import (
     Table,
 )
 from analysis.verdict import Judged, decide
-from leadersim._fuzz.search import CASES_MIN, WORK, Counterexample, FuzzStats, FuzzTarget
-from leadersim._fuzz.services.screen import covered, describe_pass, failure_sections, not_failures
+from leadersim._fuzz.passed import describe_pass
+from leadersim._fuzz.search import CASES_MIN, Counterexample, FuzzStats, FuzzTarget
+from leadersim._fuzz.services.screen import covered, failure_sections, not_failures
 from leadersim._fuzz.services.search import Coverage, Failure
 from leadersim._run.current_test import current_test
 from leadersim._run.replay_command import quoted
@@ -119,7 +120,7 @@ class FuzzResult(Judged, Displayed):
     def status(self) -> str:
         """The verdict: "fail" with a counterexample, and otherwise "inconclusive" or "pass".
 
-        A search passes only if it reached its limit, ran at least 100 test cases and saw an election, and ran
+        A search passes only if it reached its limit, ran at least 100 test cases and saw a failover, and ran
         every scenario that it was given and every counterexample in its corpus. For the clients of a
         lock, having tried every fault at each request takes the place of the 100 test cases.
         A declared guarantee that cannot be checked makes the search inconclusive.
@@ -139,8 +140,8 @@ class FuzzResult(Judged, Displayed):
             return Finding("requests-not-covered", {"tried": coverage.tried, "planned": coverage.planned})
         if stats.cases < CASES_MIN and (coverage is None or coverage.needs_random_cases):
             return Finding("too-few-cases", {"cases": stats.cases, "needed": CASES_MIN})
-        if not stats.elections:
-            return Finding("no-election-in-search")
+        if not stats.evidence.has_rivals:
+            return Finding("no-failover-in-search")
         for name, lack in sorted(stats.unchecked.items()):
             if name not in self.target.ignore:
                 return Finding("guarantee-not-checked", {"property": name, "needed": lack})
@@ -291,16 +292,12 @@ class FuzzResult(Judged, Displayed):
         return self.findings or tuple(filter(None, [self._inconclusive_reason]))
 
     def _scope(self) -> Iterator[Paragraph]:
-        if self.stats.cases or self.counterexample is None:  # otherwise a file failed before the search
+        has_searched = self.stats.cases or self.counterexample is None  # otherwise a file failed first
+        if has_searched and not self.ok:  # a pass has all of this in its last line
             yield Paragraph(str(self.stats), minor=True)
-            if self.coverage is not None:
-                yield covered(self.coverage)
-        checked = sorted(self.stats.checked - set(self.target.ignore))
-        if (
-            checked and self.counterexample is None and self.coverage is None
-        ):  # a service lists its guarantees
-            yield Paragraph(f"Checked: {join_words(checked)}.", minor=True)
-        if self.target.ignore:
+        if has_searched and self.coverage is not None:
+            yield covered(self.coverage)
+        if self.target.ignore and not self.ok:
             yield Paragraph(f"Ignored: {join_words(self.target.ignore)}.", minor=True)
         if EXCEPTION in self.target.ignore:
             yield Paragraph("An exception still ends its test case.", minor=True)
@@ -308,17 +305,16 @@ class FuzzResult(Judged, Displayed):
     def _nothing_found(self) -> Conclusion:
         if not self.ok:
             return Conclusion(self.status, LABELS[self.status], "", self._inconclusive_reason)
-        text = (
-            f"No counterexample was found in {format_count(self.stats.cases, 'test case')}. "
-            f"Only the guarantees of {self.protocol} were checked, within its fault model."
-        )
-        if "exclusive_leadership" not in self.stats.checked:
-            text += " They allow two leaders at once in different terms."
-        if self.coverage is not None:
-            text = describe_pass(self.coverage, self.stats.checked)
-        if self.stats.work < WORK:
-            text += f" This search did only {max(1, 100 * self.stats.work // WORK)}% of the default work."
-        return Conclusion("pass", LABELS["pass"], text)
+        return Conclusion("pass", LABELS["pass"], describe_pass(self.target, self.stats, self.coverage))
+
+    def _summarize(self) -> str:
+        """Return the line for pytest's summary. That of a failure is cut, so the property comes first."""
+        if self.counterexample is None:
+            sentences = self._nothing_found().sentences
+            return sentences if self.ok else f"inconclusive: {sentences}"
+        found = self.counterexample.finding
+        evidence = self.findings[0].fields.get("evidence", found.evidence)  # of the shrunk one, if possible
+        return evidence if found.property == EXCEPTION else f"{found.property} violated: {evidence}"
 
     @staticmethod
     def _origin(found: Counterexample) -> str:

@@ -28,6 +28,7 @@ from uuid import UUID, uuid4  # noqa: TID251  tells apart equal searches on the 
 from analysis.formatting import format_count, format_duration
 from analysis.measures.facts import Facts
 from leadersim._cases.oracle import (
+    STEPS_MAX,
     CaseFinding,
     Trial,
     confirmed,
@@ -37,6 +38,8 @@ from leadersim._cases.oracle import (
     step_budget,
 )
 from leadersim._fuzz.corpus import Corpus
+from leadersim._fuzz.evidence import Evidence, collect_evidence
+from leadersim._fuzz.scenarios import long_faults
 from leadersim._fuzz.scenarios.generate import CASES_PER_SEED, GROUP_SIZE, CaseGenerator
 from leadersim._fuzz.steps.cases import StepCases, explore
 from leadersim._steps.replay import Replayer, load_steps
@@ -65,6 +68,8 @@ SHIPPED = 0.15
 """The fraction of families after the first batch that are shipped scenarios, while any are left."""
 RESEEDED = 0.25
 """The share of a search that may go into further seeds of the user's scenarios."""
+LONG = 0.15
+"""The share of a search that may go into long cases."""
 STEP_FAMILIES = 6
 """The families of step search that follow each one of scenarios, which costs as much as three or four."""
 SPLIT_PERIOD = 2
@@ -121,6 +126,7 @@ class FuzzStats:
         missed: The user's scenarios and past counterexamples that were not run in full by then.
         checked: The properties whose violation some scenario would have reported.
         unchecked: The guarantees that could not be checked, each with what the protocol lacks for that.
+        evidence: What has happened in the scenarios.
     """
 
     cases: int = 0
@@ -132,6 +138,7 @@ class FuzzStats:
     missed: list[Path] = field(default_factory=list)
     checked: set[str] = field(default_factory=set)
     unchecked: dict[str, str] = field(default_factory=dict)
+    evidence: Evidence = field(default_factory=Evidence)
 
     def __str__(self) -> str:
         return f"{format_count(self.cases, 'test case')} with {format_count(self.elections, 'election')}"
@@ -170,19 +177,21 @@ class Family:
         target: What is fuzzed.
         number: The number of the first case to generate.
         given: The test case to run instead, or None.
-        kind: What is generated: ordinary scenarios, split cases, or the executions of step search.
+        kind: What is generated: ordinary scenarios, split cases, one long case, or step search.
         cases: The number of test cases after which the worker may stop.
         limits: Those of the search.
         search: Identifies the search, so that each worker can tell how long it has worked for it.
+        is_saved: Whether `given` is a past counterexample. Its time is not taken from that of the search.
     """
 
     target: FuzzTarget
     number: int
     given: Trial | None = None
-    kind: Literal["scenarios", "splits", "steps"] = "scenarios"
+    kind: Literal["scenarios", "splits", "long", "steps"] = "scenarios"
     cases: int = GROUP_SIZE
     limits: SearchLimits = field(default_factory=SearchLimits)
     search: UUID | None = None
+    is_saved: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -200,6 +209,7 @@ class CaseOutcome:
         work: The cost of generating and running it, in the unit of `WORK`.
         may_be_stuck: As in `Execution`.
         end: Its last record, or None unless it is a scenario that had a leader.
+        evidence: What has happened in it, if it is a scenario that was judged in full.
     """
 
     trial: Trial
@@ -212,6 +222,7 @@ class CaseOutcome:
     work: int = 0
     end: RunEnded | None = None
     may_be_stuck: bool = False
+    evidence: Evidence = field(default_factory=Evidence)
 
 
 class _Worker:
@@ -248,7 +259,11 @@ def run_family(family: Family) -> tuple[list[CaseOutcome], float, float]:
             counted = events()
             if outcome.finding is not None or cpu_s() >= end_s:
                 break
-    return outcomes, cpu_s() - started_s, end_s - cpu_s()
+    used_s = cpu_s() - started_s
+    if family.is_saved:
+        worker.joined_s += used_s
+        end_s += used_s
+    return outcomes, used_s, end_s - cpu_s()
 
 
 def _outcomes(family: Family, worker: _Worker) -> Iterator[CaseOutcome]:
@@ -257,6 +272,8 @@ def _outcomes(family: Family, worker: _Worker) -> Iterator[CaseOutcome]:
         yield from (_explore(target, worker.step_cases, number) for number in numbers)
     elif family.kind == "splits":
         yield from (_run(target, Trial(worker.scenarios.split_case(number))) for number in numbers)
+    elif family.kind == "long":
+        yield _run(target, Trial(worker.scenarios.long_case(family.number, target.ignore), STEPS_MAX))
     elif family.given is None:
         for case in map(worker.scenarios.case, numbers):
             yield _run(target, Trial(case, step_budget(case)))
@@ -300,7 +317,7 @@ def _run(target: FuzzTarget, trial: Trial) -> CaseOutcome:
     elections = sum(isinstance(record, (Led, ServiceLed)) for record in attempt.run.records)
     if attempt.broken_assumption:
         return CaseOutcome(
-            trial, finding, elections, attempt.broken_assumption, is_incomplete=True, may_be_fixed=True
+            trial, skip_reason=attempt.broken_assumption, is_incomplete=True, may_be_fixed=True
         )
     if trial.source and (unchecked := _unchecked(trial, attempt)):
         return CaseOutcome(trial, finding, elections, unchecked, is_incomplete=True)
@@ -312,9 +329,9 @@ def _run(target: FuzzTarget, trial: Trial) -> CaseOutcome:
     if false_alarm:
         return CaseOutcome(trial, finding, elections, f"only its liveness check, which {false_alarm}")
     end = attempt.run.records[-1]
-    return CaseOutcome(
-        trial, finding, elections, end=end if elections and isinstance(end, RunEnded) else None
-    )
+    if not (elections and isinstance(end, RunEnded)):
+        return CaseOutcome(trial, finding, elections)
+    return CaseOutcome(trial, finding, elections, end=end, evidence=collect_evidence(attempt.run.records))
 
 
 def _unchecked(trial: Trial, attempt: Attempt) -> str:
@@ -345,7 +362,8 @@ class FuzzSearch:
         self.corpus = corpus or Corpus(target.protocol, target.keep)
         self._finished: set[Path] = set()  # also the files that are beyond the assumptions
         self._to_reseed: deque[CaseOutcome] = deque()
-        self._reseeded_work = 0
+        self._reseeded_work = self._long_work = 0
+        self._long_numbers = count(first)
         self._unobserved: dict[str, str] = {}  # as in `RunEnded`, of any scenario
         self._seeds = count(first + CASES_PER_SEED // 2)  # far from those that people choose
         self.left_s = inf  # of the budget of the worker that has used most; negative in overtime
@@ -364,7 +382,9 @@ class FuzzSearch:
             batch = next(batches)
             stats.cpu_s += time.process_time() - started_s
             with closing(pool.map(run_family, map(limited, batch))) as results:
-                for outcomes, used_s, left_s in results:
+                for family, (outcomes, used_s, left_s) in zip(batch, results, strict=True):
+                    if family.kind == "long":
+                        self._long_work += sum(outcome.work for outcome in outcomes)
                     self.left_s = min(self.left_s, left_s)
                     stats.cpu_s += used_s
                     for outcome in outcomes[: last - stats.cases]:
@@ -396,12 +416,23 @@ class FuzzSearch:
 
     def _batches(self) -> Iterator[list[Family]]:
         """Yield the files, and then batches without end. Each is planned once the previous one has run."""
-        yield [Family(self.target, self.first, trial) for trial in self.corpus.own()]
+        saved = self.corpus.counterexamples()
+        yield [
+            Family(self.target, self.first, trial, is_saved=trial.source in saved)
+            for trial in self.corpus.own()
+        ]
         families, planned = self._families(), 0
         while True:
             size = max(BATCH, planned // 8)
             planned += size
-            yield [*islice(self._reseeded(), size), *islice(families, size)]
+            yield [*self._plan_long_cases(), *islice(self._reseeded(), size), *islice(families, size)]
+
+    def _plan_long_cases(self) -> list[Family]:
+        """Return as many long cases as fit into what is left of their share of the work."""
+        if registry.get(self.target.protocol).is_hosted:  # their length needs a probe's rate of events
+            return []
+        affordable = max(0, int(LONG * self.stats.work - self._long_work)) // long_faults.EVENTS_MAX
+        return [Family(self.target, number, kind="long") for number in islice(self._long_numbers, affordable)]
 
     def _reseeded(self) -> Iterator[Family]:
         """Yield the user's scenarios in turn with new seeds, until they have had their share of the work."""
@@ -451,6 +482,7 @@ class FuzzSearch:
             stats.elections += outcome.elections
         if outcome.end is not None and not self.corpus.is_cached(trial.source):
             stats.checked.update(outcome.end.checked)
+            stats.evidence |= outcome.evidence
             self._unobserved.update(outcome.end.unobserved)
         if outcome.may_be_stuck:
             stats.unchecked["convergence"] = (
@@ -461,7 +493,7 @@ class FuzzSearch:
         return Counterexample(**vars(trial), number=number, finding=outcome.finding)
 
     def _take_file(self, path: Path, outcome: CaseOutcome) -> None:
-        """Note how much of a file was judged. Files count towards no limit but that of time."""
+        """Note how much of a file was judged."""
         is_steps = has_steps(outcome.trial.case)
         # A fix makes some steps impossible, or narrows the assumptions.
         is_fixed = (is_steps or outcome.may_be_fixed) and path in self.corpus.counterexamples()

@@ -36,4 +36,5 @@ SPEC = ProtocolSpec(
     roles=(Role("contender", "n", lambda parameters: parameters.nodes, Replica),),
     check=lambda parameters: (),
     quorum_rules=lambda parameters: NoQuorum(),
+    exclusive_leadership=False,
 )

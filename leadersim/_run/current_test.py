@@ -17,6 +17,7 @@ class RunningTest:
         pythonpath: The folders in the setting of that name.
         searches: The results of `fuzz` that did not pass.
         unread: Those of them that the test has not looked at.
+        evidence: A line for each search that has passed, and that no report has yet.
     """
 
     nodeid: str
@@ -24,6 +25,7 @@ class RunningTest:
     pythonpath: list[Path]
     searches: list[object] = field(default_factory=list)
     unread: set[object] = field(default_factory=set)
+    evidence: list[str] = field(default_factory=list)
 
 
 current_test: ContextVar[RunningTest | None] = ContextVar("current_test", default=None)

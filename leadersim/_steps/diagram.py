@@ -12,11 +12,13 @@ from itertools import groupby
 from typing import Any
 
 from analysis.formatting import format_duration
+from analysis.grouping import group_by
 from analysis.render import Code
 from protocols.api import MS, Entry, NodeId, Reply, Request, label_of
 from protocols.common.tcp import Reset
 from sim.invariants.base import KINDS
 from sim.steps.execution import Execution, Sent, Step
+from sim.trace.wording import join_words
 
 WIDTH = 80
 TEXT_MIN = 40
@@ -78,6 +80,7 @@ class _Row:
     source: NodeId = ""
     is_timer: bool = False
     changes_leader: bool = False
+    is_kept: bool = False  # whether it may show the cause of the violation, and so is never left out
     effects: list[str] = field(default_factory=list)
     sent: list[Sent] = field(default_factory=list)
 
@@ -100,6 +103,8 @@ class Diagram:
         self._actions: dict[int, str] = {}  # by the number of the step
         self._last_fired: dict[tuple[NodeId, str], _Row] = {}
         self._firings: Counter[tuple[int, NodeId, str]] = Counter()  # by step and timer
+        self._last_sent: dict[NodeId, _Row] = {}
+        self._arrivals: dict[Sent, _Row] = {}
         self._sent_in: dict[Sent, int] = {}
         listen = execution.world.listen
         for kind in _EFFECTS:
@@ -188,11 +193,12 @@ class Diagram:
     def _on_sent(self, node: NodeId, sent: Sent) -> None:
         self._sent_in[sent] = self._number
         self._rows[-1].sent.append(sent)
+        self._last_sent[node] = self._rows[-1]
         if self._verbose:
             self._effect(f"{node} sends {sent.step.value} number {sent.step.number} to {sent.step.node}")
 
     def _on_received(self, node: NodeId, sent: Sent) -> None:
-        message = getattr(sent.message, "carried", sent.message)
+        message = _get_content(sent)
         text = label_of(message)
         if not isinstance(message, Reset) and (values := self._fields(message)):
             text += f": {values}"
@@ -204,6 +210,7 @@ class Diagram:
         elif self._sent_in[sent] < self._number - 1:
             text += f" (sent in step {self._sent_in[sent]})"
         self._add(node, text, sent.step.source)
+        self._arrivals[sent] = self._rows[-1]
         if sent.channel is not None and not self._execution.is_open(node, sent.step.source, sent.message):
             self._effect(f"{node} discards it, because its connection is gone")
 
@@ -216,12 +223,42 @@ class Diagram:
         self._add(node, text, is_timer=True)
         self._last_fired[node, name] = self._rows[-1]
 
-    def show_stopped_timers(self) -> None:
+    def show_causes(self, is_stuck: bool) -> None:
+        """Keep what may have caused the violation, which is one of liveness if `is_stuck`.
+
+        That is the event that elected each leader, and the last messages of the leaders or the stuck nodes.
+        """
+        world = self._execution.world
+        if is_stuck:
+            self._show_stopped_timers()
+        for node in world.processes if is_stuck else world.leading:
+            rows = [row for row in self._rows if row.node == node]
+            changes = [row for row in rows if row.changes_leader]
+            received = [row for row in rows if row.source]
+            for row in (*changes[-1:], *received[-1:]):
+                row.is_kept = True
+            if node in self._last_sent:
+                self._keep_sending(node, is_stuck)
+
+    def _keep_sending(self, node: NodeId, is_stuck: bool) -> None:
+        """Keep the last event in which a node sent something, with its arrows or else with a sentence."""
+        row = self._last_sent[node]
+        own = [sent for sent in row.sent if sent.step.source == node]
+        arrivals = [self._arrivals[sent] for sent in own if sent.has_arrived]
+        for kept in (row, *arrivals):
+            kept.is_kept = True
+        if not (arrivals or self._verbose) and (is_stuck or row.is_idle):
+            for label, alike in group_by(own, lambda sent: label_of(_get_content(sent))).items():
+                targets = join_words(sorted({sent.step.node for sent in alike}))
+                row.effects.append(f"{node} sends '{label}' to {targets}")
+
+    def _show_stopped_timers(self) -> None:
         """Show the last firing of each timer that is no longer set. It may be why the nodes are stuck."""
         for (node, name), row in self._last_fired.items():
             machine = self._execution.machines[node]
             if row.is_idle and name in machine.timers and name not in machine.due:
                 row.effects.append("it never fires again")
+                row.is_kept = True
 
     def _on_requested(self, node: NodeId, request: Request) -> None:
         command, time_s = " ".join(map(str, request.command)), self._execution.now_ns / 1e9
@@ -304,15 +341,21 @@ class Diagram:
 
 
 def _abridge(rows: list[_Row]) -> Iterator[_Row]:
-    """Yield the first events of a recovery, its first changes of leader, and its last event."""
+    """Yield the first events and changes of leader of a recovery, the events to keep, and the last."""
     changes = [index for index, row in enumerate(rows) if row.changes_leader]
-    shown = {*range(RECOVERY_ROWS), *changes[:RECOVERY_CHANGES], len(rows) - 1}
+    kept = [index for index, row in enumerate(rows) if row.is_kept]
+    shown = {*range(RECOVERY_ROWS), *changes[:RECOVERY_CHANGES], *kept, len(rows) - 1}
     for is_shown, indices in groupby(range(len(rows)), shown.__contains__):
         group = [rows[index] for index in indices]
         if is_shown or len(group) == 1:
             yield from group
         else:
             yield _Row(group[0].number, "", f"... {len(group):,} more events")
+
+
+def _get_content(sent: Sent) -> object:
+    """Return a message without the TCP packet that may carry it."""
+    return getattr(sent.message, "carried", sent.message)
 
 
 def _members(groups: dict[str, tuple[NodeId, ...]]) -> str:

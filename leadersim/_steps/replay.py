@@ -142,8 +142,8 @@ class Replayer:
         self._calls: list[str] = []
         self.execution.world.listen("violated", self._note_calls)
         self.finding = judged(self.execution, self._drive)
-        if self.finding is not None and self.finding.property in recovery.PROPERTIES:
-            self._diagram.show_stopped_timers()
+        if self.finding is not None:
+            self._diagram.show_causes(is_stuck=self.finding.property in recovery.PROPERTIES)
 
     def _drive(self) -> None:
         for number, written in enumerate(self._file.steps, 1):

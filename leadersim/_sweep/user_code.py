@@ -75,6 +75,15 @@ class UserCode:
         """The files of the modules, and of all modules that they import and that are not installed."""
         return self._collect(self.modules)
 
+    def list_modules(self) -> list[str]:
+        """Return the modules in which a test may patch this code. Many protocols extend a short example."""
+        modules = {*self.modules, *definitions.describe(self.defined)[1]}
+        if not modules:
+            return []
+        paths = [path for path in self._collect(sorted(modules)).sources if path.endswith(".py")]
+        own = [path.removesuffix(".py").removesuffix("/__init__").replace("/", ".") for path in paths]
+        return own + [name for name in sys.modules if name.startswith("leadersim.examples.")]
+
     def _collect(self, modules: Iterable[str]) -> Bundle:
         sources: dict[str, bytes] = {}
         libraries: set[str] = set()

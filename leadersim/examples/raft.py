@@ -236,5 +236,6 @@ SPEC = ProtocolSpec(
     parameters=Parameters,
     roles=(Role("contender", "n", count=lambda parameters: parameters.nodes, create=Server, storage=Disk),),
     guarantees=("majority_vote",),  # it is checked on `Disk.current_term` and `Disk.voted_for`
+    exclusive_leadership=False,  # leaders of different terms may overlap
     check=check,
 )

@@ -247,4 +247,5 @@ SPEC = ProtocolSpec(
     assumptions=lambda parameters: [
         Assumptions(pause_ns=parameters.answer_timeout // 2, delay_ns=parameters.answer_timeout // 2)
     ],
+    exclusive_leadership=False,
 )

@@ -252,4 +252,5 @@ SPEC = ProtocolSpec(
     quorum_rules=lambda parameters: NoQuorum(),
     check=check,
     assumptions=assume,
+    exclusive_leadership=False,
 )

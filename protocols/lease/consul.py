@@ -740,4 +740,5 @@ SPEC = ProtocolSpec(
     assumptions=lambda parameters: assume_for_service(parameters.raft),
     rules=lambda parameters, environment: CONSUL.rules(parameters.cluster, environment),
     notices=notices,
+    exclusive_leadership=False,
 )

@@ -353,4 +353,5 @@ SPEC = ProtocolSpec(
     ),
     rules=rules,
     notices=notices,
+    exclusive_leadership=False,
 )

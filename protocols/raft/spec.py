@@ -104,6 +104,7 @@ def make_spec(
         guarantees=("term_origin", "answer_origin", "needless_truncation", "durable_acknowledgement"),
         assumptions=assume,
         quorum_rules=quorum_rules,
+        exclusive_leadership=False,
     )
 
 

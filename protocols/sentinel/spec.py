@@ -31,4 +31,5 @@ SPEC = ProtocolSpec(
     rules=rules,
     notices=notices,
     not_modelled=NOT_MODELLED,
+    exclusive_leadership=False,
 )

@@ -44,6 +44,7 @@ ENSEMBLE = ProtocolSpec(
     quorum_rules=lambda parameters: QuorumRules(needed_to_serve=True),
     guarantees=("primary_order", "step_down"),
     assumptions=lambda parameters: assume_for_ensemble(parameters, parameters.nodes),
+    exclusive_leadership=False,
 )
 
 
@@ -66,6 +67,7 @@ def with_clients(name: str, summary: str, contender: Callable[..., Process]) -> 
         assumptions=assume,
         rules=rules,
         notices=notices,
+        exclusive_leadership=False,  # the assumptions add it for the settings that guarantee it
     )
 
 

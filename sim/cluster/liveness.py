@@ -115,6 +115,7 @@ class LivenessPhase:
             else:
                 on_finished.succeed()
 
+        contenders = waiting()
         # The step in which a node begins to lead must finish first.
         world.trace.listen("led", lambda node, term: world.kernel.call_at(world.now, has_led, node))
         for node in self._leaders():
@@ -123,8 +124,10 @@ class LivenessPhase:
         if not on_finished.triggered:
             evidence = (
                 f"{join_words(waiting())} did not lead within {write_duration(self._liveness.within_ns)}, "
-                "although all faults had ended and each leader was killed"
+                "although all faults had ended"
             )
+            if waiting() != contenders:
+                evidence += " and each leader was killed"
             world.report("progress", waiting(), evidence)
         world.checks["progress"] = True
         world.stop("stop_when")

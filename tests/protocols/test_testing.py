@@ -160,6 +160,7 @@ SPEC = ProtocolSpec(
     parameters=Ring,
     roles=(Role("contender", "n", lambda p: p.nodes, Teller, Notebook),),
     check=lambda parameters: (),
+    exclusive_leadership=False,
 )
 
 

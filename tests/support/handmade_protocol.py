@@ -30,7 +30,13 @@ def idle_cluster(rules: QuorumRules, contenders: int = 3, servers: int = 0, **pa
     if servers:
         roles.append(Role("server", "s", lambda _: servers, Idle, Numbers))
     spec = ProtocolSpec(
-        "idle", "does nothing", NoParameters, tuple(roles), lambda _: (), quorum_rules=lambda _: rules
+        "idle",
+        "does nothing",
+        NoParameters,
+        tuple(roles),
+        lambda _: (),
+        quorum_rules=lambda _: rules,
+        exclusive_leadership=False,
     )
     timers = {"name": "raft", "election_timeout": ["1s", "2s"]}  # the spec takes its place, but keeps these
     described = scenario(protocol=timers, network={"latency": "1ms"}, **parts)

@@ -105,4 +105,5 @@ SPEC = ProtocolSpec(
     ),
     check=lambda _: (),
     replication=True,
+    exclusive_leadership=False,
 )

@@ -196,7 +196,9 @@ def probes(world: World, nodes: int, blocks: dict[str, Any]) -> Topology:
     role = Role(
         "contender", "n", lambda _: nodes, lambda host, _, __, image: Probe(host, world, image), Numbers
     )
-    spec = ProtocolSpec("probe", "does nothing", NoParameters, (role,), lambda _: ())
+    spec = ProtocolSpec(
+        "probe", "does nothing", NoParameters, (role,), lambda _: (), exclusive_leadership=False
+    )
     usual = from_dict(
         {
             "schema": 2,

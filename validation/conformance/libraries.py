@@ -141,7 +141,9 @@ def _protocol(
     roles = [Role("contender", "n", lambda settings: settings.nodes, contender, Journal)]
     if server:
         roles.append(Role("server", "s", lambda settings: 1, serve, Journal))
-    return ProtocolSpec(program, program, parameters, tuple(roles), check, **traits)
+    return ProtocolSpec(
+        program, program, parameters, tuple(roles), check, exclusive_leadership=False, **traits
+    )
 
 
 clientgo = _protocol("clientgo", ClientGo, _check_client_go, "apiserver", restart="kubelet")

@@ -72,7 +72,7 @@ def compare_with_model() -> Iterator[bool]:
 def search(minutes: float) -> Iterator[bool]:
     """Yield whether `fuzz` finds a counterexample in each old release, and none in each current one."""
     for name in (*BUGS, *CURRENT):
-        result = leadersim.fuzz(f"{specs.__name__}:{name}", seconds=60 * minutes)
+        result = leadersim.fuzz(f"{specs.__name__}:{name}", seconds=60 * minutes, jobs=1)
         click.echo(f"{name}: {result.status} after {result.stats} and {result.stats.cpu_s:.0f} CPU seconds")
         yield result.status == ("fail" if name in BUGS else "pass")
 

@@ -1,7 +1,7 @@
 """Generation of new test cases: a protocol and a number determine a scenario.
 
 Every test case stays within the protocol's fault model, so any violation is a bug. All durations scale with
-the protocol's own timeouts and its measured failover time (see `probe`). There are four kinds of case:
+the protocol's own timeouts and its measured failover time (see `probe`). There are five kinds of case:
 
 - Opening cases, the first group of a seed, use default settings, apart from the size of the cluster. They
   expose a protocol that never elects, that needs every node, or whose quorum suits only some sizes; with
@@ -11,6 +11,7 @@ the protocol's own timeouts and its measured failover time (see `probe`). There 
 - Split cases have a good network, clocks at the limits of their drift, and one recurring partition through
   all roles. They find bugs that need these and the settings to work together. In the other cases that is a
   coincidence, and further faults keep the sides of a partition from electing anybody.
+- Long cases have default settings, and a fault or a leader that lasts for a hundred timeouts (`long_faults`).
 
 Disks are wiped only on request, because no shipped protocol claims to tolerate that. Nodes with different
 settings are not generated. Halving or doubling one timer on every other node reached no new kind of event,
@@ -27,6 +28,7 @@ from typing import Any
 
 from leadersim._cases.oracle import STEPS
 from leadersim._fuzz.random_parameters import ParameterSampler, timeouts_of
+from leadersim._fuzz.scenarios.long_faults import choose_length, list_long_faults
 from leadersim._fuzz.scenarios.probe import EventProfile, ProbeResult, can_be_fenced, probe, profile_events
 from leadersim._fuzz.scenarios.random_faults import (
     FaultContext,
@@ -39,6 +41,7 @@ from leadersim._fuzz.scenarios.random_faults import (
 from leadersim._fuzz.scenarios.targeted_faults import (
     bad_network,
     churn,
+    instant_restart,
     lost_replies,
     recurring_split,
     targeted_faults,
@@ -51,6 +54,7 @@ from protocols.testing import group_of
 from sim.faults.process import has_disk
 from sim.monitors.assumptions import find_common_assumptions, strictest_assumptions
 from sim.rng.streams import Seed, Stream
+from sim.steps.observation import find_longest_timer
 from sim.syntax.quantities import duration
 from sim.workloads.registry import keeps_log
 
@@ -78,6 +82,10 @@ FAILOVERS_PER_CASE = 40
 """The duration of a targeted case without a liveness check, in failover times."""
 FAILOVERS_PER_SPLIT_CASE = 15
 """The duration of a split case. After a few splits, other settings are more promising than another split."""
+LONG_DEADLINE = 20
+"""The timeouts in which a long case must recover. Its confirmation also outlasts an unlimited back-off."""
+STEADY_FAULTS = 2
+"""After this many of the long faults, every second round checks that a leader lasts, which is costly."""
 ATTEMPTS = 4
 """How often settings are sampled in search of some with which a failover succeeds."""
 DEFAULT_DRIFT_PPM = 9000
@@ -94,6 +102,12 @@ class SampledConfig:
     latency_ns: float
     probed: ProbeResult
 
+    @property
+    def resigns(self) -> bool:
+        """Whether the settings make a leader give up after a while."""
+        hold_times = fields_of_kind(self.parameters, "hold_time")
+        return any(getattr(self.parameters, field.name) for field in hold_times)
+
     def phase_durations(
         self, rng: Stream, steps: int, quiescent: bool, recovers: bool
     ) -> tuple[float, float, float, float]:
@@ -109,9 +123,7 @@ class SampledConfig:
         if quiescent:  # every timer must have expired before the steady phase begins
             within = max(within, 2 * sum(timeouts))
         within = min(within, 1e18 if quiescent else 0.5 * affordable) if recovers else 0
-        hold_times = fields_of_kind(self.parameters, "hold_time")
-        resigns = any(getattr(self.parameters, field.name) for field in hold_times)
-        steady = min(10 * max(timeouts), affordable) if quiescent and not resigns else 0
+        steady = min(10 * max(timeouts), affordable) if quiescent and not self.resigns else 0
         span = min(failover * log_uniform(rng, 5, 30), max(3 * failover, affordable - within - steady))
         return failover, max(span, 20 * self.latency_ns + 100_000), within, steady
 
@@ -185,6 +197,54 @@ class CaseGenerator:
         split = recurring_split(rng, self._context(config, failover, span))
         return case | {"clocks": self._opposed_clocks(rng, config), "faults": [split]}
 
+    def long_case(self, number: int, ignore: Collection[str] = ()) -> dict[str, Any]:
+        """Return long case `number`. These are numbered apart from the others too.
+
+        The cases go through the long faults in rounds. After the fault each contender must lead in turn,
+        since a healthy one hides one that has given up. In a few cases, one leader must last instead.
+        """
+        rng = Seed(number).stream(f"{self.stream_name} long")
+        config = self._sample_config(rng, True, True, self._resize(3))
+        config = replace(config, tolerates=strictest_assumptions(self.spec, config.parameters))
+        timeout_ns = find_longest_timer(self.spec, config.parameters)
+        long_ns = choose_length(timeout_ns, config.probed.steps_per_ns)
+        within_ns = min(LONG_DEADLINE * timeout_ns, long_ns)
+        gap_ns = within_ns / 5  # time for a failover
+        start_ns = gap_ns * log_uniform(rng, 0.5, 1)
+        end_ns = start_ns + long_ns
+
+        choices = list_long_faults(config.tolerates, has_servers=len(self.spec.roles) > 1)
+        round_number, index = divmod(number % CASES_PER_SEED, len(choices))
+        faults = [{"at": us(start_ns), **choices[index], "for": us(long_ns)}] if choices[index] else []
+        can_last = within_ns < long_ns and not config.resigns  # a deadline that was cut may not suffice
+        must_last = can_last and round_number % 2 == 1 and index < STEADY_FAULTS
+        if must_last and faults:  # a back-off may have become as long as the fault
+            case = self._header(number, end_ns, within_ns + 2 * long_ns, steady=within_ns)
+        elif must_last:
+            case = self._header(number, start_ns, within_ns, steady=long_ns)
+        else:
+            # What the long time has done to a lease or a timeout may show only in the next failover.
+            if round_number or not faults:
+                faults.append({"at": us(end_ns + gap_ns), "isolate": "leader"})
+            if round_number and rng.chance(0.5):
+                restart = instant_restart(self._context(config, timeout_ns, end_ns), "a server")
+                faults.append({"at": us(end_ns + gap_ns), **restart})
+            case = self._header(number, end_ns + 2 * gap_ns, within_ns)
+            if self._can_each_lead(config) and "convergence" not in ignore:
+                case["liveness"]["each_must_lead"] = True
+
+        case |= self._cluster(rng, config, timeout_ns, within_ns, True)
+        case.pop("workload", None)
+        # In this time, any drift would take a wall clock beyond its bound.
+        clocks = self._opposed_clocks(rng, config) if config.tolerates.clock_error_ns is None else {}
+        return case | {"clocks": clocks, "faults": faults}
+
+    def _can_each_lead(self, config: SampledConfig) -> bool:
+        """Return whether the protocol guarantees a leader while one leader after another is killed."""
+        assumptions = self.spec.assumptions_for(config.parameters)
+        is_conditional = any("convergence" in assumed.properties for assumed in assumptions)
+        return config.tolerates.down_at_once is None and not (is_conditional or self.spec.replication)
+
     def _random_case(self, rng: Stream, number: int, is_opening: bool, quiescent: bool) -> Fragment:
         """Return a test case with faults at random times, or one of the `OPENING_CASES`."""
         recovers = quiescent or rng.chance(0.35)
@@ -217,11 +277,15 @@ class CaseGenerator:
     def _get_opening(self, number: int) -> tuple[str, Any]:
         """Return the nodes that die in an opening case, and its settings."""
         dead, size = OPENING_CASES[number % CASES_PER_SEED]
+        return dead, self._resize(size) if size else self.sampler.default
+
+    def _resize(self, size: int) -> Any:
+        """Return the default settings with this many nodes in each role."""
         parameters = self.sampler.default
-        for name in self.sampler.sizes if size else ():
+        for name in self.sampler.sizes:
             if name == "nodes" or getattr(parameters, name) > 1:  # a single server stays one
                 parameters = self.sampler.changed(parameters, name, size) or parameters
-        return dead, parameters
+        return parameters
 
     def _targeted(self, rng: Stream, number: int, group: CaseGroup) -> Fragment:
         """Return the scenario of a group, plus faults triggered by events in its profile."""

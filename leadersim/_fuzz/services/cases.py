@@ -1,4 +1,4 @@
-"""The test cases of a hosted service: runs to record, one fault at each request, and random faults.
+"""The test cases of a hosted service: runs to record, a fault at each request, and long and random faults.
 
 SQLite tests its handling of I/O errors in this way, and Filibuster the calls between microservices
 (Meiklejohn et al., SoCC 2021). Five of the first six bugs that it found in lock libraries need only a reset.
@@ -22,6 +22,7 @@ from typing import Any
 from leadersim._cases.editing import Case
 from leadersim._cases.oracle import only_guarantees
 from leadersim._fuzz.scenarios.generate import case_name
+from leadersim._fuzz.scenarios.long_faults import choose_length, list_long_faults
 from leadersim._fuzz.scenarios.random_faults import FaultContext, Fragment, any_fault, log_uniform
 from leadersim._fuzz.search import FuzzTarget
 from leadersim._fuzz.services.elections import ElectionFaults, at, whole_ms
@@ -133,6 +134,16 @@ class ServiceCases:
         earlier = [self._crash] if at_ns >= self.crash_ns else []
         case = self._case([*earlier, fault], whole_seconds(at_ns + duration_ns + MS))
         return case | {"preconditions": ["missed_faults == 0"]}
+
+    def list_long(self, events_per_ns: float) -> list[Case]:
+        """Return a case for each long fault, for a service with this rate of events."""
+        long_ns = whole_seconds(choose_length(self.lease_ns, events_per_ns))
+        timing = {"at": write_duration(self.crash_ns), "for": write_duration(long_ns)}
+        patience = 2 + long_ns // self.lease_ns // 2  # a back-off may have become as long as the fault
+        return [
+            self._case([fault | timing] if fault else [], self.crash_ns + long_ns, patience)
+            for fault in list_long_faults(Assumptions(), has_servers=self._spec.peers is None)
+        ]
 
     def random(self, number: int, at_requests: Sequence[Case]) -> Case:
         """Return the random case with this number."""

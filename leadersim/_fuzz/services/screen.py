@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import Any
 
@@ -26,11 +26,6 @@ _TITLES = {
     "monotone_term": "A term that went back",
     "token_order": "A token that went back",
 }
-_TERMS_HOLD = {
-    "synced": "under every fault",
-    "unsynced": "unless a machine loses power",
-    "none": "unless a copy restarts",
-}
 EXCEPTIONS_MAX = 3
 """How many exceptions are shown beside a failure."""
 EVENTS_MAX = 16
@@ -50,25 +45,6 @@ def covered(coverage: Coverage) -> Paragraph:
         )
     scale = "a timeout" if coverage.peers else "a lease"
     return Paragraph(f"Tried {tried}, for {scale} of {format_seconds(coverage.lease_s)}{origin}.")
-
-
-def describe_pass(coverage: Coverage, checked: Collection[str]) -> str:
-    """Return the guarantees that no test case violated, and those that the service does not give."""
-    guarantees = ["progress after the faults", "no programming error"]
-    limits = []
-    if coverage.peers and coverage.has_terms:
-        guarantees.append(f"one leader in each term {_TERMS_HOLD[coverage.peers.storage]}")
-    elif coverage.peers:
-        limits.append("Terms were not checked, since the peers state none with `leading(token=...)`.")
-    if "exclusive_leadership" in checked:
-        faults = join_words(["a crash", *(f"a {kind}" for kind in coverage.tolerated)])
-        guarantees.append(f"one leader at a time despite {faults}")
-    else:
-        limits.append("Leaders of different terms may overlap.")
-    if coverage.peers is None:
-        limits.append("Only the calls that it made were tested, and no server stayed down.")
-    *others, last = guarantees
-    return " ".join([f"No test case violated a guarantee: {', '.join(others)}, and {last}.", *limits])
 
 
 def failure_sections(failures: Sequence[Failure], coverage: Coverage) -> Iterator[Section]:
@@ -92,6 +68,16 @@ def _fault(entry: dict[str, Any]) -> str:
     if "pause" in entry and request_of(entry):
         return f"pause of {entry['for']} after sending `{request_of(entry)}`"
     return fault_name(entry)
+
+
+def _abridge(events: Sequence[Event]) -> list[Event]:
+    """Return the last events, and however early they are, the messages that elected a leader."""
+    elected = {event.target for event in events if type(event) is Message}
+    elections = {event.node: event for event in events if type(event) is Led and event.node in elected}
+    causes = [
+        event for event in events[:-EVENTS_MAX] if type(event) is Message or event in elections.values()
+    ]
+    return [*causes, *events[-EVENTS_MAX:]]
 
 
 def _describe_events(events: Sequence[Event]) -> Iterator[tuple[int, str]]:
@@ -152,9 +138,12 @@ def _in_full(failure: Failure, coverage: Coverage) -> Iterator[Block]:
     rows += [["file", str(failure.file)]] if failure.file else []
     yield Table([Column(), Column()], rows)
     if failure.events:
-        rows = [[f"{at_ns / SECOND:.3f} s", text] for at_ns, text in _describe_events(failure.events)]
-        heading = "events" if len(rows) <= EVENTS_MAX else f"the last {EVENTS_MAX} events"
-        yield Table([Column("", "number"), Column(heading)], rows[-EVENTS_MAX:])
+        shown = _abridge(failure.events)
+        rows = [[f"{at_ns / SECOND:.3f} s", text] for at_ns, text in _describe_events(shown)]
+        heading = (
+            "events" if len(shown) == len(failure.events) else f"{len(shown)} of {len(failure.events)} events"
+        )
+        yield Table([Column("", "number"), Column(heading)], rows)
     if advice := _advice(failure, coverage):
         yield Paragraph(advice, minor=True)
     if failure.struck is not None:

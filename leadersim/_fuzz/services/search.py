@@ -24,7 +24,17 @@ from leadersim._cases.editing import Case, without, without_faults
 from leadersim._cases.oracle import only_guarantees
 from leadersim._cases.shrink import shrink
 from leadersim._fuzz.corpus import Corpus
-from leadersim._fuzz.search import CASE_WORK, CASES_MIN, RESEEDED, FuzzStats, FuzzTarget, SearchLimits
+from leadersim._fuzz.evidence import collect_evidence
+from leadersim._fuzz.search import (
+    CASE_WORK,
+    CASES_MIN,
+    LONG,
+    RESEEDED,
+    WORK,
+    FuzzStats,
+    FuzzTarget,
+    SearchLimits,
+)
 from leadersim._fuzz.services.cases import SIZES, ServiceCases, whole_seconds
 from leadersim._fuzz.services.elections import SIMPLIFICATIONS
 from leadersim._hosted.requests import RecordedRequest, record_requests
@@ -312,8 +322,12 @@ class ServiceSearch:
         for _ in self._judged(planned):
             coverage.tried += 1
         self._is_random = True
+        long_cases = cases.list_long(plain.work / plain.records[-1].at_ns)
         for _ in self._judged(self._random_cases(cases, planned)):
             coverage.random += 1
+            if long_cases and self.stats.work >= LONG * WORK:  # a short search cannot afford them
+                list(self._judged(long_cases))
+                long_cases = []
 
     def _random_cases(self, cases: ServiceCases, planned: list[Case]) -> Iterator[Case]:
         """Yield random scenarios without end, and among them those of the user with new seeds."""
@@ -351,7 +365,8 @@ class ServiceSearch:
     def _take(self, ran: CaseRun, source: Path | None = None) -> bool:
         """Count a test case and its failures, and return whether it has passed or failed."""
         number, stats, verdict = self.first + self.stats.cases, self.stats, ran.verdict
-        stats.cpu_s += ran.cpu_s
+        if source is None or source not in self.corpus.counterexamples():
+            stats.cpu_s += ran.cpu_s
         if source is None:
             stats.cases += 1
             stats.work += CASE_WORK + ran.work
@@ -364,11 +379,12 @@ class ServiceSearch:
             )
             self.corpus.skip(source or f"test case {number}", problem)
             return False
-        stats.checked.update(ran.checked)
-        if self.coverage.peers and any(led.has_token for led in ran.of(Led)):
-            self.coverage.has_terms = True
         if verdict.ok and self.corpus.is_cached(source):
             return True
+        stats.checked.update(ran.checked)
+        stats.evidence |= collect_evidence(ran.records)
+        if self.coverage.peers and any(led.has_token for led in ran.of(Led)):
+            self.coverage.has_terms = True
         uncounted = (
             r
             for r in ran.of(Violated)

@@ -134,6 +134,8 @@ class StepScheduler:
                 move, target = moves[bisect(weights, rng.random() * weights[-1])]
                 move(target())
         self._require_recovery(self._anyone())
+        if not self._execution.is_punctual and rng.chance(0.25):  # an isolated holder of a lease gives up
+            self._strand_leaders()
 
     def _has_leader(self) -> bool:
         return any(node in self._contenders and node not in self._cut_off for node in self._world.leading)
@@ -537,7 +539,27 @@ class StepScheduler:
 
     # Moves: liveness ----------------------------------------------------------------------------
 
-    def _require_recovery(self, survivor: NodeId) -> None:
+    def _strand_leaders(self) -> None:
+        """Require a recovery of two old leaders that have learned of a newer term only from a reply.
+
+        Nearly always a leader is deposed by a request of its successor, which also sets its timers again:
+
+            n1 leads, and is cut off    n2 leads, and is cut off    n3 campaigns, unheard
+            n3 rejects a heartbeat of each    n3 crashes    n1 and n2 must elect a leader
+        """
+        self._depose(self._holder())
+        leaders = list(self._world.leading)
+        others = [node for node in self._nodes if node not in leaders]
+        self._fire_next(others)
+        self._heal("")
+        self._ready.clear()
+        self._cut = set(product(leaders, leaders))
+        for leader in leaders:
+            self._fire_next([leader])
+            self._work(4 * len(self._nodes))
+        self._require_recovery(*leaders)
+
+    def _require_recovery(self, *survivors: NodeId) -> None:
         """Require a leader, usually of the fewest nodes that must have one: others can hide a stuck node."""
         rng, world, execution = self._rng, self._world, self._execution
         if self._recovery_events > RECOVERY_SHARE * execution.events:
@@ -547,7 +569,7 @@ class StepScheduler:
         if rng.chance(0.85):
             first = set(world.leading) if rng.chance(0.7) else set()
             for node in sorted(
-                self._targets, key=lambda node: (node == survivor, node not in first, rng.word())
+                self._targets, key=lambda node: (node in survivors, node not in first, rng.word())
             ):
                 if must_recover(execution, set(world.processes) - {node}):
                     self._do("crash", node)

@@ -105,4 +105,5 @@ SPEC = ProtocolSpec(
     hosting=_run,
     rules=rules,
     notices=notices,
+    exclusive_leadership=False,
 )

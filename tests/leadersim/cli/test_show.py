@@ -38,7 +38,15 @@ class ToyParameters:
 
 
 SLOW = Preset("slow-toy", "A toy for a slow network.", {"timeout": Setting((MS, 2 * MS), "its manual")})
-TOY = ProtocolSpec("toy", "A toy\nprotocol", ToyParameters, (), lambda parameters: (), presets=(SLOW,))
+TOY = ProtocolSpec(
+    "toy",
+    "A toy\nprotocol",
+    ToyParameters,
+    (),
+    lambda parameters: (),
+    presets=(SLOW,),
+    exclusive_leadership=False,
+)
 
 
 @pytest.fixture

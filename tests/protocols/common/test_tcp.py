@@ -53,6 +53,7 @@ SPEC = ProtocolSpec(
     "ends", "Two processes that talk.", NoParameters,
     (Role("contender", "n", lambda _: 2, lambda host, *_: End(host)),),
     lambda _: (),
+exclusive_leadership=False,
 )  # fmt: skip
 
 

@@ -1,0 +1,78 @@
+"""What the test cases of a search have put a protocol through, which says how much a pass is worth."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from sim.trace.records import FaultCategory, FaultEnded, FaultStarted, Followed, Led, Record, RunEnded
+
+RECOVERY = frozenset({"convergence", "progress"})
+"""The properties that demand a leader after the faults have ended."""
+_OUTAGES = ("crash", "pause", "partition")
+
+
+@dataclass(frozen=True, slots=True)
+class Evidence:
+    """What has happened in scenarios that were judged. `a | b` combines that of two runs.
+
+    Attributes:
+        faults: The categories of the faults that hit a node.
+        longest_outage_ns: The longest crash, pause or partition after which a recovery was checked.
+        has_rivals: Whether two different nodes led in one run. Otherwise no guarantee was at risk.
+        has_overlap: Whether two nodes led at the same time.
+        has_lost_state: Whether a disk was wiped or a lock was deleted.
+    """
+
+    faults: frozenset[FaultCategory] = frozenset()
+    longest_outage_ns: int = 0
+    has_rivals: bool = False
+    has_overlap: bool = False
+    has_lost_state: bool = False
+
+    def __or__(self, other: Evidence) -> Evidence:
+        return Evidence(
+            self.faults | other.faults,
+            max(self.longest_outage_ns, other.longest_outage_ns),
+            self.has_rivals or other.has_rivals,
+            self.has_overlap or other.has_overlap,
+            self.has_lost_state or other.has_lost_state,
+        )
+
+
+def collect_evidence(records: Sequence[Record]) -> Evidence:
+    """Return the evidence in the records of one run."""
+    faults = [record for record in records if type(record) is FaultStarted and not record.missed]
+    end = records[-1]
+    has_recovered = isinstance(end, RunEnded) and not RECOVERY.isdisjoint(end.checked)
+    return Evidence(
+        faults=frozenset(fault.category for fault in faults),
+        longest_outage_ns=_measure_longest_outage(records) if has_recovered else 0,
+        has_rivals=len({record.node for record in records if type(record) is Led}) > 1,
+        has_overlap=_has_overlap(records),
+        has_lost_state=any(fault.loses_state for fault in faults),
+    )
+
+
+def _measure_longest_outage(records: Sequence[Record]) -> int:
+    began_ns: dict[tuple[int, tuple[str, ...]], int] = {}  # by the fault's index and its targets
+    longest_ns = 0
+    for record in records:
+        match record:
+            case FaultStarted(missed=False, intermittent=False) if record.category in _OUTAGES:
+                began_ns[record.fault, record.targets] = record.at_ns
+            case FaultEnded() if (record.fault, record.targets) in began_ns:
+                longest_ns = max(longest_ns, record.at_ns - began_ns.pop((record.fault, record.targets)))
+    return longest_ns
+
+
+def _has_overlap(records: Sequence[Record]) -> bool:
+    leaders: set[str] = set()
+    for record in records:
+        if type(record) is Led:
+            leaders.add(record.node)
+        elif type(record) is Followed:
+            leaders.discard(record.node)
+        if len(leaders) > 1:
+            return True
+    return False

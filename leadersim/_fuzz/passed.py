@@ -1,0 +1,87 @@
+"""The line with which a search passes: what held, what was tried, and what was left out."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Set
+
+from analysis.formatting import format_duration
+from leadersim._fuzz.evidence import RECOVERY
+from leadersim._fuzz.search import WORK, FuzzStats, FuzzTarget
+from leadersim._fuzz.services.search import Coverage
+from protocols import registry
+from protocols.api import Assumptions, ProtocolSpec
+from sim.monitors.assumptions import PPB_PER_PPM, ratio, strictest_assumptions
+from sim.trace.wording import join_words
+
+_FAULTS = {
+    "crash": "crashes",
+    "partition": "partitions",
+    "degrade": "bad links",
+    "pause": "pauses",
+    "disk": "disk faults",
+    "clock": "clock faults",
+}
+_TERMS_HOLD = {"synced": "", "unsynced": " unless a machine loses power", "none": " unless a copy restarts"}
+
+
+def describe_pass(target: FuzzTarget, stats: FuzzStats, coverage: Coverage | None) -> str:
+    """Return the evidence of a search without a counterexample. `coverage` is that of a service."""
+    spec, evidence = registry.get(target.protocol), stats.evidence
+    checked = stats.checked - set(target.ignore)
+    tried = [words for category, words in _FAULTS.items() if category in evidence.faults]
+    if evidence.has_lost_state:
+        tried.append("lost state")
+    if evidence.longest_outage_ns:
+        tried.append(f"an outage of {format_duration(evidence.longest_outage_ns)}")
+    assumed = [] if coverage else list(_list_limits(strictest_assumptions(spec, spec.parameters())))
+    if not evidence.has_lost_state:
+        assumed.append("no lost state")
+    allowed = []
+    if "exclusive_leadership" not in checked:
+        allowed.append("two leaders at once" + (", which happened" if evidence.has_overlap else ""))
+    parts = {
+        "Held": list(_list_guarantees(spec, checked, coverage)),
+        "Tried": tried,
+        "Assumed with the default settings" if callable(spec.assumptions) else "Assumed": assumed,
+        "Allowed": allowed,
+        "Ignored": target.ignore,
+        "Not varied": target.keep,
+    }
+    size = f"No counterexample in {stats}"
+    if stats.work < WORK:
+        size += f", only {max(1, 100 * stats.work // WORK)}% of the default search"
+    return " ".join([f"{size}.", *(f"{name}: {', '.join(items)}." for name, items in parts.items() if items)])
+
+
+def _list_guarantees(spec: ProtocolSpec, checked: Set[str], coverage: Coverage | None) -> Iterator[str]:
+    """Yield the main guarantees that were checked, each with its condition."""
+    if "election_safety" in checked:
+        if coverage is None:
+            yield f"one leader per {spec.term_name}"
+        elif coverage.peers and coverage.has_terms:
+            yield f"one leader per term{_TERMS_HOLD[coverage.peers.storage]}"
+    if "exclusive_leadership" in checked:
+        if coverage is not None:
+            faults = join_words(["a crash", *(f"a {kind}" for kind in coverage.tolerated)])
+            yield f"one leader at a time (checked only under {faults})"
+        elif "exclusive_leadership" in spec.guarantees_for(spec.parameters()):
+            yield "one leader at a time"
+        else:
+            yield "one leader at a time (but not with the default settings)"
+    if "committed_immutable" in checked:
+        yield "no lost commit"
+    if checked & RECOVERY:
+        yield "recovery"
+
+
+def _list_limits(assumed: Assumptions) -> Iterator[str]:
+    """Yield the limits of a fault model, such as "no pauses" and "clock drift up to 0.1%"."""
+    for name, limit, write in (
+        ("pauses", assumed.pause_ns, format_duration),
+        ("delays", assumed.delay_ns, format_duration),
+        ("clock drift", assumed.clock_rate_ppm, lambda ppm: ratio(ppm * PPB_PER_PPM)),
+        ("clock errors", assumed.clock_error_ns, format_duration),
+        ("crashes", assumed.down_at_once, "{} at a time".format),
+    ):
+        if limit is not None:
+            yield f"{name} up to {write(limit)}" if limit else f"no {name}"
