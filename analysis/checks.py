@@ -26,8 +26,8 @@ from analysis.measures.doubts import (
     NO_FIX,
     Doubt,
     Fix,
-    allow_recovery,
     combine_fixes,
+    decide_recovery,
     explain_unmeasured,
     find_doubts,
     has_leader_survived,
@@ -205,8 +205,7 @@ def _check_recovery(metrics: Metrics) -> Check:
         since = overload.since_ns / SECOND
         return report_unknown("overload", "workload-overloaded", node=overload.node, since=since)
     if metrics["not_recovered"]:
-        fix = allow_recovery(metrics.facts) or {"expect.not_recovered": "0"}
-        return Check("not_recovered", "evidence", "unknown", "0", 1, fix=fix)
+        return Check("not_recovered", "evidence", "unknown", "0", 1, fix=decide_recovery(metrics.facts))
     return Check("not_recovered", "evidence", "ok", "0", 0)
 
 

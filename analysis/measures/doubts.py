@@ -180,30 +180,36 @@ def has_leader_survived(metrics: Metrics) -> bool:
 # What would decide a check --------------------------------------------------------------------------
 
 
-def allow_recovery(facts: Facts) -> Fix:
-    """Return what lets the faults end that outlasted a run, without cutting a stated length."""
-    if facts.end.last_repair_ns and not facts.was_stopped:
-        return {"duration": ceil(facts.end.last_repair_ns / SECOND)}
-    # The middle of the extension is five timeouts away, so no lease outlasts a fault that ends there.
-    return _end_faults(facts, facts.start.duration_ns + 5 * facts.start.timer_ns)
+def decide_recovery(facts: Facts) -> Fix:
+    """Return what decides a run that ended in an outage. To end a fault sooner would change the question."""
+    demand: Fix = {"expect.not_recovered": "0"}
+    if facts.was_stopped or not facts.end.last_repair_ns:
+        return demand
+    longer: Fix = {"duration": ceil(facts.end.last_repair_ns / SECOND)}
+    # Of several faults, the one that causes the outage may be permanent, and waiting alone would not decide.
+    return {**longer, **demand} if len(_find_lasting_faults(facts)) > 1 else longer
 
 
 def _let_old_leader_return(facts: Facts) -> Fix:
     """Return what ends the faults once the successor has written, and before TCP gives an old write up."""
     replaced_ns = max((change.to_ns for change in facts.leader_changes), default=facts.duration_ns)
-    return _end_faults(facts, replaced_ns + 2 * facts.start.client_timeout_ns)
+    end_ns = replaced_ns + 2 * facts.start.client_timeout_ns
+    return {
+        f"faults.{fault}.for": max(1, ceil((end_ns - from_ns) / SECOND))
+        for fault, from_ns in _find_lasting_faults(facts).items()
+    }
 
 
-def _end_faults(facts: Facts, end_ns: int) -> Fix:
-    """Return the lengths with which the faults that outlasted a run end at about this time."""
-    lengths: dict[str, int] = {}
+def _find_lasting_faults(facts: Facts) -> dict[int, int]:
+    """Return when each fault that outlasted a run began, by its index."""
+    begun_ns: dict[int, int] = {}
     for span in facts.faults:
         fault, hits = span.start, facts.interruptions_by(span.start)
         was_restarted = bool(hits) and all(hit.to_ns is not None for hit in hits)
         is_over = span.was_undone or was_restarted or fault.at_once or fault.missed
         if not is_over and fault.fault < len(facts.start.faults):  # `liveness:` has faults without an entry
-            lengths.setdefault(f"faults.{fault.fault}.for", max(1, ceil((end_ns - span.from_ns) / SECOND)))
-    return lengths
+            begun_ns.setdefault(fault.fault, span.from_ns)
+    return begun_ns
 
 
 def let_strike(facts: Facts, fault: int, limited: Sequence[str]) -> Fix:

@@ -82,6 +82,29 @@ def test_cluster_whose_requests_keep_failing_has_not_recovered() -> None:
     assert verdict.findings[0].fields["duration"] == pytest.approx(5, abs=0.5)
 
 
+@pytest.mark.parametrize(
+    ("faults", "advice", "status"),
+    [
+        ("{at: 5s, crash: [n1, n2]}", {"expect.not_recovered": "0"}, "fail"),
+        ("{at: 5s, crash: [n1, n2], for: 200s}", {"duration": 205}, "pass"),
+        (
+            "{at: 5s, crash: [n1, n2]}, {at: 5s, crash: n3, for: 200s}",
+            {"duration": 205, "expect.not_recovered": "0"},
+            "fail",
+        ),
+    ],
+)
+def test_advice_decides_a_lost_quorum_without_changing_a_fault(
+    faults: str, advice: dict[str, object], status: str
+) -> None:
+    scenario = write(f"faults: [{faults}]")
+    (unknown,) = (check for check in leadersim.run(scenario).verdict.checks if check.outcome == "unknown")
+    overrides = {path: f"{value}s" if path == "duration" else value for path, value in advice.items()}
+
+    assert unknown.fix == advice
+    assert leadersim.run(scenario, overrides=overrides).verdict.status == status
+
+
 def test_client_behind_a_lasting_partition_is_only_named() -> None:
     summary = run(DATABASE, "faults: [{at: 5s, isolate: c1}]").summary
 
