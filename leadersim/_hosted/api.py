@@ -12,6 +12,7 @@ from inspect import signature
 from itertools import islice
 from typing import TYPE_CHECKING, Any, cast, get_args
 
+from leadersim._arguments import checked
 from leadersim._hosted import fork_server
 from leadersim._hosted.servers.registry import Ensemble, kind_of
 from protocols.api import SECOND, EmptyStorage, Group, Process, ProtocolSpec, Role, parameter
@@ -79,6 +80,7 @@ def _arguments(main: Main, settings: Any) -> dict[str, Any]:
     }
 
 
+@checked
 def service(
     main: Main,
     servers: Mapping[str, Main | Ensemble] | None = None,

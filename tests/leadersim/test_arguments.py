@@ -87,6 +87,8 @@ def test_no_key_of_a_constructor_raises_a_foreign_error() -> None:
         ("sweep('x', protocols='raft')", "expected a list such as ['raft', 'bully']"),
         ("sweep('x', vary={'network.loss': '5%'})", "expected a list of values for network.loss"),
         ("sweep('leader-crash', resume=True)", "resume needs out"),
+        ("service(re.purge, writes=[re.purge])", "service(): writes: found"),
+        ("service(re.purge, isolate=[re])", "service(): isolate: found"),
         ("Scenario('leader-crash')", "leadersim.load reads a file"),
         ("load('leader-crash').__setattr__('seed', 2)", "returns a changed copy"),
     ],
