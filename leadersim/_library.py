@@ -10,6 +10,7 @@ after its fsync. To make that true, what happens to a node while it saves waits 
 
 from __future__ import annotations
 
+import gc
 import json
 import os
 import shlex
@@ -47,6 +48,7 @@ from leadersim.protocol import (
     record,
 )
 from sim.engine import run_limits
+from sim.interface import call_cache
 
 VERSION = 1
 """The version of the format of events and answers."""
@@ -64,6 +66,8 @@ TWINS_FIRST, TWINS_PERIOD = 20, 16
 """The first processes of an adapter, and then one in so many, run twice to show that it is deterministic."""
 CPU_PERIOD = 1000
 """The number of events after which the CPU time of an adapter is read."""
+COLLECTION_PERIOD = 16
+"""The number of adapters that are started between two garbage collections."""
 EVENT_COST, CRASH_COST = 4, 2000
 """The work of passing on an event, and of starting an adapter again, in events of the engine."""
 PROPOSAL = "request "
@@ -84,9 +88,9 @@ def library(
     """Wrap a library in any language as a protocol. It must have no threads, sockets or clock of its own.
 
     The library is linked into an adapter, a program that exchanges lines of JSON with the simulator.
-    docs/guides/library.md shows how to write one. It is started when it is first needed, once in each worker,
-    and again after a file of `command` has changed. Use `dataclasses.replace` on the result to declare
-    further guarantees or assumptions.
+    docs/guides/library.md shows how to write one. Each call, such as `run` or `sweep`, starts it anew in
+    each worker, and so tests the library as it is then. A sweep of a library cannot be resumed. Use
+    `dataclasses.replace` on the result to declare further guarantees or assumptions.
 
     Args:
         name: The name of the protocol in results.
@@ -118,7 +122,6 @@ def library(
         raise UserError(f"command: found {command!r}, expected a list such as ['./adapter', '--flag']")
     _check_parameters(parameters)
     words = tuple(map(str, command))
-    _adapters.pop(words, None)  # a notebook runs this again after an edit
 
     def check_all(settings: Any) -> list[str]:
         if settings.nodes < 2:
@@ -128,7 +131,9 @@ def library(
     create = partial(LogServer if log else Server, words)
     role = Role("contender", "n", lambda settings: settings.nodes, create, LogDisk if log else Disk)
     summary = f"the library behind the adapter {Path(words[0]).name}"
-    return ProtocolSpec(name, summary, parameters, (role,), check_all, files=_list_files(words))
+    return ProtocolSpec(
+        name, summary, parameters, (role,), check_all, files=_list_files(words), has_adapter=True
+    )
 
 
 def _check_parameters(parameters: type) -> None:
@@ -539,16 +544,18 @@ def _read_proposal(value: str) -> tuple[NodeId, int, tuple[object, ...]] | None:
 
 # The adapter's process --------------------------------------------------------------------------
 
-_adapters: dict[tuple[str, ...], Adapter] = {}
-"""The adapters that this process has started, by their command."""
+_starts = count(1)
 
 
 def _find_adapter(command: tuple[str, ...]) -> Adapter:
-    """Return a running adapter. One that was built again is replaced, or it would hide the user's edit."""
-    adapter = _adapters.get(command)
-    if adapter is None or not adapter.stop.alive or adapter.built != _stamp(adapter.files):
-        adapter = _adapters[command] = Adapter(command)
-    return adapter
+    """Return the running adapter of this call. That of an earlier call may have loaded older code."""
+    adapters: dict[object, Adapter] = call_cache.get({})
+    if command not in adapters or not adapters[command].stop.alive:
+        # The cycles of finished runs keep their adapters alive, which would use up the file descriptors.
+        if next(_starts) % COLLECTION_PERIOD == 0:
+            gc.collect()
+        adapters[command] = Adapter(command)
+    return adapters[command]
 
 
 def _list_files(command: tuple[str, ...]) -> tuple[Path, ...]:
@@ -557,17 +564,11 @@ def _list_files(command: tuple[str, ...]) -> tuple[Path, ...]:
     return tuple(Path(name).absolute() for name in names)
 
 
-def _stamp(files: Iterable[Path]) -> list[int]:
-    return [file.stat().st_mtime_ns for file in files if file.exists()]
-
-
 class Adapter:
-    """A running adapter. It holds the processes of all runs, and is killed when nothing refers to it."""
+    """A running adapter. It holds the processes of many runs, and is killed when nothing refers to it."""
 
     def __init__(self, command: tuple[str, ...]) -> None:
         self.name = shlex.join(Path(word).name if os.path.isabs(word) else word for word in command)
-        self.files = _list_files(command)
-        self.built = _stamp(self.files)
         self._numbers, self._ended, self._events, self._cpu_s = count(1), deque[int](), 0, 0.0
         self._asked, self._line = "hello", b""
         resources = ExitStack()

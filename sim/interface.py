@@ -1,4 +1,6 @@
-"""How errors and advice name an argument: `overrides` in Python, and `--set` on the command line.
+"""The user's call, of a public function or of the command: what it keeps, and how it names its arguments.
+
+Errors and advice say `overrides` in Python, and `--set` on the command line.
 
 >>> print(Argument.OVERRIDES.given("nodes=7"))
 overrides={'nodes': '7'}
@@ -13,9 +15,16 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from contextvars import ContextVar
 from enum import Enum, auto
+from typing import Any
 
 _is_command_line = False
+call_cache: ContextVar[dict[object, Any]] = ContextVar("call_cache")
+"""What the runs of one call share, but an edit of the user's code would put out of date, such as an adapter.
+
+Read it with `call_cache.get({})`, so that nothing is kept outside a call.
+"""
 
 
 class Given(str):
@@ -84,10 +93,21 @@ def is_command_line() -> bool:
 
 @contextmanager
 def command_line() -> Iterator[None]:
-    """Name options instead of arguments in this block, in all threads."""
+    """Name options instead of arguments in this block, in all threads. The block is `one_call`."""
     global _is_command_line
     before, _is_command_line = _is_command_line, True
     try:
-        yield
+        with one_call():
+            yield
     finally:
         _is_command_line = before
+
+
+@contextmanager
+def one_call() -> Iterator[None]:
+    """Give this block an empty `call_cache`, unless it is part of a call that has one."""
+    previous = call_cache.set(call_cache.get({}))
+    try:
+        yield
+    finally:
+        call_cache.reset(previous)

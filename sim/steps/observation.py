@@ -10,6 +10,7 @@ from protocols.api import SECOND, NodeId, ProtocolSpec, find_main_timer
 from sim.cluster.end_of_run import longest_timer
 from sim.engine.watchdog import EndlessLoop, watch_for_loops
 from sim.errors import AdapterError
+from sim.interface import call_cache
 from sim.steps.execution import EFFECTS, Execution, Setup
 from sim.steps.fair_run import DEADLINE, FairRun, Undecided
 from sim.steps.file import takes_steps
@@ -41,12 +42,16 @@ _observed: list[tuple[ProtocolSpec, Observed]] = []  # a spec need not be hashab
 
 
 def observe(spec: ProtocolSpec) -> Observed:
-    """Return what a protocol shows without faults. It is run only once in each process."""
-    for known, observed in reversed(_observed):
+    """Return what a protocol shows without faults. It is run only once, or a library once in each call."""
+    # The spec of a library stays the same when its code is edited.
+    earlier: list[tuple[ProtocolSpec, Observed]] = (
+        call_cache.get({}).setdefault(observe, []) if spec.has_adapter else _observed
+    )
+    for known, observed in reversed(earlier):
         if known is spec:
             return observed
     observed = _observe(spec) if takes_steps(spec) else Observed()
-    _observed.append((spec, observed))
+    earlier.append((spec, observed))
     return observed
 
 

@@ -24,6 +24,7 @@ import pytest
 import leadersim as api
 from leadersim._sweep import dispatch, pools
 from tests.e2e.test_sweep import TOY, content, environment, wait_until
+from tests.leadersim.library import specs
 from tests.support.paths import ROOT
 from tests.support.program import leadersim
 
@@ -182,6 +183,25 @@ def test_own_protocol_is_sent_and_fuzzed_as_here_although_a_worker_is_killed(
     there, here = (api.sweep(scenario, seeds=1, scheduler=each).runs for each in (str(cluster.file), None))
 
     assert there.equals(here)
+
+
+def test_a_worker_does_not_keep_the_adapter_of_an_earlier_sweep(
+    cluster: Cluster, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    source = tmp_path / "library.py"
+    source.write_text(specs.ADAPTER.read_text())
+    module = f"from {specs.__name__} import wrap_indirectly\nSPEC = wrap_indirectly({str(source)!r})"
+    (tmp_path / "my_library.py").write_text(module)
+    monkeypatch.syspath_prepend(tmp_path)
+    cluster.scale(1)
+
+    def sweep() -> set[str]:
+        scenario = {"protocol": "my_library:SPEC", "duration": "4s"}
+        return set(api.sweep(scenario, seeds=3, scheduler=str(cluster.file)).runs["verdict"])
+
+    assert sweep() == {"pass"}
+    specs.break_library(source)
+    assert sweep() == {"fail"}
 
 
 @pytest.mark.parametrize("lost", ["workers", "scheduler"])

@@ -24,3 +24,14 @@ def wrap(*arguments: str | Path, log: bool = True) -> ProtocolSpec:
 
 CORRECT, PANICS = wrap(), wrap("panics")
 IGNORES_LOGS, SENDS_FIRST = wrap("ignores-logs"), wrap("sends-first")
+
+
+def wrap_indirectly(file: Path | str) -> ProtocolSpec:
+    """Return a protocol whose command does not show that it loads this file."""
+    script = f"import runpy; runpy.run_path({str(file)!r})['main']()"
+    return library("indirect", [sys.executable, "-S", "-c", script], Parameters)
+
+
+def break_library(file: Path) -> None:
+    """Edit a copy of `adapter.py`, so that it panics."""
+    file.write_text(file.read_text().replace('if sys.argv[1:] else ""', 'if False else "panics"'))
