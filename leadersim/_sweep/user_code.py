@@ -30,6 +30,7 @@ from sim.untrusted.files import open_file
 
 DATA_BYTES_MAX = 1_000_000
 """Data files in the directory of a package are sent with it, up to this size each."""
+CODE_SUFFIXES = (".py", ".so", ".pyd")
 
 
 @dataclass(frozen=True)
@@ -104,7 +105,8 @@ class UserCode:
         except Exception:  # pickling may raise anything; what cannot be compared counts as changed
             description, used = uuid4().bytes, set()
         bundle = self._collect([*self.modules, *sorted(used)])
-        texts = {name: text for name, text in sorted(bundle.sources.items()) if name.endswith(".py")}
+        texts = {name: text for name, text in sorted(bundle.sources.items()) if name.endswith(CODE_SUFFIXES)}
+        texts |= {f"the library {name}": _read_library(name) for name in bundle.libraries}
         if self.defined:
             texts[f"the code of {', '.join(self.defined)}"] = description
         return {name: _digest(text) for name, text in texts.items()} | bundle.data
@@ -211,6 +213,28 @@ def _version(library: str) -> str:
     if _find(library) is None:
         return "missing"
     return ", ".join(map(metadata.version, sorted({*_distributions().get(library, ())}))) or "(no version)"
+
+
+def _read_library(name: str) -> bytes:
+    """Return the Python source of an installed library, since an edit in place keeps its version."""
+    spec = _find(name)
+    assert spec is not None
+    if spec.submodule_search_locations is None:
+        return Path(str(spec.origin)).read_bytes()
+    paths = (path for folder in spec.submodule_search_locations for path in Path(folder).rglob("*.py"))
+    return b"".join(path.read_bytes() for path in sorted(paths))
+
+
+def fingerprint_packages() -> dict[str, str]:
+    """Return a hash of each installed package. Its RECORD lists the hashes of its files."""
+    return {
+        f"the installation of {each.name} {each.version}": _digest((each.read_text("RECORD") or "").encode())
+        for each in metadata.distributions(path=[*filter(_has_packages, sys.path)])
+    }
+
+
+def _has_packages(folder: str) -> bool:
+    return Path(folder).name in ("site-packages", "dist-packages")
 
 
 def _digests(paths: tuple[Path, ...]) -> dict[str, str]:

@@ -7,7 +7,9 @@ import json
 import subprocess
 import sys
 import time
+from collections.abc import Callable
 from dataclasses import make_dataclass
+from functools import partial
 from itertools import count
 from pathlib import Path
 from typing import Any
@@ -17,10 +19,13 @@ import pytest
 
 import leadersim
 from leadersim import _library, library
+from leadersim._sweep import definitions
+from leadersim._sweep.pools import LocalPool
 from leadersim._sweep.user_code import UserCode
-from leadersim.errors import BusyLoop, ScenarioError, UserError
+from leadersim.errors import AdapterCrashed, AdapterError, BusyLoop, ScenarioError, UserError
 from leadersim.examples import raft
 from leadersim.protocol import MS, ProtocolSpec, parameter, register
+from leadersim.testing import Bench
 from sim.engine import run_limits
 from sim.steps.observation import observe
 from sim.trace.records import Led
@@ -283,17 +288,8 @@ def test_a_single_node_is_refused() -> None:
 # The adapter's process --------------------------------------------------------------------------
 
 
-def test_an_adapter_that_was_built_again_is_started_again_and_changes_the_fingerprint(tmp_path: Path) -> None:
-    copy = tmp_path / "adapter.py"
-    copy.write_text(specs.ADAPTER.read_text())
-    name = named(library("edited", [sys.executable, "-S", copy], specs.Parameters))
-    steps = {"protocol": name, "steps": ELECTION}
-    before = leadersim.replay(steps).status, UserCode.of([name]).fingerprints()[str(copy)]
-
-    copy.write_text(specs.ADAPTER.read_text().replace('if sys.argv[1:] else ""', 'if False else "panics"'))
-
-    assert (before[0], leadersim.replay(steps).status) == ("pass", "fail")
-    assert UserCode.of([name]).fingerprints()[str(copy)] != before[1]
+def test_a_cluster_must_have_the_same_adapter() -> None:
+    assert str(specs.ADAPTER) in UserCode.of([CORRECT]).bundle.data
 
 
 def test_time_limits_count_the_cpu_time_of_the_adapter(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -306,3 +302,80 @@ def test_time_limits_count_the_cpu_time_of_the_adapter(monkeypatch: pytest.Monke
     leadersim.replay({"protocol": name, "steps": ELECTION})
 
     assert run_limits.cpu_s() - time.process_time() - before_s > 0.15
+
+
+# An edited library ------------------------------------------------------------------------------
+
+
+@pytest.fixture
+def source(tmp_path: Path) -> Path:
+    """Return a copy of the library, which adds a character to the file `starts` whenever it is loaded."""
+    file = tmp_path / "library.py"
+    file.write_text(f"{specs.ADAPTER.read_text()}\nopen({str(tmp_path / 'starts')!r}, 'a').write('x')\n")
+    return file
+
+
+@pytest.mark.parametrize(
+    "call",
+    [
+        lambda name: leadersim.replay({"protocol": name, "steps": ELECTION}),
+        lambda name: leadersim.sweep(scenario(name), seeds=3, jobs=1).summary,
+    ],
+    ids=["replay", "sweep"],
+)
+def test_each_call_loads_the_library_once(call: Callable[[str], Any], source: Path) -> None:
+    name = named(specs.wrap_indirectly(source))
+    assert call(name).status == "pass"
+    assert source.with_name("starts").read_text() == "x"
+
+    specs.break_library(source)
+
+    assert call(name).status == "fail"
+
+
+@pytest.mark.slow
+def test_a_worker_loads_the_library_once_for_all_its_calls(source: Path) -> None:
+    name = named(specs.wrap_indirectly(source))
+    with LocalPool(1, setup=[partial(definitions.unpack, definitions.pack([name]))]) as pool:
+        assert all(pool.map(leadersim.verify_determinism, [scenario(name)] * 2))
+
+    assert source.with_name("starts").read_text() == "x"
+
+
+def test_a_run_of_a_sweep_is_repeated_with_the_edited_library(source: Path) -> None:
+    sweep = leadersim.sweep(scenario(named(specs.wrap_indirectly(source))), seeds=1)
+    specs.break_library(source)
+
+    with pytest.raises(AdapterCrashed):
+        sweep.result(seed=0)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("use", [observe, lambda spec: Bench(spec, specs.Parameters())])
+def test_nothing_remembers_the_answers_of_an_earlier_library(
+    use: Callable[[ProtocolSpec], object], source: Path
+) -> None:
+    spec = specs.wrap_indirectly(source)
+    use(spec)
+    source.write_text("raise SystemExit('edited')")
+
+    with pytest.raises(AdapterError, match="edited"):
+        use(spec)
+
+
+@pytest.mark.slow
+def test_the_adapters_of_earlier_calls_end(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(_library, "COLLECTION_PERIOD", 1)
+    before = set(psutil.Process().children())
+
+    results = [leadersim.replay({"protocol": CORRECT, "steps": ELECTION}) for _ in range(4)]
+
+    assert all(results)
+    assert len(set(psutil.Process().children()) - before) <= 2  # the last adapter and its guard
+
+
+def test_a_sweep_of_a_library_is_not_resumed(tmp_path: Path) -> None:
+    leadersim.sweep(scenario(CORRECT), seeds=1, out=tmp_path, resume=True)
+
+    with pytest.raises(UserError, match="cannot be resumed"):
+        leadersim.sweep(scenario(CORRECT), seeds=1, out=tmp_path, resume=True)

@@ -157,3 +157,33 @@ def test_a_sweep_is_not_resumed_after_the_protocol_was_edited(own: Path) -> None
 
     with pytest.raises(UserError, match=r"own_helper\.py has changed"):
         leadersim.sweep(scenario, seeds=1, out=own / "out", resume=True)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("edited", "named"),
+    [
+        ("site-packages/direct/locks.py", "the library direct"),
+        ("site-packages/indirect-1.dist-info/RECORD", "indirect 1"),
+        ("own_package/compiled.so", "compiled.so"),
+    ],
+)
+def test_a_sweep_is_not_resumed_after_a_library_has_changed(
+    edited: str, named: str, own: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    files = {
+        "own_helper.py": "import direct",
+        "site-packages/direct/__init__.py": "",
+        "site-packages/indirect-1.dist-info/METADATA": "Name: indirect\nVersion: 1",
+        edited: "# old",
+    }
+    for name, text in files.items():
+        (own / name).parent.mkdir(parents=True, exist_ok=True)
+        (own / name).write_text(text, "utf-8")
+    monkeypatch.syspath_prepend(own / "site-packages")
+    scenario = {"protocol": TARGET, "duration": "1s"}
+    leadersim.sweep(scenario, seeds=1, out=own / "out")
+    (own / edited).write_text("# new", "utf-8")
+
+    with pytest.raises(UserError, match=f"{named} has changed"):
+        leadersim.sweep(scenario, seeds=1, out=own / "out", resume=True)
