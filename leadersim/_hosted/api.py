@@ -6,7 +6,7 @@ import linecache
 import os
 import sys
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import astuple, dataclass, make_dataclass
+from dataclasses import asdict, dataclass, make_dataclass
 from importlib import import_module
 from inspect import signature
 from itertools import islice
@@ -38,7 +38,9 @@ _settings: dict[tuple[str, str], type] = {}
 def _settings_of(main: Main) -> type:
     """Return a dataclass of the protocol's parameters: `nodes`, and the arguments of `main`."""
     names = main.__module__, main.__qualname__
-    if names in _settings:
+    declared = repr(_defaults(main))
+    # A notebook may have reloaded the module with other defaults. In a run, all nodes must share one class.
+    if names in _settings and (fork_server.inside or vars(_settings[names])["_declared"] == declared):
         return _settings[names]
     defaults = _defaults(main)
     nodes = defaults.pop("nodes", 3)
@@ -46,9 +48,9 @@ def _settings_of(main: Main) -> type:
         raise UserError("the argument nodes is the number of copies, so it needs a default such as 3")
     copies = parameter(nodes, "count", "Number of copies of the service.", 1)
     fields = [(name, type(default), _parameter(name, default)) for name, default in defaults.items()]
-    pickled = {"__reduce__": lambda self: (_restore, (names, astuple(self)))}
+    members = {"_declared": declared, "__reduce__": lambda self: (_restore, (names, asdict(self)))}
     _settings[names] = make_dataclass(
-        "Settings", [("nodes", int, copies), *fields], namespace=pickled, frozen=True
+        "Settings", [("nodes", int, copies), *fields], namespace=members, frozen=True
     )
     return _settings[names]
 
@@ -66,10 +68,10 @@ def _parameter(name: str, default: Any) -> Any:
     return parameter(value, cast(Any, unit), "An argument of the service.")
 
 
-def _restore(names: tuple[str, str], values: tuple[Any, ...]) -> Any:
+def _restore(names: tuple[str, str], values: dict[str, Any]) -> Any:
     if names not in _settings:
         import_module(names[0])
-    return _settings[names](*values)
+    return _settings[names](**values)
 
 
 def _arguments(main: Main, settings: Any) -> dict[str, Any]:

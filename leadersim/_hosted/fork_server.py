@@ -35,6 +35,7 @@ from sim.engine import run_limits
 from sim.engine.run_limits import OutOfTime
 from sim.engine.watchdog import EndlessLoop, Watchdog
 from sim.errors import BusyLoop, NotSimulated, SimulatorError, UserError, install_command, is_our_module
+from sim.interface import call_cache
 from sim.run import simulate
 from sim.scenario import Scenario
 
@@ -137,6 +138,19 @@ class ForkServer:
         if (error := self._channel.recv()) is not None:
             self.close()
             raise error
+        self._modified_ns = {file: _read_modified_ns(file) for file in self._channel.recv()}
+
+    def is_usable(self) -> bool:
+        """Return whether the server runs, and no module that it has imported was edited before this call.
+
+        Unlike an adapter, it knows which code it has loaded, and takes too long to start for each call.
+        """
+        is_current = call_cache.get({})
+        if self not in is_current:
+            is_current[self] = self._modified_ns == {
+                file: _read_modified_ns(file) for file in self._modified_ns
+            }
+        return is_current[self] and self._process.poll() is None
 
     def run(self, request: _RunRequest[T]) -> T:
         """Execute one run in a fork, add its cost to this process's totals, and return its result."""
@@ -161,6 +175,10 @@ class ForkServer:
         self._process.wait()
 
 
+def _read_modified_ns(file: str) -> int | None:
+    return os.stat(file).st_mtime_ns if os.path.exists(file) else None
+
+
 _servers: dict[tuple[int, str], ForkServer] = {}
 _servers_lock = Lock()
 
@@ -176,7 +194,9 @@ def call(program: Preload, run: Callable[[Scenario, int], T], scenario: Scenario
         return run(scenario, seed)
     with _servers_lock:
         key = os.getpid(), program.module
-        if key not in _servers or _servers[key]._process.poll() is not None:
+        if key in _servers and not _servers[key].is_usable():
+            _servers.pop(key).close()
+        if key not in _servers:
             _servers[key] = ForkServer(program, type(scenario))
         server = _servers[key] = _servers.pop(key)
         while len(_servers) > MAX_SERVERS:
@@ -210,7 +230,7 @@ def serve() -> None:
     channel = Connection(os.dup(0))
     os.dup2(os.open(os.devnull, os.O_RDONLY), 0)  # a service has no input
     try:
-        _import(channel)
+        files = _import(channel)
     except Exception as error:
         if "is not simulated" in str(error):
             channel.send(NotSimulated(str(error)))
@@ -218,6 +238,7 @@ def serve() -> None:
             channel.send(UserError(f"{type(error).__name__}: {error}"))
         return
     channel.send(None)
+    channel.send(files)
     gc.collect()
     gc.freeze()
     status, server = 0, os.getpid()
@@ -231,8 +252,8 @@ def serve() -> None:
             channel.send((SimulatorError(f"a run ended with status {status}"), 0, 0))
 
 
-def _import(channel: Connection) -> None:
-    """Import the engine, patch the standard library, and import the program.
+def _import(channel: Connection) -> list[str]:
+    """Import the engine, patch the standard library, and import the program. Return the imported files.
 
     Unpickling imports modules, so the client sends three messages, and each is read at the right moment.
     """
@@ -270,6 +291,11 @@ def _import(channel: Connection) -> None:
     sys.path[:] = path
     patches.install_stable_hashes()
     _cache_code(loaded.modules.values())
+    return [
+        file
+        for name, each in (sys.modules | loaded.modules).items()
+        if not is_our_module(name) and (file := getattr(each, "__dict__", {}).get("__file__"))
+    ]
 
 
 def _cache_code(modules: Iterable[Any]) -> None:
