@@ -11,14 +11,15 @@ from pathlib import Path
 import click
 
 import leadersim
+from sim.interface import one_call
 from sim.run import simulate
 from validation.conformance.outcomes import MODEL_SEEDS, SEEDS, Outcome, cells, differences, measure
 from validation.libraries import specs
 
 FOLDER = Path(__file__).parent
-BUGS = ("NORAFT_0_4_0", "NORAFT_0_5_0")
+BUGS = ("NORAFT_0_4_0", "NORAFT_0_5_0", "RAFT_IO")
 """The releases with a known bug. Each has a counterexample in `steps`."""
-CURRENT = ("ETCD", "RAFT_RS", "NORAFT_0_7_1")
+CORRECT = ("ETCD", "RAFT_RS", "NORAFT_0_7_1")
 FAULTS = ("crash", "isolate", "pause")
 
 
@@ -31,8 +32,8 @@ def build() -> None:
 
 
 def replay_bugs() -> Iterator[bool]:
-    """Yield whether each counterexample fails with its release, and not with the current one."""
-    for name in BUGS:
+    """Yield whether each counterexample of noraft fails with its release, and not with the current one."""
+    for name in ("NORAFT_0_4_0", "NORAFT_0_5_0"):
         file = FOLDER / "steps" / f"{getattr(specs, name).name}.yaml"
         old, current = (
             leadersim.replay(file, protocol=f"{specs.__name__}:{each}") for each in (name, "NORAFT_0_7_1")
@@ -41,6 +42,16 @@ def replay_bugs() -> Iterator[bool]:
         yield (old.status, current.status) == ("fail", "pass")
 
 
+def confirm_raft_io() -> Iterator[bool]:
+    """Yield whether the bug of raft-io shows behind its adapter, and whether it does without leadersim."""
+    file = FOLDER / "steps" / f"{specs.RAFT_IO.name}.yaml"
+    status = leadersim.replay(file, trusted=True).status
+    click.echo(f"{file.name}: {status}")
+    yield status == "fail"
+    yield subprocess.run([specs.BUILT / "debug" / "raft-io-late-append"], check=False).returncode == 0
+
+
+@one_call()  # so that the runs share an adapter
 def run_outcomes(protocol: str, fault: str, pre_vote: bool, seeds: int) -> list[Outcome]:
     """Return what follows a fault of the leader, under a workload that lets its log diverge."""
     scenario = leadersim.from_dict(
@@ -70,8 +81,8 @@ def compare_with_model() -> Iterator[bool]:
 
 
 def search(minutes: float) -> Iterator[bool]:
-    """Yield whether `fuzz` finds a counterexample in each old release, and none in each current one."""
-    for name in (*BUGS, *CURRENT):
+    """Yield whether `fuzz` finds a counterexample in each release with a bug, and none in the others."""
+    for name in (*BUGS, *CORRECT):
         result = leadersim.fuzz(f"{specs.__name__}:{name}", seconds=60 * minutes)
         click.echo(f"{name}: {result.status} after {result.stats} and {result.stats.cpu_s:.0f} CPU seconds")
         yield result.status == ("fail" if name in BUGS else "pass")
@@ -80,9 +91,9 @@ def search(minutes: float) -> Iterator[bool]:
 @click.command()
 @click.option("--minutes", default=10.0, help="The CPU time of the search in each library; 0 leaves it out.")
 def main(minutes: float) -> None:
-    """Replay the known bugs of noraft, compare etcd's Raft with its model, and search all libraries."""
+    """Replay the known bugs, compare etcd's Raft with its model, and search all libraries."""
     build()
-    results = [*replay_bugs(), *compare_with_model()]
+    results = [*replay_bugs(), *confirm_raft_io(), *compare_with_model()]
     if minutes:
         results += search(minutes)
     sys.exit(not all(results))
