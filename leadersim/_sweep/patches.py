@@ -48,11 +48,17 @@ def _outline_module(module: str) -> dict[str, str]:
         if not (is_bookkeeping or isinstance(value, ModuleType)):  # modules come with any later import
             with suppress(ValueError, RecursionError):  # it contains itself
                 outlines[name] = json.dumps(value, default=_outline, skipkeys=True)
+        # pytest rewrites the assertions of a test module, but only in this process.
+        if isinstance(value, FunctionType) and "@pytest_ar" not in value.__code__.co_names:
+            code = value.__code__
+            outlines[f"{name}()"] = json.dumps(
+                [code.co_code.hex(), code.co_names, code.co_consts], default=_outline
+            )
     return outlines
 
 
 def _outline(value: object) -> object:
-    """Return what stands for a value that JSON lacks. Bytecode would not do, because pytest rewrites it."""
+    """Return what stands for a value that JSON lacks."""
     if isinstance(value, FunctionType):
         return value.__code__.co_qualname, value.__code__.co_firstlineno, value.__defaults__
     if isinstance(value, type):

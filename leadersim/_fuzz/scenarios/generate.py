@@ -226,10 +226,11 @@ class CaseGenerator:
             # What the long time has done to a lease or a timeout may show only in the next failover.
             if round_number or not faults:
                 faults.append({"at": us(end_ns + gap_ns), "isolate": "leader"})
-            if round_number and rng.chance(0.5):
+            if index >= STEADY_FAULTS and (round_number + index) % 2 == 0:
                 restart = instant_restart(self._context(config, timeout_ns, end_ns), "a server")
                 faults.append({"at": us(end_ns + gap_ns), **restart})
-            case = self._header(number, end_ns + 2 * gap_ns, within_ns)
+            deadline_ns = within_ns if choices[index] else within_ns / 2  # no back-off has grown
+            case = self._header(number, end_ns + 2 * gap_ns, deadline_ns)
             if self._can_each_lead(config) and "convergence" not in ignore:
                 case["liveness"]["each_must_lead"] = True
 
