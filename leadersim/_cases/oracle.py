@@ -37,10 +37,10 @@ from sim.trace.records import Violated
 STEPS = (2_500, 7_500, 20_000)
 """The step budgets that test cases cycle through. Short cases are cheap; long ones reach deeper states."""
 
-COUNT_WITHOUT_FAULTS = ("unfinished_change", "step_down")
+COUNT_WITHOUT_FAULTS = ("progress", "unfinished_change", "step_down")
 """Liveness properties whose violation counts even if the case also fails without its faults."""
 
-LIVENESS_PROPERTIES = ("convergence", "progress", "lasting_split", "left_behind", *COUNT_WITHOUT_FAULTS)
+LIVENESS_PROPERTIES = ("convergence", "lasting_split", "left_behind", *COUNT_WITHOUT_FAULTS)
 """Properties that may be violated only because the recovery deadline was too short."""
 
 DEADLINE_FACTOR = 16
@@ -220,8 +220,6 @@ def _has_half_open_connection(cluster: Cluster) -> bool:
 
 def _fault_free_variants(case: Case) -> Iterator[dict[str, Any]]:
     """Yield the case without faults and, if a minority stays dead, also with the leader in it."""
-    if case["liveness"].get("each_must_lead"):  # a long wait can do harm too, so the control has none
-        case = {**case, "liveness": {**case["liveness"], "heal_at": "1ms"}}
     yield {**case, "faults": []}
     if case["liveness"].get("crash") == "minority":
         yield {

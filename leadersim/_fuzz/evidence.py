@@ -5,7 +5,17 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from sim.trace.records import FaultCategory, FaultEnded, FaultStarted, Followed, Led, Record, RunEnded
+from sim.trace.records import (
+    FaultCategory,
+    FaultEnded,
+    FaultStarted,
+    Followed,
+    Led,
+    Paused,
+    Record,
+    RunEnded,
+    Violated,
+)
 
 RECOVERY = frozenset({"convergence", "progress"})
 """The properties that demand a leader after the faults have ended."""
@@ -18,9 +28,9 @@ class Evidence:
 
     Attributes:
         faults: The categories of the faults that hit a node.
-        longest_outage_ns: The longest crash, pause or partition after which a recovery was checked.
+        longest_outage_ns: The longest crash, pause or partition after which the cluster was seen to recover.
         has_rivals: Whether two different nodes led in one run. Otherwise no guarantee was at risk.
-        has_overlap: Whether two nodes led at the same time.
+        has_overlap: Whether two running nodes led at the same time.
         has_lost_state: Whether a disk was wiped or a lock was deleted.
     """
 
@@ -44,7 +54,8 @@ def collect_evidence(records: Sequence[Record]) -> Evidence:
     """Return the evidence in the records of one run."""
     faults = [record for record in records if type(record) is FaultStarted and not record.missed]
     end = records[-1]
-    has_recovered = isinstance(end, RunEnded) and not RECOVERY.isdisjoint(end.checked)
+    violated = {record.property for record in records if type(record) is Violated}  # but ignored
+    has_recovered = isinstance(end, RunEnded) and not RECOVERY.isdisjoint(set(end.checked) - violated)
     return Evidence(
         faults=frozenset(fault.category for fault in faults),
         longest_outage_ns=_measure_longest_outage(records) if has_recovered else 0,
@@ -71,7 +82,7 @@ def _has_overlap(records: Sequence[Record]) -> bool:
     for record in records:
         if type(record) is Led:
             leaders.add(record.node)
-        elif type(record) is Followed:
+        elif isinstance(record, Followed | Paused):  # a paused leader may check its clock when it wakes
             leaders.discard(record.node)
         if len(leaders) > 1:
             return True

@@ -39,6 +39,8 @@ def describe_pass(target: FuzzTarget, stats: FuzzStats, coverage: Coverage | Non
     allowed = []
     if "exclusive_leadership" not in checked:
         allowed.append("two leaders at once" + (", which happened" if evidence.has_overlap else ""))
+    elif coverage and any(violated == "exclusive_leadership" for violated, _ in coverage.unguaranteed):
+        allowed.append("two leaders at once under other faults, which happened")
     parts = {
         "Held": list(_list_guarantees(spec, checked, coverage)),
         "Tried": tried,
@@ -55,7 +57,7 @@ def describe_pass(target: FuzzTarget, stats: FuzzStats, coverage: Coverage | Non
 
 def _list_guarantees(spec: ProtocolSpec, checked: Set[str], coverage: Coverage | None) -> Iterator[str]:
     """Yield the main guarantees that were checked, each with its condition."""
-    if "election_safety" in checked:
+    if "election_safety" in checked and spec.ordered_terms:  # random values never repeat anyway
         if coverage is None:
             yield f"one leader per {spec.term_name}"
         elif coverage.peers and coverage.has_terms:
@@ -63,7 +65,7 @@ def _list_guarantees(spec: ProtocolSpec, checked: Set[str], coverage: Coverage |
     if "exclusive_leadership" in checked:
         if coverage is not None:
             faults = join_words(["a crash", *(f"a {kind}" for kind in coverage.tolerated)])
-            yield f"one leader at a time (checked only under {faults})"
+            yield f"one leader at a time (only under {faults})"
         elif "exclusive_leadership" in spec.guarantees_for(spec.parameters()):
             yield "one leader at a time"
         else:

@@ -39,8 +39,8 @@ from leadersim._cases.oracle import (
 )
 from leadersim._fuzz.corpus import Corpus
 from leadersim._fuzz.evidence import Evidence, collect_evidence
-from leadersim._fuzz.scenarios import long_faults
 from leadersim._fuzz.scenarios.generate import CASES_PER_SEED, GROUP_SIZE, CaseGenerator
+from leadersim._fuzz.scenarios.long_faults import LONG_EVENTS
 from leadersim._fuzz.steps.cases import StepCases, explore
 from leadersim._steps.replay import Replayer, load_steps
 from leadersim._sweep.pools import Pool
@@ -431,7 +431,7 @@ class FuzzSearch:
         """Return as many long cases as fit into what is left of their share of the work."""
         if registry.get(self.target.protocol).is_hosted:  # their length needs a probe's rate of events
             return []
-        affordable = max(0, int(LONG * self.stats.work - self._long_work)) // long_faults.EVENTS_MAX
+        affordable = max(0, int(LONG * self.stats.work - self._long_work)) // LONG_EVENTS
         return [Family(self.target, number, kind="long") for number in islice(self._long_numbers, affordable)]
 
     def _reseeded(self) -> Iterator[Family]:

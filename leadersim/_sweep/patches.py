@@ -6,16 +6,15 @@ code than the caller's, and pass it.
 
 from __future__ import annotations
 
-import json
 import sys
 from collections.abc import Iterable
-from contextlib import suppress
-from dataclasses import fields, is_dataclass
 from importlib import import_module
-from types import FunctionType, ModuleType
+from types import CodeType, FunctionType, ModuleType
 
 Outlines = dict[str, dict[str, str]]
 """A text for each attribute of some modules and of their classes, which is the same in every process."""
+DEPTH = 8
+"""How many levels of a value are compared. A value may contain itself, or a whole application."""
 
 
 def outline_modules(names: Iterable[str]) -> Outlines:
@@ -46,24 +45,38 @@ def _outline_module(module: str) -> dict[str, str]:
     for name, value in values.items():
         is_bookkeeping = name.endswith("__") and not isinstance(value, FunctionType)
         if not (is_bookkeeping or isinstance(value, ModuleType)):  # modules come with any later import
-            with suppress(ValueError, RecursionError):  # it contains itself
-                outlines[name] = json.dumps(value, default=_outline, skipkeys=True)
+            outlines[name] = _outline(value, DEPTH)
         # pytest rewrites the assertions of a test module, but only in this process.
-        if isinstance(value, FunctionType) and "@pytest_ar" not in value.__code__.co_names:
+        if type(value) is FunctionType and "@pytest_ar" not in value.__code__.co_names:
             code = value.__code__
-            outlines[f"{name}()"] = json.dumps(
-                [code.co_code.hex(), code.co_names, code.co_consts], default=_outline
-            )
+            outlines[f"{name}()"] = _outline((code.co_code, code.co_names, code.co_consts), DEPTH)
     return outlines
 
 
-def _outline(value: object) -> object:
-    """Return what stands for a value that JSON lacks."""
-    if isinstance(value, FunctionType):
-        return value.__code__.co_qualname, value.__code__.co_firstlineno, value.__defaults__
-    if isinstance(value, type):
-        return value.__qualname__
-    if is_dataclass(value):
-        return [getattr(value, field.name, None) for field in fields(value)]
-    attributes = getattr(value, "__dict__", {})  # of an object that holds settings, for example
-    return type(value).__qualname__, [each for each in attributes.values() if isinstance(each, int | float)]
+def _outline(value: object, depth: int) -> str:
+    if value is None or type(value) in (bool, int, float, str, bytes):
+        return repr(value)
+    parts = [_outline(part, depth - 1) for part in _list_parts(value)] if depth else []
+    if isinstance(value, set | frozenset):  # their order differs between processes
+        parts.sort()
+    return f"{type(value).__name__}({', '.join(parts)})"
+
+
+def _list_parts(value: object) -> Iterable[object]:
+    match value:
+        case tuple() | list() | set() | frozenset():
+            return value
+        case dict():
+            return [*value, *value.values()]
+        case type() | ModuleType():
+            return [value.__name__]
+        case FunctionType(__code__=CodeType() as code):
+            return code.co_qualname, code.co_firstlineno, value.__defaults__
+        case property():
+            return [value.fget]
+        case staticmethod() | classmethod():
+            return [value.__func__]
+    try:
+        return value.__reduce_ex__(2)[:3]  # the class, the arguments and the state, as pickle sees them
+    except Exception:  # it has no state that could be compared, like a lock
+        return ()

@@ -54,6 +54,10 @@ def test_forgotten():
 def test_expected():
     assert leadersim.fuzz(SPEC).counterexample
 
+def test_passes(monkeypatch):
+    monkeypatch.setattr("leadersim._fuzz.result.CASES_MIN", 1)
+    assert leadersim.fuzz("leadersim.examples.lease:SPEC", cases=2)
+
 def test_run():
     assert leadersim.run({"duration": "1s", "protocol": "my_election:SPEC"}).verdict.ok
 """,
@@ -78,6 +82,9 @@ def test_a_failure_is_shown_once_with_a_command_that_replays_it(tmp_path: Path) 
     cases = ET.parse(tmp_path / "report.xml").iter("testcase")
     reports = {case.get("name"): failure for case in cases if (failure := case.findtext("failure"))}
 
+    assert re.search("^FAILED .*test_name - majority_vote", screen, re.MULTILINE)
+    (evidence,) = re.findall("^leadersim: .*test_passes: (.*no pauses.*)", screen, re.MULTILINE)
+    assert evidence in (tmp_path / "report.xml").read_text()
     assert "leadersim ---" not in reports.pop("test_template")
     assert set(reports) == {"test_name", "test_object", "test_here", "test_forgotten", "test_run"}
     assert screen.count("replay: ") == len(reports)

@@ -1,4 +1,4 @@
-"""Classic bugs in the short protocols of `leadersim.examples`, which step search must find."""
+"""Classic bugs in the short protocols of `leadersim.examples`, which the search must find."""
 
 from __future__ import annotations
 
@@ -127,6 +127,64 @@ class ExpiresByWallClock(lease.Server):
             self.wall_expiry = self.host.wall() + self.ttl
 
 
+class NoRearm(raft.Server):
+    """A leader that steps down does not set its election timer."""
+
+    def observe(self, term: int) -> None:
+        steps_down = self.state == "leader" and term > self.current_term
+        super().observe(term)
+        if steps_down:
+            self.election_timer.cancel()
+
+
+class CountsFromRetry(zookeeper.Client):
+    """It counts its session from the last repetition of a request, although the reply may be to the first."""
+
+    def send_request(self) -> None:
+        self.asked_at = self.host.now()
+        super().send_request()
+
+
+class GivesUp(zookeeper.Client):
+    """It stops after 1,000 repetitions of one request, which take 100 session timeouts."""
+
+    def ask(self, operation: zookeeper.Operation, zxid: int | None = None) -> None:
+        self.attempts = 0
+        super().ask(operation, zxid)
+
+    def send_request(self) -> None:
+        self.attempts += 1
+        if self.attempts <= 1000:
+            super().send_request()
+
+
+class TiresOfWaiting(zookeeper.Client):
+    """It stops after it has set its watch 300 times, which takes 100 session timeouts."""
+
+    watches = 0
+
+    def ask(self, operation: zookeeper.Operation, zxid: int | None = None) -> None:
+        self.watches += operation == "watch"
+        if self.watches <= 300:
+            super().ask(operation, zxid)
+
+
+class FallsSilent(raft.Server):
+    """It sends only 600 heartbeats, which take 100 of the longest election timeouts."""
+
+    heartbeats = 0
+
+    def send_heartbeats(self) -> None:
+        self.heartbeats += 1
+        if self.heartbeats % 600:
+            super().send_heartbeats()
+
+
+NO_REARM = with_process(raft.SPEC, NoRearm)
+COUNTS_FROM_RETRY = with_process(zookeeper.SPEC, CountsFromRetry)
+GIVES_UP = with_process(zookeeper.SPEC, GivesUp)
+TIRES_OF_WAITING = with_process(zookeeper.SPEC, TiresOfWaiting)
+FALLS_SILENT = with_process(raft.SPEC, FallsSilent)
 EXPIRES_BY_WALL_CLOCK = with_process(lease.SPEC, ExpiresByWallClock, "server")
 COUNTS_FROM_NEWEST = with_process(lease.SPEC, CountsFromNewest)
 PRE_VOTE_DEADLOCK = with_process(raft.SPEC, PreVoteDeadlock)

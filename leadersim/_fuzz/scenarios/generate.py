@@ -26,9 +26,10 @@ from dataclasses import dataclass, replace
 from functools import cached_property, lru_cache
 from typing import Any
 
-from leadersim._cases.oracle import STEPS
+from leadersim._cases.oracle import STEPS, STEPS_MAX, check_case
+from leadersim._fuzz.evidence import RECOVERY
 from leadersim._fuzz.random_parameters import ParameterSampler, timeouts_of
-from leadersim._fuzz.scenarios.long_faults import choose_length, list_long_faults
+from leadersim._fuzz.scenarios.long_faults import CALM, Then, choose_length, list_long_cases
 from leadersim._fuzz.scenarios.probe import EventProfile, ProbeResult, can_be_fenced, probe, profile_events
 from leadersim._fuzz.scenarios.random_faults import (
     FaultContext,
@@ -84,8 +85,6 @@ FAILOVERS_PER_SPLIT_CASE = 15
 """The duration of a split case. After a few splits, other settings are more promising than another split."""
 LONG_DEADLINE = 20
 """The timeouts in which a long case must recover. Its confirmation also outlasts an unlimited back-off."""
-STEADY_FAULTS = 2
-"""After this many of the long faults, every second round checks that a leader lasts, which is costly."""
 ATTEMPTS = 4
 """How often settings are sampled in search of some with which a failover succeeds."""
 DEFAULT_DRIFT_PPM = 9000
@@ -198,10 +197,9 @@ class CaseGenerator:
         return case | {"clocks": self._opposed_clocks(rng, config), "faults": [split]}
 
     def long_case(self, number: int, ignore: Collection[str] = ()) -> dict[str, Any]:
-        """Return long case `number`. These are numbered apart from the others too.
+        """Return long case `number`. These are numbered apart from the others too, and need `STEPS_MAX`.
 
-        The cases go through the long faults in rounds. After the fault each contender must lead in turn,
-        since a healthy one hides one that has given up. In a few cases, one leader must last instead.
+        Most have these phases: start, long fault, gap, next failover, gap, healing, deadline.
         """
         rng = Seed(number).stream(f"{self.stream_name} long")
         config = self._sample_config(rng, True, True, self._resize(3))
@@ -213,38 +211,43 @@ class CaseGenerator:
         start_ns = gap_ns * log_uniform(rng, 0.5, 1)
         end_ns = start_ns + long_ns
 
-        choices = list_long_faults(config.tolerates, has_servers=len(self.spec.roles) > 1)
-        round_number, index = divmod(number % CASES_PER_SEED, len(choices))
-        faults = [{"at": us(start_ns), **choices[index], "for": us(long_ns)}] if choices[index] else []
-        can_last = within_ns < long_ns and not config.resigns  # a deadline that was cut may not suffice
-        must_last = can_last and round_number % 2 == 1 and index < STEADY_FAULTS
-        if must_last and faults:  # a back-off may have become as long as the fault
-            case = self._header(number, end_ns, within_ns + 2 * long_ns, steady=within_ns)
-        elif must_last:
-            case = self._header(number, start_ns, within_ns, steady=long_ns)
-        else:
-            # What the long time has done to a lease or a timeout may show only in the next failover.
-            if round_number or not faults:
-                faults.append({"at": us(end_ns + gap_ns), "isolate": "leader"})
-            if index >= STEADY_FAULTS and (round_number + index) % 2 == 0:
-                restart = instant_restart(self._context(config, timeout_ns, end_ns), "a server")
-                faults.append({"at": us(end_ns + gap_ns), **restart})
-            deadline_ns = within_ns if choices[index] else within_ns / 2  # no back-off has grown
-            case = self._header(number, end_ns + 2 * gap_ns, deadline_ns)
-            if self._can_each_lead(config) and "convergence" not in ignore:
-                case["liveness"]["each_must_lead"] = True
-
-        case |= self._cluster(rng, config, timeout_ns, within_ns, True)
-        case.pop("workload", None)
+        cluster = self._cluster(rng, config, timeout_ns, within_ns, True)
+        cluster.pop("workload", None)
         # In this time, any drift would take a wall clock beyond its bound.
-        clocks = self._opposed_clocks(rng, config) if config.tolerates.clock_error_ns is None else {}
-        return case | {"clocks": clocks, "faults": faults}
+        cluster["clocks"] = (
+            self._opposed_clocks(rng, config) if config.tolerates.clock_error_ns is None else {}
+        )
 
-    def _can_each_lead(self, config: SampledConfig) -> bool:
-        """Return whether the protocol guarantees a leader while one leader after another is killed."""
+        choices = list_long_cases(config.tolerates, has_servers=len(self.spec.roles) > 1)
+        fault, then = choices[number % CASES_PER_SEED % len(choices)]
+        faults = [] if fault is CALM else [{"at": us(start_ns), **fault, "for": us(long_ns)}]
+        if then in (Then.FAIL_OVER, Then.RESTART):
+            faults.append({"at": us(end_ns + gap_ns), "isolate": "leader"})
+        if then is Then.RESTART:
+            restart = instant_restart(self._context(config, timeout_ns, end_ns), "a server")
+            faults.append({"at": us(end_ns + gap_ns), **restart})
+
+        # Nothing extends the deadline before a steady phase, so one that was cut short would not do.
+        must_stay = then is Then.STAY and within_ns < long_ns and not config.resigns
+        if must_stay and fault is CALM:
+            header = self._header(number, start_ns, within_ns, steady=long_ns)
+        elif must_stay:  # a back-off may have become as long as the fault
+            header = self._header(number, end_ns, within_ns + 2 * long_ns, steady=within_ns)
+        else:
+            header = self._header(number, end_ns + 2 * gap_ns, within_ns / 2 if fault is CALM else within_ns)
+            control = self._header(number, start_ns, within_ns) | cluster
+            if RECOVERY.isdisjoint(ignore) and self._can_each_lead(config, control):
+                header["liveness"]["each_must_lead"] = True
+        return header | cluster | {"faults": faults}
+
+    def _can_each_lead(self, config: SampledConfig, control: Fragment) -> bool:
+        """Return whether one leader after another may be killed, and all lead in a case without faults."""
         assumptions = self.spec.assumptions_for(config.parameters)
         is_conditional = any("convergence" in assumed.properties for assumed in assumptions)
-        return config.tolerates.down_at_once is None and not (is_conditional or self.spec.replication)
+        if is_conditional or self.spec.replication or config.tolerates.down_at_once is not None:
+            return False
+        liveness = control["liveness"] | {"each_must_lead": True}
+        return check_case(control | {"liveness": liveness}, STEPS_MAX) is None
 
     def _random_case(self, rng: Stream, number: int, is_opening: bool, quiescent: bool) -> Fragment:
         """Return a test case with faults at random times, or one of the `OPENING_CASES`."""

@@ -28,7 +28,6 @@ from leadersim._fuzz.evidence import collect_evidence
 from leadersim._fuzz.search import (
     CASE_WORK,
     CASES_MIN,
-    LONG,
     RESEEDED,
     WORK,
     FuzzStats,
@@ -68,6 +67,8 @@ SHOWN_BEFORE, SHOWN_AFTER = 2, 3
 """How many requests of the same node are kept on either side of the one that a fault has struck."""
 VOTES_MAX, VOTES_SPAN_NS = 4, 20 * MS
 """How many messages are shown before an election, and how much earlier than the last they may arrive."""
+LONG_AFTER = WORK // 10
+"""The work after which the long faults are tried. A shorter search cannot afford them."""
 START_WORK = 1000
 """The work of starting a peer, which imports its modules. Their test cases are short, with many restarts."""
 SHRINK_S, SHRINK_SEEDS = 2.0, 12
@@ -325,7 +326,7 @@ class ServiceSearch:
         long_cases = cases.list_long(plain.work / plain.records[-1].at_ns)
         for _ in self._judged(self._random_cases(cases, planned)):
             coverage.random += 1
-            if long_cases and self.stats.work >= LONG * WORK:  # a short search cannot afford them
+            if long_cases and self.stats.work >= LONG_AFTER:
                 list(self._judged(long_cases))
                 long_cases = []
 

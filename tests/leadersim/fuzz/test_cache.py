@@ -16,6 +16,7 @@ from leadersim._fuzz.scenarios.generate import GROUP_SIZE
 from leadersim.examples import raft
 from leadersim.faults import Fault
 from protocols import registry
+from sim.engine.run_limits import events
 
 pytestmark = pytest.mark.slow
 
@@ -82,7 +83,7 @@ def test_a_counterexample_that_cannot_be_saved_is_still_reported() -> None:
 
 def test_a_fault_of_the_user_is_trusted_only_in_a_given_scenario() -> None:
     Path("own.yaml").write_text(OWN_FAULT)
-    command = ["fuzz", "leadersim.examples.raft:SPEC", "own.yaml", "--cases", "1", "--jobs", "1"]
+    command = ["fuzz", "leadersim.examples.raft:SPEC", "own.yaml", "--cases", "2", "--jobs", "1"]
 
     assert [status(command), status([*command, "--trust"])] == [2, 0]
     assert "trust" in fuzz(raft.Server, corpus=".", cases=1).skipped[0]
@@ -104,3 +105,13 @@ def test_a_given_scenario_is_repeated_with_other_seeds(monkeypatch: pytest.Monke
 
     assert fuzz(raft.Server, start_with="own.yaml", cases=search.BATCH * GROUP_SIZE + 3)
     assert len(seeds) == 1 + 3
+
+
+def test_saved_counterexamples_do_not_use_up_the_time(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The clock counts 10,000 events as a second, and a harmless file has more."""
+    found = fuzz(Forgetful)
+    assert found.file is not None
+    found.file.write_text(f"protocol: {found.protocol}\nduration: 5min")
+    monkeypatch.setattr(search, "cpu_s", lambda: events() / 10_000)
+
+    assert fuzz(Forgetful, seconds=1).status == "fail"

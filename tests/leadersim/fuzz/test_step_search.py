@@ -38,6 +38,7 @@ def test_a_test_case_raises_no_alarm_and_its_file_repeats_it(protocol: str) -> N
     ("name", "violated"),
     [
         ("PRE_VOTE_DEADLOCK", "convergence"),
+        ("NO_REARM", "convergence"),
         ("MISSED_WAKEUP", "convergence"),
         ("COUNTS_FROM_NEWEST", "exclusive_leadership"),
         ("EXPIRES_BY_WALL_CLOCK", "exclusive_leadership"),

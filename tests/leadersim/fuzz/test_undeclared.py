@@ -12,7 +12,7 @@ import leadersim
 from leadersim._fuzz import result
 from leadersim.errors import UserError
 from leadersim.examples import lease, raft
-from leadersim.protocol import MS, SECOND, Assumptions, NodeId, Role, parameter
+from leadersim.protocol import MS, SECOND, Assumptions, NodeId, ProtocolSpec, Role, parameter
 from sim.steps import fair_run
 from tests.mutants.short import PreVoteDeadlock, with_process
 
@@ -103,8 +103,8 @@ def test_time_passes_in_a_recovery_whose_nodes_retry_without_a_pause() -> None:
 
 
 def test_a_search_that_could_not_see_two_leaders_is_inconclusive() -> None:
-    assert leadersim.fuzz(GUARANTEES_NOTHING, cases=1).status == "inconclusive"
-    assert leadersim.fuzz(GUARANTEES_NOTHING, cases=1, ignore=["election_safety"])
+    assert leadersim.fuzz(GUARANTEES_NOTHING, cases=2).status == "inconclusive"
+    assert leadersim.fuzz(GUARANTEES_NOTHING, cases=2, ignore=["election_safety"])
 
 
 @pytest.mark.parametrize(("duration", "status"), [("100ms", "inconclusive"), ("2s", "pass")])
@@ -113,4 +113,19 @@ def test_a_given_fault_must_hit_a_node(duration: str, status: str, tmp_path: Pat
     (tmp_path / "crash.yaml").write_text(
         f"protocol: raft\nduration: {duration}\nfaults: [{{at: 0s, crash: leader}}]"
     )
-    assert leadersim.fuzz("raft", start_with=tmp_path, cases=1).status == status
+    assert leadersim.fuzz("raft", start_with=tmp_path, cases=2).status == status
+
+
+def test_a_spec_must_say_whether_its_leaders_may_overlap() -> None:
+    with pytest.raises(TypeError, match="exclusive_leadership"):
+        ProtocolSpec("mine", "A lease.", lease.Parameters, lease.SPEC.roles)  # type: ignore[call-arg]
+
+
+def test_a_search_with_one_contender_is_inconclusive() -> None:
+    contender, server = lease.SPEC.roles
+    alone = leadersim.fuzz(
+        replace(lease.SPEC, roles=(replace(contender, count=lambda _: 1), server)), cases=5
+    )
+
+    assert alone.stats.elections
+    assert alone.status == "inconclusive"

@@ -1,0 +1,93 @@
+"""A pass states only what its test cases have shown, and a diagram keeps the cause of a failure."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+import leadersim
+from leadersim._fuzz.evidence import Evidence, collect_evidence
+from leadersim._fuzz.passed import describe_pass
+from leadersim._fuzz.search import FuzzStats, FuzzTarget
+from leadersim._fuzz.services import screen
+from leadersim.protocol import SECOND
+from sim.run import simulate
+from sim.trace.records import Led, Message, Started
+
+RAFT, LEASE = "leadersim.examples.raft:SPEC", "leadersim.examples.lease:SPEC"
+HEALED = {"liveness": {"heal_at": "5s", "within": "2s"}}
+
+
+@pytest.mark.parametrize(
+    ("fault", "keys", "expected"),
+    [
+        ({"crash": "a follower", "for": "2s"}, HEALED, Evidence(frozenset({"crash"}), 2 * SECOND)),
+        ({"crash": "leader", "for": "2s"}, {}, Evidence(frozenset({"crash"}), 0, has_rivals=True)),
+        (
+            {"isolate": "leader", "for": "1h"},
+            HEALED,
+            Evidence(frozenset({"partition"}), 4 * SECOND, has_rivals=True, has_overlap=True),
+        ),
+    ],
+    ids=["no failover", "recovery not checked", "cut short by healing"],
+)
+def test_evidence_is_what_a_run_recorded(
+    fault: dict[str, str], keys: dict[str, Any], expected: Evidence
+) -> None:
+    scenario = leadersim.from_dict(
+        {"protocol": RAFT, "duration": "8s", "faults": [{"at": "1s", **fault}], **keys}
+    )
+    assert collect_evidence(simulate(scenario, 0).records) == expected
+
+
+def test_an_ignored_guarantee_is_not_said_to_have_held() -> None:
+    stats = FuzzStats(checked={"exclusive_leadership", "convergence"})
+    held = describe_pass(FuzzTarget(LEASE), stats, None)
+    ignored = describe_pass(FuzzTarget(LEASE, ignore=("exclusive_leadership", "convergence")), stats, None)
+
+    assert "one leader at a time" in held
+    assert "two leaders" not in held
+    assert "Held" not in ignored
+    assert "two leaders" in ignored
+
+
+def draw(mutant: str, *steps: dict[str, Any]) -> str:
+    replay = leadersim.replay(
+        {"protocol": {"name": f"tests.mutants.short:{mutant}", "nodes": 2}, "steps": steps}
+    )
+    assert replay.status == "fail"
+    return str(replay)
+
+
+def test_a_diagram_keeps_the_lost_retry_of_a_leader() -> None:
+    """The reply to the `create` of n1 arrives after its session has expired."""
+
+    def round_trip(node: str) -> list[dict[str, str]]:
+        return [
+            {"node": "s1", "receive": "Request", "from": node},
+            {"node": node, "receive": "Reply", "from": "s1"},
+        ]
+
+    ask, answer = round_trip("n1")
+    diagram = draw("COUNTS_FROM_RETRY", ask, answer, ask, {"wait": "13500ms"}, *round_trip("n2") * 2, answer)
+
+    assert "n1 sends 'create' to s1" in diagram
+
+
+def test_an_abridged_recovery_keeps_what_a_stuck_node_last_sent() -> None:
+    granted = [{"node": "n1", "timer": "request"}, {"node": "s1", "receive": "Acquire", "from": "n1"}]
+    faults = [{"node": "s1", "do": "crash"}, {"node": "s1", "do": "restart"}, {"node": "n1", "do": "crash"}]
+    diagram = draw("IMMORTAL", *granted, *faults, {"do": "recover"})
+
+    assert "s1 sends 'denied' to n2" in diagram.partition("more events")[2]
+
+
+def test_the_abridged_events_of_a_service_keep_an_early_election() -> None:
+    run = simulate(leadersim.from_dict({"protocol": RAFT, "duration": "1s"}), 0, trace="full")
+    led = next(record for record in run.records if type(record) is Led)
+    started = next(record for record in run.records if type(record) is Started)
+    vote = next(each for each in run.details if type(each) is Message and each.target == led.node)
+    latest = [started] * screen.EVENTS_MAX
+
+    assert screen._abridge([started, vote, led, started, *latest]) == [vote, led, *latest]
