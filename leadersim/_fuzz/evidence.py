@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from itertools import pairwise
 
 from sim.trace.records import (
     FaultCategory,
@@ -32,6 +33,7 @@ class Evidence:
         has_rivals: Whether two different nodes led in one run. Otherwise no guarantee was at risk.
         has_overlap: Whether two running nodes led at the same time.
         has_lost_state: Whether a disk was wiped or a lock was deleted.
+        longest_leadership_ns: The longest time for which a running node led.
     """
 
     faults: frozenset[FaultCategory] = frozenset()
@@ -39,6 +41,7 @@ class Evidence:
     has_rivals: bool = False
     has_overlap: bool = False
     has_lost_state: bool = False
+    longest_leadership_ns: int = 0
 
     def __or__(self, other: Evidence) -> Evidence:
         return Evidence(
@@ -47,6 +50,7 @@ class Evidence:
             self.has_rivals or other.has_rivals,
             self.has_overlap or other.has_overlap,
             self.has_lost_state or other.has_lost_state,
+            max(self.longest_leadership_ns, other.longest_leadership_ns),
         )
 
 
@@ -56,12 +60,14 @@ def collect_evidence(records: Sequence[Record]) -> Evidence:
     end = records[-1]
     violated = {record.property for record in records if type(record) is Violated}  # but ignored
     has_recovered = isinstance(end, RunEnded) and not RECOVERY.isdisjoint(set(end.checked) - violated)
+    spans = _list_leaderships(records)
     return Evidence(
         faults=frozenset(fault.category for fault in faults),
         longest_outage_ns=_measure_longest_outage(records) if has_recovered else 0,
         has_rivals=len({record.node for record in records if type(record) is Led}) > 1,
-        has_overlap=_has_overlap(records),
+        has_overlap=any(later_ns < to_ns for (_, to_ns), (later_ns, _) in pairwise(spans)),
         has_lost_state=any(fault.loses_state for fault in faults),
+        longest_leadership_ns=max((to_ns - from_ns for from_ns, to_ns in spans), default=0),
     )
 
 
@@ -77,13 +83,13 @@ def _measure_longest_outage(records: Sequence[Record]) -> int:
     return longest_ns
 
 
-def _has_overlap(records: Sequence[Record]) -> bool:
-    leaders: set[str] = set()
+def _list_leaderships(records: Sequence[Record]) -> list[tuple[int, int]]:
+    """Return when each began and ended, in order. A pause ends one, since the node may check its clock."""
+    began_ns: dict[str, int] = {}
+    spans = []
     for record in records:
         if type(record) is Led:
-            leaders.add(record.node)
-        elif isinstance(record, Followed | Paused):  # a paused leader may check its clock when it wakes
-            leaders.discard(record.node)
-        if len(leaders) > 1:
-            return True
-    return False
+            began_ns.setdefault(record.node, record.at_ns)
+        elif isinstance(record, Followed | Paused) and record.node in began_ns:
+            spans.append((began_ns.pop(record.node), record.at_ns))
+    return sorted(spans + [(from_ns, records[-1].at_ns) for from_ns in began_ns.values()])

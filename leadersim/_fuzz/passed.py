@@ -21,6 +21,7 @@ _FAULTS = {
     "disk": "disk faults",
     "clock": "clock faults",
 }
+_TOLERATED = {"reset": "resets", "partition": "partitions", "pause": "pauses", "restart": "server restarts"}
 _TERMS_HOLD = {"synced": "", "unsynced": " unless a machine loses power", "none": " unless a copy restarts"}
 
 
@@ -33,6 +34,7 @@ def describe_pass(target: FuzzTarget, stats: FuzzStats, coverage: Coverage | Non
         tried.append("lost state")
     if evidence.longest_outage_ns:
         tried.append(f"an outage of {format_duration(evidence.longest_outage_ns)}")
+    tried.append(f"one leader for {format_duration(evidence.longest_leadership_ns)}")
     assumed = [] if coverage else list(_list_limits(strictest_assumptions(spec, spec.parameters())))
     if not evidence.has_lost_state:
         assumed.append("no lost state")
@@ -64,7 +66,7 @@ def _list_guarantees(spec: ProtocolSpec, checked: Set[str], coverage: Coverage |
             yield f"one leader per term{_TERMS_HOLD[coverage.peers.storage]}"
     if "exclusive_leadership" in checked:
         if coverage is not None:
-            faults = join_words(["a crash", *(f"a {kind}" for kind in coverage.tolerated)])
+            faults = join_words(["crashes of a copy", *(_TOLERATED[kind] for kind in coverage.tolerated)])
             yield f"one leader at a time (only under {faults})"
         elif "exclusive_leadership" in spec.guarantees_for(spec.parameters()):
             yield "one leader at a time"

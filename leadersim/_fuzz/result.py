@@ -267,6 +267,8 @@ class FuzzResult(Judged, Displayed):
                 steps = [
                     Step("next", f"Repeat the search with a higher {Argument.SECONDS} or {Argument.CASES}.")
                 ]
+            elif self.stats.cases >= CASES_MIN and not self.stats.evidence.has_rivals:
+                steps = []  # more of the same would not help
         elif self.coverage and self.failures:
             sections = list(failure_sections(self.failures, self.coverage))
             unsaved = [] if self.file else [self._shown_scenario()]

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, cast, get_args
 
 from leadersim._arguments import checked
 from leadersim._hosted import fork_server
+from leadersim._hosted.originals import remember_originals
 from leadersim._hosted.servers.registry import Ensemble, kind_of
 from protocols.api import SECOND, EmptyStorage, Group, Process, ProtocolSpec, Role, parameter
 from protocols.api.spec import Durability, Peers
@@ -173,6 +174,8 @@ def service(
         from leadersim._hosted import isolation
 
         isolation.isolate(isolate)
+    else:
+        remember_originals(main.__module__)
 
     def create(host: Any, group: Group, parameters: Any, storage: Any) -> Process:
         from leadersim._hosted.network import Addresses

@@ -28,6 +28,7 @@ from pathlib import Path
 from threading import Lock
 from typing import Any, Generic, NoReturn, TypeVar, cast
 
+from leadersim._hosted.originals import refuse_patched
 from protocols import registry
 from protocols.api import ProtocolSpec
 from sim import accuracy
@@ -145,12 +146,10 @@ class ForkServer:
 
         Unlike an adapter, it knows which code it has loaded, and takes too long to start for each call.
         """
-        is_current = call_cache.get({})
-        if self not in is_current:
-            is_current[self] = self._modified_ns == {
-                file: _read_modified_ns(file) for file in self._modified_ns
-            }
-        return is_current[self] and self._process.poll() is None
+        answers = call_cache.get({})
+        if self not in answers:
+            answers[self] = self._modified_ns == {file: _read_modified_ns(file) for file in self._modified_ns}
+        return answers[self] and self._process.poll() is None
 
     def run(self, request: _RunRequest[T]) -> T:
         """Execute one run in a fork, add its cost to this process's totals, and return its result."""
@@ -185,6 +184,7 @@ _servers_lock = Lock()
 
 def run_service(run: Callable[[Scenario, int], T], scenario: Scenario, seed: int, echo: bool) -> T:
     """Execute a run of a user's service, whose module the scenario names. This is its `Hosting`."""
+    refuse_patched(scenario.protocol.spec.name)
     return call(Preload(scenario.protocol.name.partition(":")[0]), run, scenario, seed, echo)
 
 

@@ -14,7 +14,7 @@ No test case has a workload: a store without fencing accepts the late write of a
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from math import ceil
 from typing import Any
@@ -22,7 +22,7 @@ from typing import Any
 from leadersim._cases.editing import Case
 from leadersim._cases.oracle import only_guarantees
 from leadersim._fuzz.scenarios.generate import case_name
-from leadersim._fuzz.scenarios.long_faults import choose_length, list_long_faults
+from leadersim._fuzz.scenarios.long_faults import CALM, TOTAL_OUTAGE, choose_length, list_long_faults
 from leadersim._fuzz.scenarios.random_faults import FaultContext, Fragment, any_fault, log_uniform
 from leadersim._fuzz.search import FuzzTarget
 from leadersim._fuzz.services.elections import ElectionFaults, at, whole_ms
@@ -135,15 +135,19 @@ class ServiceCases:
         case = self._case([*earlier, fault], whole_seconds(at_ns + duration_ns + MS))
         return case | {"preconditions": ["missed_faults == 0"]}
 
-    def list_long(self, events_per_ns: float) -> list[Case]:
-        """Return a case for each long fault, for a service with this rate of events."""
-        long_ns = whole_seconds(choose_length(self.lease_ns, events_per_ns))
-        timing = {"at": write_duration(self.crash_ns), "for": write_duration(long_ns)}
-        patience = 2 + long_ns // self.lease_ns // 2  # a back-off may have become as long as the fault
-        return [
-            self._case([fault | timing] if fault else [], self.crash_ns + long_ns, patience)
-            for fault in list_long_faults(Assumptions(), has_servers=self._spec.peers is None)
-        ]
+    def list_long(self, events_per_ns: float) -> Iterator[Case]:
+        """Yield a case for each long fault, for a service with this rate of events."""
+        for fault in list_long_faults(Assumptions(), has_servers=self._spec.peers is None):
+            # Libraries poll so often that few cases can have their full length. These two find the most.
+            allowance = 4 if fault in (CALM, TOTAL_OUTAGE) else 1
+            long_ns = whole_seconds(choose_length(self.lease_ns, events_per_ns / allowance))
+            timed = {"at": write_duration(self.crash_ns), **fault, "for": write_duration(long_ns)}
+            patience = 2 + long_ns // self.lease_ns // 2  # a back-off may have become as long as the fault
+            yield self._case([] if fault is CALM else [timed], self.crash_ns + long_ns, patience)
+
+    def to_measure_rate(self) -> Case:
+        """Return a case without faults that is long enough to show the rate of events."""
+        return self._case([], 20 * self.lease_ns, patience=2)
 
     def random(self, number: int, at_requests: Sequence[Case]) -> Case:
         """Return the random case with this number."""

@@ -37,7 +37,7 @@ def covered(coverage: Coverage) -> Paragraph:
     if coverage.requests is None:
         return Paragraph("No faults at requests were tried. The runs without them must end and pass first.")
     origin = ", the longest wait for a leader that was measured" if coverage.is_lease_measured else ""
-    tried = format_count(coverage.random, "random scenario")
+    tried = "random scenarios" if coverage.random else "no random scenario"
     if coverage.planned:
         tried = (
             f"{coverage.tried:,} of {format_count(coverage.planned, 'fault')} at "

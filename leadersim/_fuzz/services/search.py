@@ -323,12 +323,18 @@ class ServiceSearch:
         for _ in self._judged(planned):
             coverage.tried += 1
         self._is_random = True
-        long_cases = cases.list_long(plain.work / plain.records[-1].at_ns)
+        has_tried_long = False
         for _ in self._judged(self._random_cases(cases, planned)):
             coverage.random += 1
-            if long_cases and self.stats.work >= LONG_AFTER:
-                list(self._judged(long_cases))
-                long_cases = []
+            if self.stats.work >= LONG_AFTER and not has_tried_long:
+                has_tried_long = True
+                self._try_long_faults(cases, plain)
+
+    def _try_long_faults(self, cases: ServiceCases, plain: CaseRun) -> None:
+        """Run the long cases. The work of `plain` is mostly that of starting, which they do only once."""
+        for calm in list(self._judged([cases.to_measure_rate()])):
+            events_per_ns = (calm.work - plain.work) / calm.records[-1].at_ns
+            list(self._judged(cases.list_long(events_per_ns)))
 
     def _random_cases(self, cases: ServiceCases, planned: list[Case]) -> Iterator[Case]:
         """Yield random scenarios without end, and among them those of the user with new seeds."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -38,7 +39,11 @@ def test_evidence_is_what_a_run_recorded(
     scenario = leadersim.from_dict(
         {"protocol": RAFT, "duration": "8s", "faults": [{"at": "1s", **fault}], **keys}
     )
-    assert collect_evidence(simulate(scenario, 0).records) == expected
+    evidence = collect_evidence(simulate(scenario, 0).records)
+
+    assert replace(evidence, longest_leadership_ns=0) == expected
+    elected_s = 1 if expected.has_rivals else 0  # or up to a timeout or two later
+    assert 7.4 < elected_s + evidence.longest_leadership_ns / SECOND < 8
 
 
 def test_an_ignored_guarantee_is_not_said_to_have_held() -> None:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 
 import leadersim
@@ -70,3 +72,32 @@ def test_a_search_finds_a_client_that_gives_up_and_its_file_fails(monkeypatch: p
     (fault,) = found.scenario["faults"]
     assert duration(fault["for"]) >= 1000 * SECOND
     assert leadersim.run(found.scenario).verdict.status == "fail"
+
+
+SERVICE = """
+import time, leadersim, redis
+def main():
+    client, until, heard = redis.Redis("redis", socket_timeout=2, retry=None), 0, time.monotonic()
+    leadersim.leading(until=lambda: until)
+    while (now := time.monotonic()) < heard + 1000:  # the bug: it gives up after 100 leases
+        try:
+            if client.set("lock", 1, nx=True, ex=10):
+                until = now + 9
+            heard = now
+        except redis.RedisError:
+            pass
+        time.sleep(3)
+    time.sleep(1e6)
+SPEC = leadersim.service(main, {"redis": leadersim.servers.redis})
+"""
+
+
+@pytest.mark.slow
+def test_a_service_gets_long_faults_too(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "gives_up.py").write_text(SERVICE)
+    monkeypatch.syspath_prepend(tmp_path)
+    monkeypatch.setattr("leadersim._fuzz.services.search.LONG_AFTER", 0)
+    monkeypatch.setattr("leadersim._fuzz.services.cases.ServiceCases.at_requests", lambda *_: (0, []))
+
+    (failure,) = leadersim.fuzz("gives_up:SPEC", cases=5).failures
+    assert failure.cause.property == "progress"

@@ -10,6 +10,7 @@ import pytest
 
 import leadersim
 from leadersim._hosted import fork_server
+from leadersim.errors import UserError
 
 SERVICE = """\
 import time, leadersim, edited_rule
@@ -48,3 +49,15 @@ def test_a_reloaded_service_has_its_new_defaults(folder: Path) -> None:
     (folder / "reloaded_service.py").write_text(SERVICE.replace("nodes=2", "nodes=10"))
 
     assert importlib.reload(module).SPEC.parameters().nodes == 10
+
+
+@pytest.mark.parametrize("name", ["patched_service.main", "edited_rule.LEADERS"])
+def test_a_patch_that_no_node_would_see_is_refused(
+    name: str, folder: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (folder / "patched_service.py").write_text(SERVICE)
+    scenario = leadersim.from_dict({"protocol": "patched_service:SPEC", "duration": "2s"})
+    monkeypatch.setattr(name, lambda: None)
+
+    with pytest.raises(UserError, match=f"{name} was replaced"):
+        leadersim.run(scenario)
