@@ -75,7 +75,7 @@ class Campaigns:
 
 def _announcements(records: Sequence[Record]) -> Iterator[Led | LeaderKnown]:
     """Yield each event with which a majority of the contenders came to know a leader."""
-    contenders = get_start(records).contenders
+    contenders = set(get_start(records).contenders)
     informed: defaultdict[tuple[str, int], set[str]] = defaultdict(set)
     needed = majority(len(contenders))
     for record in records:

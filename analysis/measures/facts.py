@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left, bisect_right
 from collections import Counter, defaultdict
 from functools import cached_property
+from operator import attrgetter
 from typing import TypeVar, cast
 
 from analysis.grouping import group_by
@@ -53,6 +55,11 @@ class Facts:
     def of(self, kind: type[_Kind]) -> list[_Kind]:
         """Return the trace events of one record class, in time order."""
         return cast("list[_Kind]", self._by_kind[kind])
+
+    def of_instant(self, kind: type[_Kind], at_ns: int) -> list[_Kind]:
+        """Return the trace events of one record class at one time."""
+        records, time_of = self.of(kind), attrgetter("at_ns")
+        return records[bisect_left(records, at_ns, key=time_of) : bisect_right(records, at_ns, key=time_of)]
 
     @cached_property
     def end(self) -> RunEnded:
@@ -159,6 +166,11 @@ class Facts:
         return fault_spans(self.run.records)
 
     @cached_property
+    def daemon_faults(self) -> list[FaultStarted]:
+        """The occurrences of faults that hit one of several programs on a node."""
+        return [fault for fault in self.of(FaultStarted) if fault.category == "daemon"]
+
+    @cached_property
     def _history(self) -> FaultHistory:
         return FaultHistory(self.start, self.faults)
 
@@ -185,6 +197,11 @@ class Facts:
     def leaderships(self) -> list[Leadership]:
         """The intervals in which a node considered itself leader."""
         return find_leaderships(self.run.records)
+
+    @cached_property
+    def leaderships_by_node_and_term(self) -> dict[tuple[str, int], list[Leadership]]:
+        """The leaderships of each node in each term, in time order."""
+        return group_by(self.leaderships, lambda leadership: (leadership.node, leadership.term))
 
     @cached_property
     def split_brain(self) -> list[SplitBrain]:

@@ -134,6 +134,7 @@ class FaultHistory:
     def __init__(self, start: RunStarted, faults: Sequence[FaultSpan]) -> None:
         self._spans = [span for span in faults if not (span.start.missed or span.is_repair)]
         self._starts_ns = [span.from_ns for span in self._spans]
+        self._outlasted_by = _find_outlasting(self._spans)
         self._start = start
         # Outages and leader changes count if they begin by the duration, or while the run waits for a fault.
         awaited_ns = [
@@ -186,7 +187,7 @@ class FaultHistory:
         """
         servers = set(self._start.election_servers)
         standbys = set(self._start.contenders) - servers - {leader}
-        spans = self.select_started(0, to_ns)
+        spans = self._select_overlapping(from_ns - self._start.recovery_bound_ns, to_ns)
         relevant = [span for span in spans if not (span.is_in_timeline and span.hits_only(standbys))]
         suspect = FaultHistory(self._start, relevant).find_suspect(from_ns, to_ns)
         slowing = (span.start for span in relevant if span.can_silence and not span.is_in_timeline)
@@ -216,7 +217,19 @@ class FaultHistory:
 
     def _select_in_effect(self, from_ns: int, to_ns: int) -> list[FaultSpan]:
         earliest_ns = from_ns - self._start.recovery_bound_ns if self._start.background_faults else 0
-        return [span for span in self.select_started(earliest_ns, to_ns) if span.to_ns >= from_ns]
+        return self._select_overlapping(from_ns, to_ns, earliest_ns)
+
+    def _select_overlapping(self, from_ns: int, to_ns: int, earliest_ns: int = 0) -> list[FaultSpan]:
+        """Return the faults since `earliest_ns` that were in effect between two times, in order."""
+        overlapping = []
+        index = bisect_right(self._starts_ns, to_ns) - 1
+        while index >= 0 and self._starts_ns[index] >= earliest_ns:
+            if self._spans[index].to_ns >= from_ns:
+                overlapping.append(self._spans[index])
+                index -= 1
+            else:  # it ended too early, and so did all that it outlasted
+                index = self._outlasted_by[index]
+        return overlapping[::-1]
 
     def name_cause(self, fault: FaultStarted | None, at_ns: int) -> str:
         """Return a fault's description or else its action; without a fault, "none" or "unknown"."""
@@ -224,3 +237,20 @@ class FaultHistory:
             return fault.description or fault.action
         # Until the first fault, the run is identical to the fault-free run of its seed.
         return "unknown" if self.has_hit(at_ns) else "none"
+
+
+def _find_outlasting(spans: Sequence[FaultSpan]) -> list[int]:
+    """Return for each span the index of the nearest earlier one that ends later, or -1.
+
+    With these, a search skips thousands of short faults, and still finds a lasting one that preceded them:
+
+        span     0 s to 99 s   10 s to 15 s   20 s to 25 s   22 s to 23 s
+        result   -1            0              0              2
+    """
+    outlasted_by: list[int] = []
+    for index, span in enumerate(spans):
+        earlier = index - 1
+        while earlier >= 0 and spans[earlier].to_ns <= span.to_ns:
+            earlier = outlasted_by[earlier]
+        outlasted_by.append(earlier)
+    return outlasted_by

@@ -50,10 +50,10 @@ def describe_fault(fault: FaultStarted, facts: Facts) -> str:
     if fault.category in ("slow", "admin") and (states := _describe_earlier_interruptions(fault, facts)):
         return targeted + states
     if fault.category == "restart":
-        started = {record.node for record in facts.of(Started) if record.at_ns == fault.at_ns}
+        started = {record.node for record in facts.of_instant(Started, fault.at_ns)}
         # A program that starts again on a node that stayed up leaves no record.
-        for other in facts.of(FaultStarted):
-            if other.category == "daemon" and other.at_ns <= fault.at_ns:
+        for other in facts.daemon_faults:
+            if other.at_ns <= fault.at_ns:
                 started.update(other.targets)
         if not started.issuperset(fault.targets):
             nodes = tuple(node for node in fault.targets if node in started)

@@ -146,6 +146,11 @@ def _outages_during(change: LeaderChange, facts: Facts) -> list[Outage]:
     return facts.outages[first : bisect_right(facts.outages, change.to_ns, key=attrgetter("from_ns"))]
 
 
+def _is_within_outage(at_ns: int, facts: Facts) -> bool:
+    index = bisect_right(facts.outages, at_ns, key=attrgetter("to_ns"))
+    return index < len(facts.outages) and facts.outages[index].from_ns < at_ns
+
+
 def _find_separate_interruptions(facts: Facts) -> Iterator[Interruption]:
     """Yield the crashes and pauses that the event of their fault does not tell."""
     yield from facts.interruptions_by(None)
@@ -189,7 +194,7 @@ def _fault(span: FaultSpan, caused: list[Event], facts: Facts) -> Event:
     if fault.description:
         what = f"{fault.description}: {what}"
     effects = tuple(effect for event in caused for effect in event.effects)
-    if not effects and any(outage.from_ns < fault.at_ns < outage.to_ns for outage in facts.outages):
+    if not effects and _is_within_outage(fault.at_ns, facts):
         what += ", during an outage"
     # The user's own account of an incident is kept whole, however little a part of it mattered.
     least: float = SECOND if fault.description else 0
@@ -201,11 +206,7 @@ def _fault(span: FaultSpan, caused: list[Event], facts: Facts) -> Event:
 def _step_down(change: LeaderChange, facts: Facts) -> list[str]:
     """Return how long an impaired leader went on, if it gave up notably before it had a successor."""
     old, onset_ns = change.old, change.onset_ns
-    own = [
-        leadership
-        for leadership in facts.leaderships
-        if (leadership.node, leadership.term) == (old.node, old.term)
-    ]
+    own = facts.leaderships_by_node_and_term.get((old.node, old.term))
     if change.planned or not own or own[0].ended_by == "end":
         return []
     went_on_ns = own[0].to_ns - onset_ns

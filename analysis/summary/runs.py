@@ -11,6 +11,7 @@ from typing import Any, Self
 
 from analysis.confidence import Estimate, mean
 from analysis.findings import ANOMALY_CODES
+from analysis.grouping import group_by
 from analysis.measures.columns import AT_LEAST, Row, Rows, by_line, cause_of, times_of
 from analysis.measures.distribution import Distribution, Observed, largest
 from analysis.measures.election_time import TIMES
@@ -227,10 +228,14 @@ class Runs:
         outages = Distribution(
             "other outages", "seconds", fault=fault, cause=name, name=_OUTAGES.get(cause, "outage")
         )
-        for row in self._rows["outages"]:
-            if not row["leader_change"] and cause_of(row) == cause:
+        for row in self._outages_by_cause.get(cause, ()):
+            if not row["leader_change"]:
                 outages.add(row["seed"], Observed(row["length"], not row["recovered"]))
         yield outages
+
+    @cached_property
+    def _outages_by_cause(self) -> dict[int | str, list[Row]]:
+        return group_by(self._rows["outages"], cause_of)
 
     @property
     def _faults_that_hit(self) -> list[tuple[int, Row]]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from analysis.measures.fault_history import fault_spans
+from analysis.measures.fault_history import FaultHistory, fault_spans
 from leadersim import run
 from protocols.api import SECOND
 
@@ -16,3 +16,19 @@ def test_a_clock_step_does_not_end_a_drift_that_begins_with_it() -> None:
     result = run({"duration": "4s", "protocol": "raft", "faults": faults})
 
     assert [span.to_ns for span in fault_spans(result.records)] == [3 * SECOND, SECOND]
+
+
+def test_a_lasting_fault_is_found_behind_those_that_have_ended() -> None:
+    faults = [
+        {"at": "0s", "pause": "n1", "for": "99s"},
+        {"at": "10s", "pause": "n2", "for": "5s"},
+        {"at": "20s", "pause": "n2", "for": "5s"},
+        {"at": "22s", "pause": "n3", "for": "1s"},
+    ]
+    facts = run(
+        {"duration": "100s", "protocol": {"name": "raft", "timeout": "4s"}, "faults": faults}
+    ).metrics.facts
+    history = FaultHistory(facts.start, facts.faults)
+
+    assert history.find_suspect(30 * SECOND, 30 * SECOND) is facts.faults[0].start
+    assert history.find_suspect(24 * SECOND, 24 * SECOND) is None  # the third is in effect as well
