@@ -7,6 +7,7 @@ omission).
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from functools import cached_property
@@ -145,6 +146,8 @@ class RetryingClient:
             self._target = world.contenders[world.group.clients.index(host.id) % len(world.contenders)]
         self._duplicates = world.may_duplicate(host.id)
         self._open: dict[int, Command] = {}  # by serial, the oldest first
+        # The serials of the open commands that were last sent to each server, since its latest refusal.
+        self._sent_to: defaultdict[NodeId, set[int]] = defaultdict(set)
         # A restarted client must not reuse serials, or its new commands would be treated as duplicates.
         self._serial = world.nodes[host.id].incarnation * SERIALS
         self._timeouts = TimerQueue(host, "attempt timeout", self._on_timeout, self._is_unanswered)
@@ -171,7 +174,9 @@ class RetryingClient:
     def _attempt(self, command: Command) -> None:
         command.attempts += 1
         command.waiting = False
+        self._sent_to[command.target].discard(command.serial)
         command.target = self._choose_server(command)
+        self._sent_to[command.target].add(command.serial)
         self._timeouts.add(self._attempt_ns, (command, command.attempts))
         host = self._host
         oldest_open = next(iter(self._open))
@@ -227,8 +232,9 @@ class RetryingClient:
         The refused attempt had no effect, but the client cannot tell which one that was. Other attempts may
         have arrived before the process crashed.
         """
-        for command in self._open.values():
-            if command.target == source and not command.waiting:
+        for serial in sorted(self._sent_to.pop(source, ())):
+            command = self._open[serial]
+            if not command.waiting:
                 command.indeterminate = True
                 self._wait(command, source)
 
@@ -279,6 +285,7 @@ class RetryingClient:
         self, command: Command, outcome: OperationOutcome, value: object, node: str, term: int
     ) -> None:
         del self._open[command.serial]
+        self._sent_to[command.target].discard(command.serial)
         world = self._world
         now: int = self._kernel._now
         self.failures.on_ended(command.serial, now, outcome == "ok")
