@@ -10,7 +10,7 @@ from bisect import bisect_right
 from collections.abc import Collection, Container, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
-from itertools import chain, permutations
+from itertools import chain
 from math import inf
 from typing import Any
 
@@ -333,7 +333,7 @@ def _traits(topology: Topology) -> tuple[Trait, ...]:
 def _background(topology: Topology) -> tuple[_Disturbance, ...]:
     """Return the settings of the network and the machines that act like a fault for the whole run."""
     scenario, group = topology.scenario, topology.group
-    pairs = permutations((*topology.roles, *group.clients, *group.resources), 2)
+    pairs = topology.list_representative_links()
     servers = frozenset(group.servers)
     links = dict.fromkeys((_kinds_of(topology.link(a, b)), _ends(servers, [a], [b])) for a, b in pairs)
     found = [_Disturbance(kinds, targets) for kinds, targets in links if kinds]

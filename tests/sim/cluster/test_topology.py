@@ -153,3 +153,16 @@ def test_link_is_worked_out_once() -> None:
 
 def test_omitted_settings_have_their_defaults() -> None:
     assert layout().link("n1", "n2") == LinkSpec(latency=Constant(1 * MS))
+
+
+def test_a_few_links_represent_all_of_a_large_cluster() -> None:
+    """The regions have three latencies, one of them only between n2 and n3. The last node has its own."""
+    regions = REGIONS | {
+        "place": {f"n{number}": "us" if number in (2, 3) else "eu" for number in range(1, 51)}
+    }
+    network = {"regions": regions, "links": [{"from": "n50", "to": "n49", "latency": "7ms"}]}
+    topology = layout(protocol={"name": "raft", "nodes": 50}, network=network)
+    pairs = list(topology.list_representative_links())
+
+    assert {topology.link(*pair).latency for pair in pairs} == {Constant(ms * MS) for ms in (1, 2, 7, 40)}
+    assert len(pairs) == 6 * 5
