@@ -2,10 +2,19 @@
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
+from dataclasses import replace
 from typing import Literal
 
-from protocols.quorum_rules import ClusterView, ElectionBlocked, Obstacle, QuorumRules, SynchronousStandbys
+from protocols.quorum_rules import (
+    ClusterView,
+    ElectionBlocked,
+    IndependentServers,
+    NoQuorum,
+    Obstacle,
+    QuorumRules,
+    SynchronousStandbys,
+)
 from sim.trace.cluster_state import DISTURBANCES, State
 from sim.trace.records import (
     Crashed,
@@ -13,11 +22,16 @@ from sim.trace.records import (
     ElectionAssessed,
     FaultEnded,
     FaultStarted,
+    LinksCut,
+    LinksHealed,
     MembersChanged,
     NodeAssessed,
     Record,
     RunStarted,
 )
+
+_SYMMETRIC_RULES = QuorumRules, NoQuorum, IndependentServers
+"""The rules that give the same answers for nodes in the same situation. A subclass may single out a node."""
 
 
 class Assessor:
@@ -25,7 +39,9 @@ class Assessor:
 
     def __init__(self, start: RunStarted, rules: QuorumRules) -> None:
         self._rules = rules
+        self._is_symmetric = type(rules) in _SYMMETRIC_RULES and not rules.never_elected
         self._state = state = State(start)
+        self._contenders = frozenset(start.contenders)
         self._blocked: set[str] = set()
         self._daemon_faults: Counter[tuple[int, tuple[str, ...]]] = Counter()  # by (index, targets)
         self._obstacles: dict[str, Obstacle] = {}
@@ -42,6 +58,7 @@ class Assessor:
             primaries=state.service_leaders,
             obstacles=self._obstacles,
         )
+        self._positions = self._number_positions()
 
     def apply(self, record: Record) -> bool:
         """Apply one trace event, and return whether it can change an answer."""
@@ -51,6 +68,9 @@ class Assessor:
         match record:
             case MembersChanged() if record.node not in self._state.start.resources:
                 self.view.voters = [set(voters) for voters in (record.voters, record.outgoing) if voters]
+                self._positions = self._number_positions()
+            case LinksCut() | LinksHealed():
+                self._positions = self._number_positions()
             case DiskBlocked(blocked=True):
                 self._blocked.add(record.node)
             case DiskBlocked() | Crashed():
@@ -77,25 +97,62 @@ class Assessor:
 
     def changes(self, at_ns: int) -> list[Record]:
         """Return a record for each answer that has changed since the last call."""
-        rules, view = self._rules, self.view
+        representatives = self._choose_representatives()
+        answers = {node: self._assess(node) for node in dict.fromkeys(representatives.values())}
         records: list[Record] = []
-        for node in self._state.peers:
-            has_quorum = node in view.running and rules.has_quorum(view, node)
-            is_partitioned = node in view.running and not has_quorum and rules.is_partitioned(view, node)
-            answer = self._is_impaired(node), has_quorum, is_partitioned
+        for node, representative in representatives.items():
+            answer = answers[representative]
             if answer != self._answers.get(node):
                 self._answers[node] = answer
                 records.append(NodeAssessed(at_ns, node, *answer))
-        blocked = rules.election_blocked(view)
+        contenders = tuple(node for node in self.view.contenders if node in answers)
+        blocked = self._rules.election_blocked(replace(self.view, contenders=contenders))
         if blocked != self._election_blocked:
             self._election_blocked = blocked
             reason, explanation = (blocked.reason, blocked.explanation) if blocked else (None, "")
             records.append(ElectionAssessed(at_ns, reason, explanation))
         return records
 
+    def _choose_representatives(self) -> dict[str, str]:
+        """Return for each node the first one in the same situation, whose answers it shares.
+
+        Each answer looks at all servers, and each crash is assessed by itself. If every node were asked,
+        crashing half of a cluster would take a time cubic in its size.
+        """
+        state = self._state
+        if not self._is_symmetric:
+            return {node: node for node in state.peers}
+        exceptional = {*state.stopping, *self._blocked, *self.view.without_daemon}
+        first: dict[object, str] = {}
+        representatives = {}
+        for node, position in self._positions.items():
+            situation = node if node in exceptional else (position, node in state.running)
+            representatives[node] = first.setdefault(situation, node)
+        return representatives
+
+    def _number_positions(self) -> dict[str, int]:
+        """Give nodes the same number if they have the same roles, and are cut off from the same nodes."""
+        unreachable: defaultdict[str, set[str]] = defaultdict(set)
+        for source, target in self.view.cut:
+            unreachable[source].add(target)
+            unreachable[target].add(source)
+        roles = self._contenders, set(self.view.servers), *self.view.voters
+        numbers: dict[object, int] = {}
+        positions = {}
+        for node in self._state.peers:
+            position = tuple(node in members for members in roles), frozenset(unreachable[node])
+            positions[node] = numbers.setdefault(position, len(numbers))
+        return positions
+
+    def _assess(self, node: str) -> tuple[bool, bool, bool]:
+        rules, view = self._rules, self.view
+        has_quorum = node in view.running and rules.has_quorum(view, node)
+        is_partitioned = node in view.running and not has_quorum and rules.is_partitioned(view, node)
+        return self._is_impaired(node), has_quorum, is_partitioned
+
     def _is_impaired(self, node: str) -> bool:
         state = self._state
-        if node not in state.start.contenders:
+        if node not in self._contenders:
             return False
         if node not in state.running or node in state.stopping or node in self.view.without_daemon:
             return True
