@@ -253,7 +253,11 @@ class State:
         """Return whether a link is cut in one direction only, or between two nodes that a third connects."""
         if not self.cut:
             return False
-        peers = [node for node in self.peers if node in self.running]
-        reached = {a: frozenset(b for b in peers if (a, b) not in self.cut) for a in peers}
-        # Under a complete partition, the nodes that one node reaches all reach exactly the same nodes.
-        return any(reached[member] != group for group in set(reached.values()) for member in group)
+        peers = self.running.intersection(self.peers)
+        unreached: dict[str, set[str]] = {node: set() for node in peers}
+        for source, target in self.cut:
+            if source in peers and target in peers:
+                unreached[source].add(target)
+        # Under a complete partition, the nodes that one node reaches all miss exactly the same nodes.
+        far_sides = {frozenset(nodes) for nodes in unreached.values()}
+        return any(unreached[node] != far_side for far_side in far_sides for node in peers - far_side)
