@@ -38,6 +38,8 @@ EVENTS_PER_SECOND = 100_000
 """The nominal speed of the engine. Building a cluster counts as `_SETUP_EVENTS` events."""
 _SETUP_EVENTS = 600
 _TIME_CHECK_EVENTS = 1000
+_MEMORY_CHECK_INTERVAL_S = 0.01
+"""Reading the memory costs as much as a dozen events, and a process cannot grow by much in this time."""
 _deadline_s = ContextVar("deadline_s", default=inf)
 
 
@@ -129,10 +131,13 @@ class RunLimits:
 
         This limit depends on the machine. It can refuse a run, but never changes a result.
         """
-        limit_gb, first_gb = _memory_limit_gb(), inf
+        limit_gb, first_gb, due_s = _memory_limit_gb(), inf, -inf
 
         def check() -> None:
-            nonlocal first_gb
+            nonlocal first_gb, due_s
+            if time.monotonic() < due_s:
+                return
+            due_s = time.monotonic() + _MEMORY_CHECK_INTERVAL_S
             now_gb = _resident_gb()
             first_gb = min(first_gb, now_gb)
             if now_gb - first_gb > limit_gb:
