@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Container, Iterable, Mapping
 from dataclasses import replace
+from functools import lru_cache
 from typing import NamedTuple
 
 from protocols.api import ChangeMembers, Entry, NodeId, record
@@ -30,12 +31,12 @@ class Configuration:
     @property
     def deciding(self) -> tuple[NodeId, ...]:
         """The old and new voters, without duplicates."""
-        return tuple(dict.fromkeys((*self.voters, *self.outgoing)))
+        return _unite(self.voters, self.outgoing)
 
     @property
     def members(self) -> tuple[NodeId, ...]:
         """All voters and learners, without duplicates."""
-        return tuple(dict.fromkeys((*self.voters, *self.outgoing, *self.learners)))
+        return _unite(self.voters, self.outgoing, self.learners)
 
     def is_quorum(self, acks: Container[NodeId]) -> bool:
         """Return whether `acks` has a majority of the voters and, in a joint change, of the old voters."""
@@ -49,6 +50,12 @@ class Configuration:
     def leave_joint(self) -> Configuration:
         """Return the configuration that follows a joint one: C_new (§6)."""
         return Configuration(self.voters, self.learners)
+
+
+@lru_cache(maxsize=16)
+def _unite(*groups: tuple[NodeId, ...]) -> tuple[NodeId, ...]:
+    """Return the nodes without duplicates. It is cached, because every server and every vote needs it."""
+    return tuple(dict.fromkeys(node for group in groups for node in group))
 
 
 @record
