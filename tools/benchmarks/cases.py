@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import cProfile
 import gc
+import json
 import os
 import resource
 import statistics
@@ -37,6 +38,7 @@ from leadersim._play.server import PlayServer
 from leadersim._run.loading import from_dict
 from leadersim._sweep import plan, run_sweep
 from sim.cluster.topology import Topology
+from sim.engine import run_limits
 from sim.engine.kernel import Kernel
 from sim.run import build, simulate
 from tests.e2e.conftest import CHROMIUM, FLAGS
@@ -340,6 +342,80 @@ def _children_s() -> float:
     return used.ru_utime + used.ru_stime
 
 
+# Large runs ----------------------------------------------------------------------------------------
+
+_CRASH = {"at": "2s", "crash": "leader"}
+_MAIN_PROTOCOLS = "raft", "lease", "zookeeper"
+
+
+def _large_run(
+    duration_s: int, *faults: object, name: str = "raft", nodes: int = 3, timeout: str = "4s"
+) -> dict[str, Any]:
+    """Return a scenario with a warm-up and without packet loss. `name` is that of its protocol."""
+    protocol, network = {"name": name, "nodes": nodes, "timeout": timeout}, {"latency": "1ms..5ms"}
+    return scenario(f"{duration_s}s", protocol=protocol, network=network, faults=[*faults], warm_up="auto")
+
+
+def _measure_growth(what: str, make: Callable[[int], dict[str, Any]], size: int, rounds: int) -> Measurement:
+    """Compare the cost of an event at a size and at a quarter of it, from the scenario to the screen."""
+    events: dict[int, int] = {}
+
+    def run(size: int) -> None:
+        before = run_limits.events()
+        str(leadersim.run(make(size)))
+        events[size] = run_limits.events() - before
+
+    turns = Turns({"full": partial(run, size), "quarter": partial(run, size // 4)}, min(rounds, 3))
+    growth = turns.ratio("full", "quarter") * events[size // 4] / events[size]
+    return Measurement(f"an event, {size:,} / {size // 4:,} {what}", growth, "<= 1.5")
+
+
+def many_faults(rounds: int) -> Iterator[Measurement]:
+    """A fault deposes the leader every 20 s. The analysis must find the cause of each change."""
+
+    def make(fault: dict[str, Any], occurrences: int) -> dict[str, Any]:
+        return _large_run(20 * occurrences, {"every": "20s", "for": "10s", **fault})
+
+    slow_links = {"degrade": {"from": "leader", "latency": "9s"}}
+    yield _measure_growth("slow leaders", partial(make, slow_links), 2000, rounds)
+    yield _measure_growth("isolated leaders", partial(make, {"isolate": "leader"}), 2000, rounds)
+
+
+def many_requests(rounds: int) -> Iterator[Measurement]:
+    """The leader crashes under a high rate of writes, or early in a long run."""
+
+    def make(duration_s: int, rate: int) -> dict[str, Any]:
+        crash = _large_run(duration_s, {"at": "1.5s", "crash": "leader"}, timeout="600ms")
+        return crash | {"warm_up": "0s", "workload": {"name": "database-primary", "rate": f"{rate}/s"}}
+
+    yield _measure_growth("writes a second", partial(make, 3), 4000, rounds)
+    yield _measure_growth("seconds", partial(make, rate=10), 2000, rounds)
+
+
+def many_nodes(rounds: int) -> Iterator[Measurement]:
+    """The leader of a large cluster fails, or nearly half of its nodes do."""
+
+    def make(protocol: str, fault: object, nodes: int) -> dict[str, Any]:
+        return _large_run(15, fault, name=protocol, nodes=nodes)
+
+    for protocol in _MAIN_PROTOCOLS:
+        yield _measure_growth(f"nodes of {protocol}", partial(make, protocol, _CRASH), 1000, rounds)
+    isolation, crashes = {"at": "2s", "isolate": "leader"}, {"at": "2s", "crash": "minority", "for": "5s"}
+    yield _measure_growth("nodes, one is isolated", partial(make, "raft", isolation), 1000, rounds)
+    yield _measure_growth("nodes, a minority crashes", partial(make, "raft", crashes), 200, rounds)
+
+
+def memory_of_many_nodes(rounds: int) -> Iterator[Measurement]:
+    """The peak memory of `leadersim run` for a failover among 1,000 nodes."""
+    with tempfile.TemporaryDirectory() as folder:
+        file = Path(folder, "failover.yaml")
+        for protocol in _MAIN_PROTOCOLS:
+            file.write_text(json.dumps(_large_run(15, _CRASH, name=protocol, nodes=1000)))
+            _python("-m", "leadersim", "run", str(file))
+            peak_mb = resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss / 1024
+            yield Measurement(f"largest child after 1,000 nodes of {protocol}, MB", peak_mb, "<= 500")
+
+
 # The page ------------------------------------------------------------------------------------------
 
 _FOLLOWED = """() => {
@@ -550,5 +626,6 @@ def fuzzing(rounds: int) -> Iterator[Measurement]:
 
 CASES: tuple[Callable[[int], Iterator[Measurement]], ...] = (
     kernel, writes, heartbeats, trials, calls, services, hosted, hosted_libraries, memory, command_line,
-    check, fuzzing, drags, sweep, sweep_on_two_cores, sweep_memory, sweep_on_dask, analysis,
+    check, memory_of_many_nodes, many_nodes, many_faults, many_requests,
+    fuzzing, drags, sweep, sweep_on_two_cores, sweep_memory, sweep_on_dask, analysis,
 )  # fmt: skip
