@@ -16,6 +16,7 @@ from sim.syntax.trust import Trusted
 
 if TYPE_CHECKING:
     from analysis.tables.per_run import Source
+    from sim.engine.recorder import Level
 
 
 @checked
@@ -50,11 +51,11 @@ def read(
     return replace(saved, rerun=partial(_rerun, trusted=trusted), draw=draw)
 
 
-def _rerun(values: Mapping[str, Any], seed: int, trusted: Trusted) -> Result:
+def _rerun(values: Mapping[str, Any], seed: int, trace: Level, trusted: Trusted) -> Result:
     from leadersim._run.loading import from_dict
-    from leadersim._run.single import run
+    from leadersim._run.single import rerun
 
-    return run(from_dict(values, "the saved scenario", trusted=trusted), seed=seed)
+    return rerun(from_dict(values, "the saved scenario", trusted=trusted), seed, trace)
 
 
 @checked

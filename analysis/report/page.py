@@ -27,7 +27,7 @@ from analysis.render import (
     html,
     rank_of,
 )
-from analysis.render.lanes.element import close_up_of
+from analysis.render.lanes.element import ANIMATED_MESSAGES, close_up_of
 from analysis.report.incident import Analysis, incident_page
 from analysis.result import Result
 from analysis.summary.details import of_one_run
@@ -120,16 +120,32 @@ def _describe_row(sweep: Sweep, summary: Summary, shows_run: bool) -> Iterator[B
         yield Code(command)
     if shows_run:
         try:
-            run = sweep._repeat(summary)
+            run = sweep._repeat(summary, trace=_choose_trace_level(summary))
         except UserError as error:
             yield Paragraph(f"This run cannot be shown: {error}")
         else:
-            yield Lanes(run.metrics, run.close_up)
+            # With the details of a full trace, the page would grow by the messages of every election.
+            yield Lanes(replace(run, details=[]).metrics, run.close_up)
             yield from _results(run)
             yield from events_table(run.metrics.facts, MAX_EVENTS)
     findings = [Paragraph(str(finding)) for finding in summary.findings if finding.is_serious]
     yield Section("All runs", [*answer.figures, *findings], folded=True)
     yield from _settings(sweep, summary)
+
+
+def _choose_trace_level(summary: Summary) -> str:
+    """Return the trace level at which it is cheapest to show the worst run.
+
+    Without a full trace, `Result.close_up` simulates the run once more, and keeps only the messages that the
+    page shows. That saves memory in a long run, but the page shows much of a short one anyway.
+    """
+    seed = summary.worst_seed
+    rate = summary.values("messages_per_second").get(seed)
+    if rate is None:
+        return "digest"
+    traced_s = summary.values("warm_up_length")[seed] + summary.values("simulated_time")[seed]
+    is_short = rate * traced_s <= 3 * ANIMATED_MESSAGES
+    return "full" if is_short else "digest"
 
 
 def _faults(summaries: Sequence[Summary]) -> list[Paragraph]:

@@ -60,15 +60,23 @@ def run(
         (7, 'pass')
     """
     resolved = load(scenario, overrides, protocol)
-    run_seed = resolved.seed if seed is None else seed
+    return _run(resolved, resolved.seed if seed is None else seed, trace, echo=True)
+
+
+def rerun(scenario: Source, seed: int, trace: Level) -> Result:
+    """Repeat a run of a sweep. Unlike `run`, this never prints the output of hosted programs."""
+    return _run(load(scenario), seed, trace, echo=False)
+
+
+def _run(resolved: Scenario, seed: int, trace: Level, echo: bool) -> Result:
     origin, notices = _describe(simulation.topology_of(resolved), os.getcwd())
     return Result(
-        **vars(simulate(resolved, run_seed, trace, progress=progress)),
+        **vars(simulate(resolved, seed, trace, progress=progress, echo=echo)),
         preconditions=resolved.preconditions,
         expect=resolved.expect,
-        replay=replay_command.command_of(origin, run_seed),
+        replay=replay_command.command_of(origin, seed),
         scenario=resolved,
-        excerpt=partial(excerpt, resolved, run_seed),
+        excerpt=partial(excerpt, resolved, seed),
         notices=notices,
     )
 

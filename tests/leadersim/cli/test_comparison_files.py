@@ -1,0 +1,36 @@
+"""The page and the picture of `compare --out` repeat no work, and their shortcuts change nothing in them."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from unittest.mock import patch
+
+import pytest
+
+from leadersim._cli import status
+from sim.cluster.cluster import Cluster
+
+pytestmark = pytest.mark.slow
+COMPARE = ["compare", "crashed-leader", "--protocol", "raft,lease", "--seeds", "1", "--jobs", "1"]
+
+
+def count_simulations(*options: str) -> float:
+    """Compare two protocols with one seed, and return how often each was simulated."""
+    with patch.object(Cluster, "begin", autospec=True, side_effect=Cluster.begin) as begin:
+        assert status([*COMPARE, *options]) == 0
+    return begin.call_count / 2
+
+
+def test_a_short_run_is_repeated_once_and_gives_the_same_page(tmp_path: Path) -> None:
+    once, twice = tmp_path / "once.html", tmp_path / "twice.html"
+
+    assert count_simulations("-o", str(once)) == 1 + 1
+    with patch("analysis.report.page._choose_trace_level", return_value="digest"):
+        assert count_simulations("-o", str(twice)) == 1 + 2
+    assert once.read_bytes() == twice.read_bytes()
+
+
+@pytest.mark.parametrize("setting", ["duration=600s", "warm_up=600s"])
+def test_a_long_run_is_shown_from_an_excerpt(setting: str, tmp_path: Path) -> None:
+    """Its full trace might not fit in memory."""
+    assert count_simulations("--set", setting, "-o", str(tmp_path / "page.html")) == 1 + 2
