@@ -48,12 +48,15 @@ MAX_CURVES = 12
 MAX_EVENTS = 30
 
 
-def report(source: Source) -> str:
-    """Return the page that `leadersim.report` describes."""
+def report(source: Source, comparison_svg: bytes | None = None) -> str:
+    """Return the page that `leadersim.report` describes.
+
+    If the source is one comparison whose plot is already drawn, `comparison_svg` saves drawing it again.
+    """
     answers: list[Answer] = []
     for sweep in sweeps(source):
         if isinstance(sweep.summary, Comparison):
-            answers.append(_comparison(sweep, sweep.summary))
+            answers.append(_comparison(sweep, sweep.summary, comparison_svg))
         elif incident := of_only_run(sweep):
             answers.append(incident)
         else:
@@ -85,7 +88,7 @@ def of_only_run(sweep: Sweep, analysis: Analysis | None = None) -> Answer | None
     return incident_page(picture, answer, details, analysis, replay=run.replay)
 
 
-def _comparison(sweep: Sweep, comparison: Comparison) -> Answer:
+def _comparison(sweep: Sweep, comparison: Comparison, svg: bytes | None) -> Answer:
     """Return the table and the plot, followed by a folded section for each row."""
     names = {summary: comparison.name(summary) for summary in sweep.summaries}
     worst = sorted(names, key=lambda summary: rank_of(summary.status))[:MAX_CONFIGURATIONS]
@@ -104,7 +107,7 @@ def _comparison(sweep: Sweep, comparison: Comparison) -> Answer:
         if described:
             blocks.insert(0, Section("The scenarios", [Table([Column(), Column()], list(described.items()))]))
     blocks.append(Section("Watch or replay a run of each configuration", rows))
-    figures = [*answer.figures, _plot("The three results", plots.comparison(sweep))]
+    figures = [*answer.figures, Plot("The three results", svg or _render_svg(plots.comparison(sweep)))]
     return replace(answer, subject=subject, figures=figures, blocks=blocks)
 
 
@@ -257,6 +260,10 @@ def _fold(plot: Plot) -> Section:
 
 
 def _plot(title: str, ax: Axes) -> Plot:
+    return Plot(title, _render_svg(ax))
+
+
+def _render_svg(ax: Axes) -> bytes:
     file = BytesIO()
     plots.save(ax, file, kind="svg")
-    return Plot(title, file.getvalue())
+    return file.getvalue()

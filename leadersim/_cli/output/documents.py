@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from functools import partial
+from io import BytesIO
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -46,26 +46,29 @@ def check_out(out: Path | None) -> None:
         raise UserError(message)
 
 
-def write_document(out: Path, sources: Sequence[Result | Sweep]) -> None:
+def write_document(out: Path, sources: Sequence[Result | Sweep], comparison_svg: bytes | None = None) -> None:
     """Write the report on some results as a page or as Markdown. Of many runs, that has only the screen."""
     import_matplotlib()
     from analysis.report.page import of_only_run, report
     from analysis.tables.per_run import sweeps
 
     if out.suffix.lower() == ".html":
-        write_text(out, report(sources))
+        write_text(out, report(sources, comparison_svg))
     elif len(sources) == 1 and (incident := of_only_run(sweeps(sources)[0])):
         write_answers(out, [incident])
     else:
         write_answers(out, [source._answer() for source in sources])
 
 
-def write_plot(out: Path, kind: str, source: Any, **options: Any) -> None:
-    """Write the plot that has this name in `analysis.plots.KINDS`."""
+def write_plot(out: Path, kind: str, source: Any, **options: Any) -> bytes:
+    """Write the plot that has this name in `analysis.plots.KINDS`, and return the contents of the file."""
     import_matplotlib()
     from analysis.plots import draw, save
 
-    write_atomically(out, partial(save, draw(kind, source, **options), kind=out.suffix.lower()[1:]))
+    picture = BytesIO()
+    save(draw(kind, source, **options), picture, kind=out.suffix.lower()[1:])
+    write_atomically(out, lambda file: file.write(picture.getvalue()))
+    return picture.getvalue()
 
 
 def write_answers(out: Path, answers: Sequence[Answer]) -> None:

@@ -6,6 +6,7 @@ from pathlib import Path
 from unittest.mock import patch
 
 import pytest
+from matplotlib.figure import Figure
 
 from leadersim._cli import status
 from sim.cluster.cluster import Cluster
@@ -34,3 +35,14 @@ def test_a_short_run_is_repeated_once_and_gives_the_same_page(tmp_path: Path) ->
 def test_a_long_run_is_shown_from_an_excerpt(setting: str, tmp_path: Path) -> None:
     """Its full trace might not fit in memory."""
     assert count_simulations("--set", setting, "-o", str(tmp_path / "page.html")) == 1 + 2
+
+
+@pytest.mark.parametrize(("name", "drawings"), [("plot.svg", 1), ("plot.png", 2)])
+def test_the_page_reuses_the_plot_if_that_is_an_svg(name: str, drawings: int, tmp_path: Path) -> None:
+    alone, beside = tmp_path / "alone.html", tmp_path / "beside.html"
+
+    with patch.object(Figure, "savefig", autospec=True, side_effect=Figure.savefig) as savefig:
+        assert status([*COMPARE, "-o", str(beside), "-o", str(tmp_path / name)]) == 0
+    assert savefig.call_count == drawings
+    assert status([*COMPARE, "-o", str(alone)]) == 0
+    assert beside.read_bytes() == alone.read_bytes()
