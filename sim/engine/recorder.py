@@ -223,6 +223,8 @@ def plain_fields(value: Any) -> dict[str, object]:
 
 def plain(value: object) -> Any:
     """Convert `value` to numbers, strings, lists and dicts."""
+    if value is None or type(value) in (int, str, bool):  # most values are, and `is_dataclass` is slow
+        return value
     if is_dataclass(value):
         return plain_fields(value)
     if isinstance(value, (list, tuple)):
