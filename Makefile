@@ -9,7 +9,7 @@ setup: .venv/.installed-user ## create .venv with the command leadersim in .venv
 
 demo: .venv/.installed-user ## compare Raft, a lease and ZooKeeper under six faults; the picture and a page go to out/
 	@mkdir -p out
-	$(BIN)/leadersim compare comparison --seeds 10 --protocol raft,lease,zookeeper \
+	$(BIN)/leadersim compare comparison --seeds 15 --protocol raft,lease,zookeeper \
 	  -o out/comparison.svg -o out/comparison.html
 	@echo "Open out/comparison.html to see the picture, and to watch a run of each cell."
 	@echo "Now break it yourself, in the browser: $(BIN)/leadersim play"

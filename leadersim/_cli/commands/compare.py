@@ -17,7 +17,7 @@ def compare(**flags: Any) -> Exit:
     """Compare protocols under the same faults and seeds.
 
     \b
-    leadersim compare comparison --protocol raft,lease,zookeeper --seeds 10
+    leadersim compare comparison --protocol raft,lease,zookeeper --seeds 15
     leadersim compare partitioned-with-drift --protocol raft,lease,zookeeper \\
         --vary drift=0%,10%,30% --seeds 10 -o plot.svg
     leadersim compare crashed-leader --protocol raft,mine:SPEC \\
