@@ -27,7 +27,7 @@ from analysis.render import (
     html,
     rank_of,
 )
-from analysis.render.lanes.element import close_up_of
+from analysis.render.lanes.element import ANIMATED_MESSAGES, close_up_of
 from analysis.report.incident import Analysis, incident_page
 from analysis.result import Result
 from analysis.summary.details import of_one_run
@@ -48,12 +48,15 @@ MAX_CURVES = 12
 MAX_EVENTS = 30
 
 
-def report(source: Source) -> str:
-    """Return the page that `leadersim.report` describes."""
+def report(source: Source, comparison_svg: bytes | None = None) -> str:
+    """Return the page that `leadersim.report` describes.
+
+    If the source is one comparison whose plot is already drawn, `comparison_svg` saves drawing it again.
+    """
     answers: list[Answer] = []
     for sweep in sweeps(source):
         if isinstance(sweep.summary, Comparison):
-            answers.append(_comparison(sweep, sweep.summary))
+            answers.append(_comparison(sweep, sweep.summary, comparison_svg))
         elif incident := of_only_run(sweep):
             answers.append(incident)
         else:
@@ -85,7 +88,7 @@ def of_only_run(sweep: Sweep, analysis: Analysis | None = None) -> Answer | None
     return incident_page(picture, answer, details, analysis, replay=run.replay)
 
 
-def _comparison(sweep: Sweep, comparison: Comparison) -> Answer:
+def _comparison(sweep: Sweep, comparison: Comparison, svg: bytes | None) -> Answer:
     """Return the table and the plot, followed by a folded section for each row."""
     names = {summary: comparison.name(summary) for summary in sweep.summaries}
     worst = sorted(names, key=lambda summary: rank_of(summary.status))[:MAX_CONFIGURATIONS]
@@ -104,7 +107,7 @@ def _comparison(sweep: Sweep, comparison: Comparison) -> Answer:
         if described:
             blocks.insert(0, Section("The scenarios", [Table([Column(), Column()], list(described.items()))]))
     blocks.append(Section("Watch or replay a run of each configuration", rows))
-    figures = [*answer.figures, _plot("The three results", plots.comparison(sweep))]
+    figures = [*answer.figures, Plot("The three results", svg or _render_svg(plots.comparison(sweep)))]
     return replace(answer, subject=subject, figures=figures, blocks=blocks)
 
 
@@ -120,16 +123,32 @@ def _describe_row(sweep: Sweep, summary: Summary, shows_run: bool) -> Iterator[B
         yield Code(command)
     if shows_run:
         try:
-            run = sweep._repeat(summary)
+            run = sweep._repeat(summary, trace=_choose_trace_level(summary))
         except UserError as error:
             yield Paragraph(f"This run cannot be shown: {error}")
         else:
-            yield Lanes(run.metrics, run.close_up)
+            # With the details of a full trace, the page would grow by the messages of every election.
+            yield Lanes(replace(run, details=[]).metrics, run.close_up)
             yield from _results(run)
             yield from events_table(run.metrics.facts, MAX_EVENTS)
     findings = [Paragraph(str(finding)) for finding in summary.findings if finding.is_serious]
     yield Section("All runs", [*answer.figures, *findings], folded=True)
     yield from _settings(sweep, summary)
+
+
+def _choose_trace_level(summary: Summary) -> str:
+    """Return the trace level at which it is cheapest to show the worst run.
+
+    Without a full trace, `Result.close_up` simulates the run once more, and keeps only the messages that the
+    page shows. That saves memory in a long run, but the page shows much of a short one anyway.
+    """
+    seed = summary.worst_seed
+    rate = summary.values("messages_per_second").get(seed)
+    if rate is None:
+        return "digest"
+    traced_s = summary.values("warm_up_length")[seed] + summary.values("simulated_time")[seed]
+    is_short = rate * traced_s <= 3 * ANIMATED_MESSAGES
+    return "full" if is_short else "digest"
 
 
 def _faults(summaries: Sequence[Summary]) -> list[Paragraph]:
@@ -241,6 +260,10 @@ def _fold(plot: Plot) -> Section:
 
 
 def _plot(title: str, ax: Axes) -> Plot:
+    return Plot(title, _render_svg(ax))
+
+
+def _render_svg(ax: Axes) -> bytes:
     file = BytesIO()
     plots.save(ax, file, kind="svg")
-    return Plot(title, file.getvalue())
+    return file.getvalue()
