@@ -65,8 +65,8 @@ class Check(NamedTuple):
     """One comparison of an observed value with a limit, in one run or over many."""
 
     name: str  # a metric, or else what the evidence is about, such as "faults.0"
-    kind: Kind
-    outcome: Outcome
+    kind: Kind  # whether it is built in (rules 2 and 3), or an entry of `preconditions:` or `expect:`
+    outcome: Outcome  # "unknown" if the runs cannot decide it
     limit: str = ""  # as a scenario would state it
     observed: int | float | None = None  # in the unit of the metric
     is_lower_bound: bool = False  # whether `observed` was still growing when the run ended

@@ -39,9 +39,9 @@ from protocols.api import SECOND
 class Availability:
     """The period that was measured in a run, and the downtime within it."""
 
-    from_ns: int
-    to_ns: int
-    downtime_ns: int
+    from_ns: int  # when the first leader was effective, or 0 after a warm-up or if none came in time
+    to_ns: int  # the scenario's `duration`, or the end of the run if that was earlier
+    downtime_ns: int  # for how long the average client was not served
 
     @property
     def period_ns(self) -> int:

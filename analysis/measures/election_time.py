@@ -100,21 +100,21 @@ def _find_last_effective_ns(timeline: Timeline, leader: Leader, at_ns: int) -> i
 class LeaderChange:
     """One change of leader, and a row of the table `leader_changes`."""
 
-    old: Leader
+    old: Leader  # the leader that was replaced
     new: Leader | None  # None if the run ended first
 
     # How long it took
-    election: Observed  # in seconds
-    failover: Observed  # in seconds
+    election: Observed  # the seconds from the onset until `new` was elected
+    failover: Observed  # the seconds from the onset until `new` or a later leader was effective
     blocked_ns: int  # the part of the election time in which nobody could be elected
     phases: Phases  # the other parts
 
     # How it began
-    onset_ns: int
-    last_contact_ns: int
+    onset_ns: int  # when the clock started
+    last_contact_ns: int  # when `old` lost contact with the servers that it needs
     from_last_contact: bool  # whether that had to serve as the onset
     planned: bool  # whether it is a handover, after a graceful stop or a leadership transfer
-    fault: FaultStarted | None
+    fault: FaultStarted | None  # the cause, if it is known
     cause: str  # the name of the fault, or "none" or "unknown"
 
     # What it cost the clients
@@ -136,10 +136,10 @@ class LeaderChange:
 
 
 class Times(NamedTuple):
-    """Which time of which changes a metric reports: "election" or "failover", of planned ones or others."""
+    """Which time of which changes a metric reports."""
 
-    which: str
-    planned: bool
+    which: str  # "election" or "failover"
+    planned: bool  # whether it covers the handovers, or all other changes
 
 
 TIMES = {

@@ -52,7 +52,7 @@ _Compute = TypeVar("_Compute", bound=Callable[[Facts], Measurement])
 class Metric(MetricInfo):
     """The unit and description of a metric, and the function that computes it."""
 
-    compute: Callable[[Facts], Measurement]
+    compute: Callable[[Facts], Measurement]  # returns None if the run has nothing to measure
     censored: bool = False  # whether the runs table has a column for its lower bound
     label: str = ""  # its name among the main results, or "" if it is not one
     keeps_value: bool = False  # whether a censored value is still reported as the value

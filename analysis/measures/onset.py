@@ -28,6 +28,7 @@ class Onset(NamedTuple):
     """When the clock of a change starts.
 
     Attributes:
+        at_ns: The instant from which the election time and the failover time count.
         fault: The cause, if it is known.
         planned: Whether the leader itself was stopped or asked to leave on purpose.
         from_last_contact: Whether rule 4 applied, and no fault began later than that contact.

@@ -48,15 +48,15 @@ def is_split(start: RunStarted, leaders: Sequence[Claim]) -> bool:
 class SplitBrain:
     """One incident, and a row of the table `split_brain`."""
 
-    from_ns: int
-    to_ns: int
+    from_ns: int  # when the leaders first met
+    to_ns: int  # when it ended, or else the run did
     recovered: bool  # whether it ended before the run did
     nodes: tuple[str, ...]  # the leaders, the oldest first
     terms: tuple[int, ...]  # the term of each of them
-    fault: FaultStarted | None
+    fault: FaultStarted | None  # the cause, if it is known
     cause: str  # the name of the fault, or "none" or "unknown"
-    stale_writes: int = 0
-    rejected_writes: int = 0
+    stale_writes: int = 0  # the outdated writes of these leaders that a store accepted, even after `to_ns`
+    rejected_writes: int = 0  # their writes that a store rejected
 
     @property
     def duration_ns(self) -> int:

@@ -51,8 +51,8 @@ _AT = attrgetter("at_ns")
 class Claim(NamedTuple):
     """A node considers itself the leader of a term. Claims sort by their terms."""
 
-    term: int
-    node: str
+    term: int  # as in its `Led`
+    node: str  # the name of the leader
 
 
 class Moment(NamedTuple):

@@ -66,7 +66,7 @@ class State:
         self.live: set[str] = set()
         self.running: set[str] = set()
         self.stopping: dict[str, FaultStarted] = {}  # the nodes that have received SIGTERM and not exited yet
-        self.cut: set[tuple[str, str]] = set()
+        self.cut: set[tuple[str, str]] = set()  # the source and the target of each link that is cut
         self.leader_terms: dict[str, int] = {}  # node -> term, for nodes that consider themselves leader
         self.passes_check: dict[str, bool] = {}  # whether each of them would pass its own leadership check
         self.service_leaders: dict[str, int] = {}  # node -> term, for leaders that are only servers
@@ -76,9 +76,7 @@ class State:
         }
         self.election = ElectionAssessed(0, blocked=None, explanation="")
         self.ranks: dict[str, int] = {}  # of each node's latest leadership; see `Led.rank`
-        self._awaited: set[str] = (
-            set()
-        )  # the nodes that have lost state, until the protocol has got over that
+        self._awaited: set[str] = set()  # the nodes whose loss of state the protocol has not got over yet
         self._has_lost_history = False  # whether a loss has cost commits, or the order of the terms
         self._has_lost_state = self._has_service_leader = False
         self._ready: set[tuple[str, int]] = set()  # the leaders that have been ready, and in which term
