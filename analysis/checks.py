@@ -116,6 +116,7 @@ def check_run(
     for condition in preconditions:
         check = check_condition(metrics, condition, "precondition")
         if check.outcome == "failed":
+            # A run without the `leader_changes: ">= 1"` that it requires has shown nothing either way.
             check = check._replace(outcome="unknown", reason="precondition-failed")
         checks.append(check)
     for condition in stated:
@@ -131,7 +132,11 @@ def check_run(
 
 
 def is_harm(violation: Violated) -> bool:
-    """Return whether a violation has the limit 0: it counts, or it is harm whoever is to blame."""
+    """Return whether a violation has the limit 0: it counts, or it is harm whoever is to blame.
+
+    After a disk has lied about its fsyncs, a term that goes back (`monotone_term`) does not fail the run,
+    but a lost commit (`leader_completeness`) does.
+    """
     return not violation.broken_assumption or violation.property in _HARMFUL
 
 
@@ -275,8 +280,8 @@ def _replaces(condition: Condition, check: Check) -> bool:
     """Return whether an entry of `expect:` takes the place of a built-in check.
 
     entry                          built-in check                 replaced
-    violations: ">= 1"      violations.fencing      yes
-    violations: "<= 9"      violations.fencing      no, since no upper limit allows a bug
+    violations: ">= 1"             violations.fencing             yes
+    violations: "<= 9"             violations.fencing             no, since no upper limit allows a bug
     split_brain_time: "< 1s"       split_brain_incidents          yes
     split_brain_time.p50: "< 1s"   split_brain_incidents          no, since it says nothing of each run
     lost_write_period: 0           lost_writes                    no, although one lost write meets it
@@ -322,6 +327,7 @@ def check_condition(metrics: Metrics, condition: Condition, kind: Kind = "expect
     check = Check(condition.name, kind, "ok", condition.text, is_minimum=is_minimum)
     if observed is not None:
         return _compare(check, condition, observed, find_doubts(metrics, name, observed, condition.value))
+    # A leader that survives its fault meets `election_time: "< 1s"`, although no election was timed.
     needed_no_election = name in ("election_time", "failover_time") and has_leader_survived(metrics)
     if condition.allows_any or (needed_no_election and not condition.demands_presence):
         return check
@@ -351,7 +357,11 @@ def _leave_unknown(check: Check, doubt: Doubt) -> Check:
 
 
 def merge_checks(of_runs: Sequence[Check]) -> Check:
-    """Return one check over all runs: that of the worst run, with the number that have its outcome."""
+    """Return one check over all runs: that of the worst run, with the number that have its outcome.
+
+    The exception is `one_seed_suffices`. A fault with a `rate` that strikes in one of two seeds has been
+    tested, so its check is ok. It stays unknown only if the fault strikes in neither.
+    """
     counting = of_runs
     if any(check.outcome == "ok" for check in of_runs):
         counting = [check for check in of_runs if check.outcome == "ok" or not check.one_seed_suffices]
@@ -403,7 +413,11 @@ def check_percentile(condition: Condition, of_runs: Sequence[Check], lines: Sequ
 def _doubt_percentile(
     condition: Condition, of_runs: Sequence[Check], lines: Sequence[Distribution], observed: Observed
 ) -> Iterator[Doubt]:
-    """Yield what a percentile would be if each run whose own check is unknown had the worst value."""
+    """Yield what a percentile would be if each run whose own check is unknown had the worst value.
+
+    Downtimes of 1 s, 2 s and 3 s have a median of 2 s. If the first is in doubt, the median could be 3 s.
+    That still meets "< 4s", but leaves "< 2.5s" unknown.
+    """
     unknown = [check for check in of_runs if check.outcome == "unknown" and check.observed is not None]
     if unknown and condition.metric not in TIMES:  # a run has several of those, each censored or exact
         seeds = set(map(attrgetter("seed"), unknown))

@@ -10,6 +10,15 @@ The first of these rules that applies decides:
 
 The first two rules also give the cause. Under the last, a fault is named only if it is the single suspect.
 Beside a fault that slows the servers down, the failure of a standby is no suspect.
+
+    what happens to a leader that loses its role at 40 s    rule   onset
+    it is cut off at 30 s, after a last contact at 25 s     1      30 s
+    a transfer is requested at 10 s                         2      10 s
+    the same, and it is cut off at 20 s                     1      20 s
+    its disk is slow from 10 s, its last contact at 25 s    4      25 s
+    its disk is slow from 30 s, its last contact at 25 s    4      30 s
+
+The examples in this module assume a recovery bound of 50 s, and that the protocol's longest timer is 5 s.
 """
 
 from __future__ import annotations
@@ -54,19 +63,18 @@ class Onsets:
 
     def find(self, replacement: Replacement) -> Onset:
         """Return the onset of a replacement."""
+        old, _, lost_ns = replacement
         onset = self._apply_rules(replacement)
         if onset.fault:
             # Stopping the servers on which a leader depends is not a handover.
-            return onset._replace(planned=onset.fault.planned and replacement.old.node in onset.fault.targets)
+            return onset._replace(planned=onset.fault.planned and old.node in onset.fault.targets)
         if not onset.from_last_contact:
             return onset
         # If a leader was lost before the first fault, later losses need not be due to faults either.
         if not self._history.has_hit(self._timeline.replacements[0].lost_ns):
             return onset
-        fault = self._history.find_suspect_of_loss(replacement.old.node, onset.at_ns, replacement.lost_ns)
-        struck_ns = self._history.find_earliest_cause_ns(
-            replacement.old.node, onset.at_ns, replacement.lost_ns
-        )
+        fault = self._history.find_suspect_of_loss(old.node, onset.at_ns, lost_ns)
+        struck_ns = self._history.find_earliest_cause_ns(old.node, onset.at_ns, lost_ns)
         if struck_ns > onset.at_ns:  # until then, the leader was only between two heartbeats
             return Onset(struck_ns, fault)
         return onset._replace(fault=fault)
@@ -84,15 +92,16 @@ class Onsets:
         impairment = self._timeline.impairments.latest(old.node, lost_ns)
         request = self._find_deletion(old, lost_ns) or self._find_request_to_leave(old, lost_ns)
         if impairment and impairment.fault and self._explains_loss(impairment, replacement, request):
+            # Rule 1. A node that is cut off at 2 s, and still elected at 5 s, fails as a leader at 5 s.
             onset = Onset(max(impairment.from_ns, old.since_ns), impairment.fault)
             elected_ns = new.since_ns if new else self._timeline.to_ns
             faults = self._history.select_started(old.since_ns, lost_ns)
             return _resolve_overlap(onset, impairment, old, elected_ns, faults)
-        if request:
+        if request:  # rule 2
             return Onset(request.at_ns, request)
-        if impairment and impairment.from_ns == lost_ns:
+        if impairment and impairment.from_ns == lost_ns:  # rule 3
             return Onset(lost_ns, None)
-        return Onset(self._find_silence_ns(replacement), None, from_last_contact=True)
+        return Onset(self._find_silence_ns(replacement), None, from_last_contact=True)  # rule 4
 
     def _explains_loss(
         self, impairment: Impairment, replacement: Replacement, request: FaultStarted | None
@@ -110,13 +119,23 @@ class Onsets:
         if replacement.lost_ns - to_ns > min(to_ns - impairment.from_ns, self._start.recovery_bound_ns):
             return False
         contact = self._contacts.get((replacement.lost_ns, replacement.old.node))
-        return contact is None or not self._has_survived(to_ns, contact)
+        has_recovered = contact is not None and self._has_survived(to_ns, contact)
+        return not has_recovered
 
     def _has_survived(self, healed_ns: int, contact: LastContact) -> bool:
         """Return whether a leader was in contact again after a disturbance, and kept its role.
 
         The first messages may be those that depose it. The contact must therefore have lasted until all
         timers from the disturbance had run out, or until another fault struck.
+
+        For a leader that is cut off from 10 s to 30 s, and deposed at 45 s:
+
+            in contact again                       survived   onset
+            never                                  no         10 s
+            from 30 s to 31 s                      no         10 s
+            from 30 s to 40 s                      yes        40 s
+            from 38 s to 40 s                      no         10 s
+            from 30 s until packet loss at 33 s    yes        33 s
         """
         # TCP can stay silent for long after a partition has healed.
         ends_ns = (to_ns for from_ns, to_ns in contact.silences if from_ns < healed_ns)
@@ -138,7 +157,8 @@ class Onsets:
         """Return the fault that deleted a leader's lock, unless the leader has taken it again.
 
         No record shows that. It is assumed once the recovery bound has passed, or if a fault that can
-        silence the leader has struck more than the protocol's longest timer after the deletion.
+        silence the leader has struck at least the protocol's longest timer after the deletion. A deletion at
+        11 s thus remains the cause if packet loss begins at 15 s, but not if it begins at 16 s.
         """
         recent_ns = max(leader.since_ns, lost_ns - self._start.recovery_bound_ns)
         for deletion in reversed(self._deletions):
@@ -168,9 +188,14 @@ def _resolve_overlap(
 ) -> Onset:
     """Return the onset of an impairment that one fault began, and a second one may have prolonged.
 
-    If a leader is paused for 0.1 s and crashes meanwhile, the crash is what gets it replaced. The first fault
-    explains an election that follows its end by no more than its own duration, as in `_explains_loss`.
-    Otherwise the onset is the start of the second fault, if only one qualifies.
+    The first fault explains an election that follows its end by no more than its own duration, as in
+    `_explains_loss`. Otherwise the onset is the start of the second fault, if only one qualifies.
+
+    For a leader that is paused from 10 s to 14 s, and crashes at 12 s:
+
+        successor elected   onset   cause
+        at 18 s             10 s    the pause
+        at 19 s             12 s    the crash
     """
     first = next((span for span in faults if span.start is onset.fault), None)
     if first is None or not impairment.lasts_until(first.to_ns + 1):
@@ -195,7 +220,10 @@ def _asks_to_leave(fault: FaultStarted, leader: Leader) -> bool:
 
 
 def _find_stall_ns(stalls: Sequence[Stalled], leader: Leader, at_ns: int) -> int:
-    """Return since when a leader had committed nothing in time, or `at_ns` if it was not stalled then."""
+    """Return since when a leader had committed nothing in time, or `at_ns` if it was not stalled then.
+
+    Overlapping stalls are joined: with one from 12 s to 20 s and one from 18 s to `at_ns`, it is 12 s.
+    """
     for stall in reversed(stalls):
         if stall.node == leader.node and stall.since_ns < at_ns <= stall.until_ns:
             at_ns = stall.since_ns

@@ -90,6 +90,8 @@ def _find_periods(start: RunStarted, timeline: Timeline) -> Iterator[tuple[int, 
     for moment in timeline.moments:
         if not rivals:
             from_ns = moment.at_ns
+        # `rivals` met at any point of the instant, and `leaders` are left at its end. A leader that wakes up
+        # and steps down at once is only among the former, so its incident begins and ends in one moment.
         if is_split(start, moment.rivals):
             rivals.update(moment.rivals)
         if rivals and not is_split(start, moment.leaders):

@@ -609,7 +609,11 @@ class NodeHost:
                 for listener in self._synced:
                     listener(self.id, 1)
             return
-        # A record that misses the running fsync waits for the next, and so do the messages after it.
+        # A record that misses the running fsync waits for the next, and so do the messages after it:
+        #
+        #     send a   save   send b   save   send c
+        #
+        # Here a leaves at once, b after the first fsync (`_waiting`), and c after the second (`_later`).
         if self._waiting is None:
             self.outbox = self._waiting = []
         elif self._later is None:

@@ -70,14 +70,16 @@ class Guarantees:
         """Return the record of what an invariant has just found, or None if that is no violation."""
         if not self.applies(property) or self._program.is_late_leader(property, nodes):  # rule 1
             return None
+        # `found` has all broken assumptions, and `broken` those that keep the violation from counting.
         found = self._list_broken(property, nodes)  # rule 2
-        broken = self._drop_tolerated(found, property)
+        broken = self._drop_tolerated(found, property)  # rule 5
         if broken and property in OF_CONSENSUS and not any(each.is_specific for each in broken):  # rule 3
             evidence += f" (counts despite the broken assumption: {_describe(broken)})"
             found, broken = [], []
         if not broken and self._world.protocol.is_service:  # rule 4
             found += self._program.list_broken(property, nodes)
             broken = self._drop_tolerated(found, property)[:1]  # `fuzz` groups its test cases by this reason
+        # In the third row of the table above, the evidence says why a pause of 1 s is no excuse.
         exceeded = _describe(each for each in found if each.key in self.bounds.required)
         if exceeded and not broken:
             evidence += f" (within must_tolerate, but beyond the protocol's assumptions: {exceeded})"
@@ -91,7 +93,11 @@ class Guarantees:
         return property not in OF_LIVENESS or self.is_guaranteed(property)
 
     def is_guaranteed(self, property: str) -> bool:
-        """Return whether the assumptions that name this property have held so far."""
+        """Return whether the assumptions that name this property have held so far.
+
+        Those that all properties share are left to `describe_broken`. If only exclusive leadership assumes
+        pauses of at most 200 ms, a pause of 300 ms ends that guarantee, and `describe_broken` returns "".
+        """
         broken = [*self.conditions.list_broken(property), *self.bounds.list_broken(property)]
         if property not in OF_LIVENESS:  # `must_tolerate` demands safety, and not progress
             broken = self._drop_tolerated(broken, property)

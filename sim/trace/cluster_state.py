@@ -200,7 +200,7 @@ class State:
 
     def raise_fence(self, stalled: Container[str] = ()) -> None:
         """Let a fenced store see the token of the newest effective leader, which shuts out the older ones."""
-        if self.start.fenced and self.start.resources:
+        if self.start.has_fenced_store:
             for node in self.effective_leaders(stalled):
                 self._fence = max(self._fence, self.leader_terms[node])
 
@@ -248,7 +248,10 @@ class State:
         return any((node, peer) not in self.cut and (peer, node) not in self.cut for peer in peers)
 
     def has_partial_partition(self) -> bool:
-        """Return whether a link is cut in one direction only, or between two nodes that a third connects."""
+        """Return whether a link is cut in one direction only, or between two nodes that a third connects.
+
+        Among a, b and c, a cut between a and b is partial, since c reaches both. Isolating a is not.
+        """
         if not self.cut:
             return False
         peers = self.running.intersection(self.peers)

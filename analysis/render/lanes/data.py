@@ -278,7 +278,7 @@ def build_drawing(metrics: Metrics) -> dict[str, Any]:
             [lane[node], *_span([item for item in led if (item.node, item.term) == (node, term)])]
             for node, term in places
         ],
-        "tokens": [str(term) for _, term in places] if start.fenced and start.resources else [],
+        "tokens": [str(term) for _, term in places] if start.has_fenced_store else [],
         "exits": [[lane[r.node], _us(r.at_ns), r.reason] for r in facts.of(Exited) if r.node in lane],
         "parts": [
             [lane[part.node], part.role, part.condition, part.leadership, *_times(part)]
