@@ -15,7 +15,13 @@ from tests.support.paths import ROOT
 
 MAPPED = ("protocols", "sim", "analysis", "leadersim", "validation")
 READMES = sorted(page for folder in MAPPED for page in (ROOT / folder).rglob("README.md"))
-MAPS = [ROOT / "README.md", ROOT / "DESIGN.md", ROOT / "CONTRIBUTING.md", *READMES]
+MAPS = [
+    ROOT / "README.md",
+    ROOT / "DESIGN.md",
+    ROOT / "CONTRIBUTING.md",
+    ROOT / "page" / "README.md",
+    *READMES,
+]
 BUILT = (ROOT / "out", ROOT / "docs" / "notebooks")
 """The folders that only a build fills."""
 

@@ -16,6 +16,7 @@ FOLDERS = ("analysis", "docs", "leadersim", "protocols", "scenarios", "sim", "te
 PAGES = sorted(
     [
         *ROOT.glob("*.md"),
+        ROOT / "page" / "README.md",  # not the whole folder, which may contain node_modules
         *(page for folder in FOLDERS for page in (ROOT / folder).rglob("*.md")),
         *ROOT.glob("notebooks/*.ipynb"),
     ]

@@ -1,4 +1,4 @@
-"""The outbox: one FIFO per process, in which a save is a barrier (DESIGN, the contract of a protocol)."""
+"""The outbox: one FIFO per process, in which a save is a barrier (see `protocols.api.host`)."""
 
 from __future__ import annotations
 
