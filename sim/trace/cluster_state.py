@@ -66,7 +66,7 @@ class State:
         self.live: set[str] = set()
         self.running: set[str] = set()
         self.stopping: dict[str, FaultStarted] = {}  # the nodes that have received SIGTERM and not exited yet
-        self.cut: set[tuple[str, str]] = set()
+        self.cut: set[tuple[str, str]] = set()  # the source and the target of each link that is cut
         self.leader_terms: dict[str, int] = {}  # node -> term, for nodes that consider themselves leader
         self.passes_check: dict[str, bool] = {}  # whether each of them would pass its own leadership check
         self.service_leaders: dict[str, int] = {}  # node -> term, for leaders that are only servers
@@ -76,9 +76,7 @@ class State:
         }
         self.election = ElectionAssessed(0, blocked=None, explanation="")
         self.ranks: dict[str, int] = {}  # of each node's latest leadership; see `Led.rank`
-        self._awaited: set[str] = (
-            set()
-        )  # the nodes that have lost state, until the protocol has got over that
+        self._awaited: set[str] = set()  # the nodes whose loss of state the protocol has not got over yet
         self._has_lost_history = False  # whether a loss has cost commits, or the order of the terms
         self._has_lost_state = self._has_service_leader = False
         self._ready: set[tuple[str, int]] = set()  # the leaders that have been ready, and in which term
@@ -202,7 +200,7 @@ class State:
 
     def raise_fence(self, stalled: Container[str] = ()) -> None:
         """Let a fenced store see the token of the newest effective leader, which shuts out the older ones."""
-        if self.start.fenced and self.start.resources:
+        if self.start.has_fenced_store:
             for node in self.effective_leaders(stalled):
                 self._fence = max(self._fence, self.leader_terms[node])
 
@@ -250,7 +248,10 @@ class State:
         return any((node, peer) not in self.cut and (peer, node) not in self.cut for peer in peers)
 
     def has_partial_partition(self) -> bool:
-        """Return whether a link is cut in one direction only, or between two nodes that a third connects."""
+        """Return whether a link is cut in one direction only, or between two nodes that a third connects.
+
+        Among a, b and c, a cut between a and b is partial, since c reaches both. Isolating a is not.
+        """
         if not self.cut:
             return False
         peers = self.running.intersection(self.peers)
