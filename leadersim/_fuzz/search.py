@@ -262,7 +262,7 @@ def run_family(family: Family) -> tuple[list[CaseOutcome], float, float]:
     used_s = cpu_s() - started_s
     if family.is_saved:
         worker.joined_s += used_s
-        end_s += used_s
+        return outcomes, used_s, inf
     return outcomes, used_s, end_s - cpu_s()
 
 

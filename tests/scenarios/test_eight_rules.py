@@ -166,7 +166,7 @@ ADVICE: dict[str, tuple[int, *tuple[str, ...]]] = {
         "faults: [{at: 5s, isolate: leader}]",
     ),
     "no quorum": (0, RAFT, "faults: [{at: 5s, crash: majority, restart_after: 200s}]"),
-    "no quorum for good": (0, RAFT, "faults: [{at: 5s, crash: majority}]"),
+    "no quorum for good": (1, RAFT, "faults: [{at: 5s, crash: majority}]"),
     "long outage": (1, "faults: [{at: 15s, crash: servers}]", "expect: {longest_outage: < 100s}"),
     "growing harm": (
         1,

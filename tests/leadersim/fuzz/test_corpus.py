@@ -194,14 +194,14 @@ def test_no_scenario_is_a_counterexample_of_a_correct_protocol(
 
 def test_files_that_the_limit_leaves_out_are_named(tmp_path: Path) -> None:
     for name in "abc":
-        (tmp_path / f"counterexample-{name}.yaml").write_text("{duration: 1s, protocol: bully}")
-    (line,) = leadersim.fuzz("bully", corpus=tmp_path, seconds=1e-9).skipped
+        (tmp_path / f"{name}.yaml").write_text("{duration: 1s, protocol: bully}")
+    (line,) = leadersim.fuzz("bully", start_with=tmp_path, seconds=1e-9).skipped
 
-    assert line.startswith(f"{tmp_path / 'counterexample-b.yaml'} and 1 more: the search reached its limit")
+    assert line.startswith(f"{tmp_path / 'b.yaml'} and 1 more: the search reached its limit")
 
 
 def test_a_scenario_that_is_cut_short_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("leadersim._fuzz.corpus.DEADLINE_FACTOR", 2)
+    monkeypatch.setattr("leadersim._fuzz.corpus.STEPS_MAX", 40_000)
     (tmp_path / "long.yaml").write_text("{duration: 10h, protocol: bully}")
     (line,) = leadersim.fuzz("bully", start_with=tmp_path / "long.yaml", cases=1, jobs=1).skipped
 
