@@ -42,6 +42,7 @@ from leadersim._fuzz.services.search import ServiceSearch
 from leadersim._fuzz.steps.cases import StepCases, explore
 from leadersim._fuzz.steps.shrink import shrink_steps
 from leadersim._run.current_test import current_test
+from leadersim._run.edits import refuse_edited
 from leadersim._run.loading import from_dict
 from leadersim._run.single import run
 from leadersim._steps.replay import Replayer, load_steps, replay
@@ -98,7 +99,7 @@ def fuzz(
     of jobs.
 
     Without `cases` and `seconds`, the limit is a fixed number of simulated events, so the result is the same
-    on every machine. A short protocol takes about 40 CPU seconds.
+    on every machine. A short protocol takes one or two CPU minutes.
 
     A `service` is searched differently. One run is recorded, and is repeated with each fault at each of its
     distinct requests. Random scenarios follow, which for peers also make them compete for one term. The
@@ -458,6 +459,7 @@ def fuzz_target(
     except KeyError as error:
         wrong = instead_of_protocol(protocol)
         raise UserError(f"{protocol}: {wrong}" if wrong else str(error)) from None
+    refuse_edited(protocol, spec)
     known = [parameter.name for parameter in fields(spec.parameters)]
     for name in keep:
         if name not in known:

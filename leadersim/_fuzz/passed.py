@@ -37,7 +37,7 @@ def describe_pass(target: FuzzTarget, stats: FuzzStats, coverage: Coverage | Non
     tried.append(f"one leader for {format_duration(evidence.longest_leadership_ns)}")
     assumed = [] if coverage else list(_list_limits(strictest_assumptions(spec, spec.parameters())))
     if not evidence.has_lost_state:
-        assumed.append("no lost state")
+        assumed.append("no wiped disk")
     allowed = []
     if "exclusive_leadership" not in checked:
         allowed.append("two leaders at once" + (", which happened" if evidence.has_overlap else ""))
@@ -61,7 +61,7 @@ def _list_guarantees(spec: ProtocolSpec, checked: Set[str], coverage: Coverage |
     """Yield the main guarantees that were checked, each with its condition."""
     if "election_safety" in checked and spec.ordered_terms:  # random values never repeat anyway
         if coverage is None:
-            yield f"one leader per {spec.term_name}"
+            yield "one leader per term"
         elif coverage.peers and coverage.has_terms:
             yield f"one leader per term{_TERMS_HOLD[coverage.peers.storage]}"
     if "exclusive_leadership" in checked:

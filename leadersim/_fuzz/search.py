@@ -54,7 +54,7 @@ from sim.steps.observation import observe
 from sim.trace.records import Led, RunEnded, ServiceLed, get_start
 
 WORK = 4_000_000
-"""The default budget of a search, in events of the engine. A short protocol takes about 40 CPU seconds."""
+"""The default budget of a search, in events of the engine."""
 CASE_WORK, STEP_WORK = 200, 1.5
 """The work of generating and judging a test case, and that of one of `Execution.events`."""
 CASES_MIN = 100

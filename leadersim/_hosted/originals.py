@@ -7,10 +7,11 @@ therefore judge the original, and the test would take the verdict for that of th
 from __future__ import annotations
 
 import sys
-from types import FunctionType, ModuleType
+from types import ModuleType
 
+from leadersim._run.edits import list_users_modules
 from protocols.api import ProtocolSpec
-from sim.errors import UserError, is_our_module
+from sim.errors import UserError
 
 _originals: dict[tuple[str, ModuleType], tuple[object, dict[str, object]]] = {}
 """For the name of a service and each of its modules, that module's `__spec__` and its definitions."""
@@ -18,11 +19,8 @@ _originals: dict[tuple[str, ModuleType], tuple[object, dict[str, object]]] = {}
 
 def remember_originals(service: str) -> None:
     """Note the definitions in the module of a service, and in the user's modules that it names."""
-    home = sys.modules[service]
-    for value in (home, *vars(home).values()):
-        module = sys.modules.get(value.__module__) if type(value) in (type, FunctionType) else value
-        if type(module) is ModuleType and _is_users(module):
-            _originals[service, module] = module.__spec__, _list_definitions(module)
+    for module in list_users_modules(sys.modules.get(service)):
+        _originals[service, module] = module.__spec__, _list_definitions(module)
 
 
 def refuse_patched(service: str) -> None:
@@ -36,12 +34,6 @@ def refuse_patched(service: str) -> None:
                     f"{module.__name__}.{name} was replaced, but each node imports the service from its "
                     "files, and would run the original; make the value an argument of `main`"
                 )
-
-
-def _is_users(module: ModuleType) -> bool:
-    is_standard = module.__name__.partition(".")[0] in sys.stdlib_module_names
-    is_installed = "site-packages" in str(getattr(module, "__file__", ""))
-    return not (is_standard or is_installed or is_our_module(module.__name__))
 
 
 def _list_definitions(module: ModuleType) -> dict[str, object]:

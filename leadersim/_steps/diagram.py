@@ -8,7 +8,7 @@ from collections import Counter
 from collections.abc import Iterator
 from dataclasses import asdict, dataclass, field, fields, is_dataclass
 from functools import partial
-from itertools import groupby
+from itertools import groupby, takewhile
 from typing import Any
 
 from analysis.formatting import format_duration
@@ -239,6 +239,8 @@ class Diagram:
                 row.is_kept = True
             if node in self._last_sent:
                 self._keep_sending(node, is_stuck)
+        while is_stuck and not self._verbose and self._rows[-1].is_idle:  # one would seem the only live timer
+            self._rows.pop()
 
     def _keep_sending(self, node: NodeId, is_stuck: bool) -> None:
         """Keep the last event in which a node sent something, with its arrows or else with a sentence."""
@@ -251,6 +253,14 @@ class Diagram:
             for label, alike in group_by(own, lambda sent: label_of(_get_content(sent))).items():
                 targets = join_words(sorted({sent.step.node for sent in alike}))
                 row.effects.append(f"{node} sends '{label}' to {targets}")
+            if self._actions.get(row.number) != "recover":  # a recovery loses nothing
+                newest_first = (sent for sent in reversed(self._sent_in) if sent.step.source == node)
+                lost = list(takewhile(lambda sent: not sent.has_arrived, newest_first))
+                row.effects.append(
+                    f"its last {len(lost):,} messages do not arrive"
+                    if len(lost) > 1
+                    else "it does not arrive"
+                )
 
     def _show_stopped_timers(self) -> None:
         """Show the last firing of each timer that is no longer set. It may be why the nodes are stuck."""

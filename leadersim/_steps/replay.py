@@ -24,6 +24,7 @@ from analysis.render import (
 )
 from analysis.verdict import Judged
 from leadersim._arguments import Overrides, checked, settings
+from leadersim._run.edits import refuse_edited
 from leadersim._steps.diagram import Diagram
 from leadersim._steps.names import KnownNames
 from leadersim._steps.verdict import judged
@@ -104,7 +105,9 @@ def replay(
         'pass'
     """
     name = "" if isinstance(steps, Mapping) else str(steps)
-    return Replayer(load_steps(steps, overrides, protocol, trusted)).result(name)
+    file = load_steps(steps, overrides, protocol, trusted)
+    refuse_edited(file.protocol.name, file.protocol.spec)
+    return Replayer(file).result(name)
 
 
 def load_steps(

@@ -180,6 +180,22 @@ class FallsSilent(raft.Server):
             super().send_heartbeats()
 
 
+class StopsCampaigning(raft.Server):
+    """It gives up after 100 elections in a row, until it hears from another server."""
+
+    failures = 0
+
+    def start_election(self) -> None:
+        self.failures += 1
+        if self.failures <= 100:
+            super().start_election()
+
+    def become_follower(self) -> None:
+        self.failures = 0
+        super().become_follower()
+
+
+STOPS_CAMPAIGNING = with_process(raft.SPEC, StopsCampaigning)
 NO_REARM = with_process(raft.SPEC, NoRearm)
 COUNTS_FROM_RETRY = with_process(zookeeper.SPEC, CountsFromRetry)
 GIVES_UP = with_process(zookeeper.SPEC, GivesUp)

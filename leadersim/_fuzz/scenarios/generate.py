@@ -29,7 +29,7 @@ from typing import Any
 from leadersim._cases.oracle import STEPS, STEPS_MAX, check_case
 from leadersim._fuzz.evidence import RECOVERY
 from leadersim._fuzz.random_parameters import ParameterSampler, timeouts_of
-from leadersim._fuzz.scenarios.long_faults import CALM, Then, choose_length, list_long_cases
+from leadersim._fuzz.scenarios.long_faults import CALM, TOTAL_OUTAGE, Then, choose_length, list_long_cases
 from leadersim._fuzz.scenarios.probe import EventProfile, ProbeResult, can_be_fenced, probe, profile_events
 from leadersim._fuzz.scenarios.random_faults import (
     FaultContext,
@@ -221,11 +221,13 @@ class CaseGenerator:
         choices = list_long_cases(config.tolerates, has_servers=len(self.spec.roles) > 1)
         fault, then = choices[number % CASES_PER_SEED % len(choices)]
         faults = [] if fault is CALM else [{"at": us(start_ns), **fault, "for": us(long_ns)}]
+        context = self._context(config, timeout_ns, end_ns)
+        if fault is TOTAL_OUTAGE and then is Then.RECOVER:  # an old leader would rescue those that gave up
+            faults.append({"at": us(start_ns), **instant_restart(context, "leader")})
         if then in (Then.FAIL_OVER, Then.RESTART):
             faults.append({"at": us(end_ns + gap_ns), "isolate": "leader"})
         if then is Then.RESTART:
-            restart = instant_restart(self._context(config, timeout_ns, end_ns), "a server")
-            faults.append({"at": us(end_ns + gap_ns), **restart})
+            faults.append({"at": us(end_ns + gap_ns), **instant_restart(context, "a server")})
 
         # Nothing extends the deadline before a steady phase, so one that was cut short would not do.
         must_stay = then is Then.STAY and within_ns < long_ns and not config.resigns

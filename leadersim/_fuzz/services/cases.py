@@ -141,9 +141,15 @@ class ServiceCases:
             # Libraries poll so often that few cases can have their full length. These two find the most.
             allowance = 4 if fault in (CALM, TOTAL_OUTAGE) else 1
             long_ns = whole_seconds(choose_length(self.lease_ns, events_per_ns / allowance))
-            timed = {"at": write_duration(self.crash_ns), **fault, "for": write_duration(long_ns)}
+            start, end_ns = write_duration(self.crash_ns), self.crash_ns + long_ns
+            faults = [{"at": start, **fault, "for": write_duration(long_ns)}]
+            if fault is CALM:  # an old lease shows its flaw only when it cannot be renewed
+                faults = [{"at": write_duration(end_ns), "isolate": "leader"}]
+                end_ns += 3 * self.lease_ns
+            elif fault is TOTAL_OUTAGE and self._spec.peers:  # an old leader would rescue those that gave up
+                faults.append({"at": start, "crash": "leader", "for": write_duration(RESTART_NS)})
             patience = 2 + long_ns // self.lease_ns // 2  # a back-off may have become as long as the fault
-            yield self._case([] if fault is CALM else [timed], self.crash_ns + long_ns, patience)
+            yield self._case(faults, end_ns, patience)
 
     def to_measure_rate(self) -> Case:
         """Return a case without faults that is long enough to show the rate of events."""

@@ -78,6 +78,7 @@ def test_a_diagram_keeps_the_lost_retry_of_a_leader() -> None:
     diagram = draw("COUNTS_FROM_RETRY", ask, answer, ask, {"wait": "13500ms"}, *round_trip("n2") * 2, answer)
 
     assert "n1 sends 'create' to s1" in diagram
+    assert "last 13 messages" in diagram  # one retry in each second
 
 
 def test_an_abridged_recovery_keeps_what_a_stuck_node_last_sent() -> None:

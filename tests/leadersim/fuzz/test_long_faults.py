@@ -49,6 +49,7 @@ def find_violation(protocol: str) -> str | None:
     ("protocol", "violated"),
     [
         ("tests.mutants.short:TIRES_OF_WAITING", "progress"),
+        ("tests.mutants.short:STOPS_CAMPAIGNING", "progress"),
         ("tests.mutants.short:FALLS_SILENT", "stability"),
         (f"{__name__}:HAS_OBSERVER", "convergence"),
         (f"{__name__}:BACKS_OFF", None),
@@ -78,11 +79,12 @@ SERVICE = """
 import time, leadersim, redis
 def main():
     client, until, heard = redis.Redis("redis", socket_timeout=2, retry=None), 0, time.monotonic()
+    started = heard
     leadersim.leading(until=lambda: until)
-    while (now := time.monotonic()) < heard + 1000:  # the bug: it gives up after 100 leases
+    while (now := time.monotonic()) < heard + 1000:  # a bug: it gives up after 100 leases
         try:
-            if client.set("lock", 1, nx=True, ex=10):
-                until = now + 9
+            if client.set("lock", 1, nx=now >= until, ex=10):
+                until = now + (9 if now < started + 1000 else 30)  # another: an old holder trusts too long
             heard = now
         except redis.RedisError:
             pass
@@ -99,5 +101,5 @@ def test_a_service_gets_long_faults_too(tmp_path: Path, monkeypatch: pytest.Monk
     monkeypatch.setattr("leadersim._fuzz.services.search.LONG_AFTER", 0)
     monkeypatch.setattr("leadersim._fuzz.services.cases.ServiceCases.at_requests", lambda *_: (0, []))
 
-    (failure,) = leadersim.fuzz("gives_up:SPEC", cases=5).failures
-    assert failure.cause.property == "progress"
+    failures = leadersim.fuzz("gives_up:SPEC", cases=6).failures
+    assert [failure.cause.property for failure in failures] == ["progress", "exclusive_leadership"]

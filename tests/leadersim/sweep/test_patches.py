@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+import importlib
+import sys
+from collections.abc import Callable
 from datetime import timedelta
+from pathlib import Path
 from types import SimpleNamespace
 from unittest.mock import Mock
 
@@ -12,6 +16,7 @@ import leadersim
 from leadersim._fuzz import fuzzer
 from leadersim._sweep.patches import find_difference, outline_modules
 from leadersim._sweep.pools import Pool, pool_for
+from leadersim.errors import UserError
 from leadersim.examples import lease
 
 SPEC = lease.SPEC
@@ -72,3 +77,28 @@ def test_a_search_uses_all_cores_except_under_xdist(monkeypatch: pytest.MonkeyPa
     assert leadersim.fuzz("bully", cases=1).counterexample is None
 
     assert asked == [1, None]
+
+
+@pytest.mark.parametrize(
+    "call",
+    [
+        lambda name: leadersim.run({"protocol": name, "duration": "1s"}),
+        lambda name: leadersim.sweep({"protocol": name, "duration": "1s"}, seeds=1),
+        lambda name: leadersim.replay({"protocol": name, "steps": [{"wait": "1s"}]}),
+        lambda name: leadersim.fuzz(name, cases=1).status,
+    ],
+    ids=["run", "sweep", "replay", "fuzz"],
+)
+def test_an_edited_protocol_is_refused_until_it_is_reloaded(
+    call: Callable[[str], object], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    file = tmp_path / f"{tmp_path.name}.py"
+    file.write_text("from leadersim.examples.raft import SPEC")
+    monkeypatch.syspath_prepend(tmp_path)
+    call(f"{file.stem}:SPEC")
+    file.write_text("from leadersim.examples.lease import SPEC")
+
+    with pytest.raises(UserError, match="reload"):
+        call(f"{file.stem}:SPEC")
+    importlib.reload(sys.modules[file.stem])
+    call(f"{file.stem}:SPEC")
