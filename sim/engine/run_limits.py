@@ -135,9 +135,9 @@ class RunLimits:
 
         def check() -> None:
             nonlocal first_gb, due_s
-            if time.monotonic() < due_s:
+            if time.process_time() < due_s:
                 return
-            due_s = time.monotonic() + _MEMORY_CHECK_INTERVAL_S
+            due_s = time.process_time() + _MEMORY_CHECK_INTERVAL_S
             now_gb = _resident_gb()
             first_gb = min(first_gb, now_gb)
             if now_gb - first_gb > limit_gb:

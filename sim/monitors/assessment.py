@@ -122,7 +122,7 @@ class Assessor:
         state = self._state
         if not self._is_symmetric:
             return {node: node for node in state.peers}
-        exceptional = {*state.stopping, *self._blocked, *self.view.without_daemon}
+        exceptional = self._blocked.union(state.stopping, self.view.without_daemon)
         first: dict[object, str] = {}
         representatives = {}
         for node, position in self._positions.items():

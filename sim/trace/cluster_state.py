@@ -256,7 +256,7 @@ class State:
             return False
         peers = self.running.intersection(self.peers)
         unreached: dict[str, set[str]] = {node: set() for node in peers}
-        for source, target in self.cut:
+        for source, target in sorted(self.cut):
             if source in peers and target in peers:
                 unreached[source].add(target)
         # Under a complete partition, the nodes that one node reaches all miss exactly the same nodes.

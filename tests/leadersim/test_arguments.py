@@ -27,7 +27,7 @@ VALID: dict[str, dict[str, Any]] = {
     "sweep": {"scenarios": VALUES, "seeds": 1, "jobs": 1},
     "compare": {"scenarios": VALUES, "protocols": ["raft", "bully"], "seeds": 1, "jobs": 1},
     "explain": {"scenario": VALUES},
-    "fuzz": {"protocol": "bully", "cases": 1},
+    "fuzz": {"protocol": "bully", "cases": 2},
     "load": {"scenario": VALUES},
     "loads": {"text": "{duration: 1s, protocol: raft}"},
     "from_dict": {"values": VALUES},
