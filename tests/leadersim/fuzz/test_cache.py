@@ -108,10 +108,10 @@ def test_a_given_scenario_is_repeated_with_other_seeds(monkeypatch: pytest.Monke
 
 
 def test_saved_counterexamples_do_not_use_up_the_time(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The clock counts 10,000 events as a second, and a harmless file has more."""
+    """The clock counts 5,000 events as a second, and a harmless file has more."""
     found = fuzz(Forgetful)
     assert found.file is not None
-    found.file.write_text(f"protocol: {found.protocol}\nduration: 5min")
-    monkeypatch.setattr(search, "cpu_s", lambda: events() / 10_000)
+    found.file.write_text(f"protocol: {found.protocol}\nduration: 5min\nfaults: [{{at: 0s, isolate: all}}]")
+    monkeypatch.setattr(search, "cpu_s", lambda: events() / 5000)
 
     assert fuzz(Forgetful, seconds=1).status == "fail"
