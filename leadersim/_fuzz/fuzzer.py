@@ -41,8 +41,8 @@ from leadersim._fuzz.search import (
 from leadersim._fuzz.services.search import ServiceSearch
 from leadersim._fuzz.steps.cases import StepCases, explore
 from leadersim._fuzz.steps.shrink import shrink_steps
+from leadersim._run.changed_code import refuse_changed
 from leadersim._run.current_test import current_test
-from leadersim._run.edits import refuse_edited
 from leadersim._run.loading import from_dict
 from leadersim._run.single import run
 from leadersim._steps.replay import Replayer, load_steps, replay
@@ -459,7 +459,7 @@ def fuzz_target(
     except KeyError as error:
         wrong = instead_of_protocol(protocol)
         raise UserError(f"{protocol}: {wrong}" if wrong else str(error)) from None
-    refuse_edited(protocol, spec)
+    refuse_changed(protocol, spec)
     known = [parameter.name for parameter in fields(spec.parameters)]
     for name in keep:
         if name not in known:

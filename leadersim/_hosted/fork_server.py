@@ -28,7 +28,6 @@ from pathlib import Path
 from threading import Lock
 from typing import Any, Generic, NoReturn, TypeVar, cast
 
-from leadersim._hosted.originals import refuse_patched
 from protocols import registry
 from protocols.api import ProtocolSpec
 from sim import accuracy
@@ -101,10 +100,15 @@ class _RunRequest(Generic[T]):
 
 def check_platform() -> None:
     """Raise UserError unless programs can be hosted here."""
-    if sys.platform != "linux" or not hasattr(os, "fork") or not all(map(find_spec, ("fcntl", "resource"))):
+    if not is_linux():
         raise UserError("hosted services need Linux; on Windows use WSL 2, on macOS a container")
     if find_spec("greenlet") is None:
         raise UserError(f"services need greenlet, which is not installed: {install_command('services')}")
+
+
+def is_linux() -> bool:
+    """Return whether this is Linux, with the parts of the standard library that hosting needs."""
+    return sys.platform == "linux" and hasattr(os, "fork") and all(map(find_spec, ("fcntl", "resource")))
 
 
 class ForkServer:
@@ -134,7 +138,8 @@ class ForkServer:
         child_end.close()
         atexit.register(self.close)
         self._channel.send(next(cls for cls in scenario_class.__mro__ if is_our_module(cls.__module__)))
-        self._channel.send((sys.path, dict(os.environ)))
+        self._environment = _read_environment()
+        self._channel.send((sys.path, self._environment))
         self._channel.send(program)
         if (error := self._channel.recv()) is not None:
             self.close()
@@ -142,13 +147,14 @@ class ForkServer:
         self._modified_ns = {file: _read_modified_ns(file) for file in self._channel.recv()}
 
     def is_usable(self) -> bool:
-        """Return whether the server runs, and no module that it has imported was edited before this call.
+        """Return whether the server runs, and its modules and environment were current when this call began.
 
         Unlike an adapter, it knows which code it has loaded, and takes too long to start for each call.
         """
         answers = call_cache.get({})
         if self not in answers:
-            answers[self] = self._modified_ns == {file: _read_modified_ns(file) for file in self._modified_ns}
+            modified_ns = {file: _read_modified_ns(file) for file in self._modified_ns}
+            answers[self] = modified_ns == self._modified_ns and _read_environment() == self._environment
         return answers[self] and self._process.poll() is None
 
     def run(self, request: _RunRequest[T]) -> T:
@@ -174,6 +180,11 @@ class ForkServer:
         self._process.wait()
 
 
+def _read_environment() -> dict[str, str]:
+    """Return the environment variables, except the one that would give each test a new server."""
+    return {name: value for name, value in os.environ.items() if name != "PYTEST_CURRENT_TEST"}
+
+
 def _read_modified_ns(file: str) -> int | None:
     return os.stat(file).st_mtime_ns if os.path.exists(file) else None
 
@@ -184,7 +195,6 @@ _servers_lock = Lock()
 
 def run_service(run: Callable[[Scenario, int], T], scenario: Scenario, seed: int, echo: bool) -> T:
     """Execute a run of a user's service, whose module the scenario names. This is its `Hosting`."""
-    refuse_patched(scenario.protocol.spec.name)
     return call(Preload(scenario.protocol.name.partition(":")[0]), run, scenario, seed, echo)
 
 

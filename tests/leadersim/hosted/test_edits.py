@@ -5,11 +5,13 @@ from __future__ import annotations
 import importlib
 import os
 from pathlib import Path
+from types import ModuleType
 
 import pytest
 
 import leadersim
 from leadersim._hosted import fork_server
+from leadersim._run.changed_code import refuse_changed
 from leadersim.errors import UserError
 
 SERVICE = """\
@@ -43,6 +45,17 @@ def test_the_fork_server_is_kept_until_a_module_is_edited(folder: Path) -> None:
     assert leadersim.run(scenario).verdict.status == "fail"
 
 
+@pytest.mark.slow
+def test_each_call_has_the_current_environment(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    source = "import os\n" + SERVICE.replace("edited_rule.LEADERS", "os.environ['LEADERS']")
+    (folder / "configured_service.py").write_text(source)
+    scenario = {"protocol": "configured_service:SPEC", "duration": "2s"}
+
+    for leaders, status in ("n1", "pass"), ("n1,n2", "fail"):
+        monkeypatch.setenv("LEADERS", leaders)
+        assert leadersim.run(scenario).verdict.status == status
+
+
 def test_a_reloaded_service_has_its_new_defaults(folder: Path) -> None:
     (folder / "reloaded_service.py").write_text(SERVICE)
     module = importlib.import_module("reloaded_service")
@@ -59,5 +72,56 @@ def test_a_patch_that_no_node_would_see_is_refused(
     scenario = leadersim.from_dict({"protocol": "patched_service:SPEC", "duration": "2s"})
     monkeypatch.setattr(name, lambda: None)
 
-    with pytest.raises(UserError, match=f"{name} was replaced"):
+    with pytest.raises(UserError, match=f"{name} has changed"):
         leadersim.run(scenario)
+
+
+SETTINGS = """\
+import dataclasses, logging, threading, types, pydantic
+class Plain:
+    ttl = 10
+@dataclasses.dataclass(slots=True)
+class Slots:
+    ttl: int = 10
+class Model(pydantic.BaseModel):
+    ttl: int = 10
+ttl, TABLE, space = 10, {"lock": {"ttl": 10}}, types.SimpleNamespace(ttl=10)
+plain, slots, model = Plain(), Slots(), Model()
+log, stopping = logging.getLogger(__name__), threading.Event()
+"""
+
+
+@pytest.fixture
+def service(folder: Path) -> ModuleType:
+    """Return a newly imported service with a module `settings`."""
+    (folder / f"{folder.name}_settings.py").write_text(SETTINGS)
+    source = f"import {folder.name}_settings as settings\n{SERVICE}def helper(): ..."
+    (folder / f"{folder.name}.py").write_text(source)
+    return importlib.import_module(folder.name)
+
+
+def check(service: ModuleType) -> None:
+    refuse_changed(f"{service.__name__}:SPEC", service.SPEC)
+
+
+@pytest.mark.parametrize("name", ["ttl", "space.ttl", "plain.ttl", "Plain.ttl", "slots.ttl", "model.ttl"])
+def test_a_setting_is_refused_only_while_it_is_patched(name: str, service: ModuleType) -> None:
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(f"{service.settings.__name__}.{name}", 60)
+        with pytest.raises(UserError, match=f"settings.{name.removesuffix('.ttl')}"):
+            check(service)
+    check(service)
+
+
+def test_reloading_the_service_does_not_hide_a_patched_item(service: ModuleType) -> None:
+    service.settings.TABLE["lock"]["ttl"] = 60
+
+    with pytest.raises(UserError, match="TABLE has changed"):
+        check(importlib.reload(service))
+
+
+def test_neither_a_reload_nor_the_use_of_a_library_is_a_patch(service: ModuleType) -> None:
+    service.settings.log.debug("This fills a cache in the logger.")
+    service.settings.stopping.set()
+    check(service)
+    check(importlib.reload(service))

@@ -14,7 +14,7 @@ import pytest
 
 import leadersim
 from leadersim._fuzz import fuzzer
-from leadersim._sweep.patches import find_difference, outline_modules
+from leadersim._run.changed_code import find_difference, outline_modules
 from leadersim._sweep.pools import Pool, pool_for
 from leadersim.errors import UserError
 from leadersim.examples import lease
