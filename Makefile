@@ -14,13 +14,20 @@ demo: .venv/.installed-user ## compare Raft, a lease and ZooKeeper under six fau
 	@echo "Open out/comparison.html to see the picture, and to watch a run of each cell."
 	@echo "Now break it yourself, in the browser: $(BIN)/leadersim play"
 
-test: .venv/.installed-dev ## run the fast tests (four minutes on two cores)
-	$(PYTEST) --numprocesses $(WORKERS) --dist worksteal -m "not slow and not soak and not browser"
+# These need the development tools, or test what lies beyond the simulator and its commands.
+FURTHER_TESTS := $(addprefix tests/,\
+  e2e golden/test_documents.py leadersim/hosted mutants property repository scenarios tools validation)
+RUN_TESTS := $(PYTEST) --numprocesses $(WORKERS) --dist worksteal
+FAST := -m "not slow and not soak and not browser"
 
-slow: .venv/.installed-dev ## run the tests that take longer, except those of pages and the soak (twenty minutes on two cores)
+test: .venv/.installed-test ## test the simulator, the protocols, the analysis and the commands (two minutes on two cores)
+	$(RUN_TESTS) $(FAST) $(addprefix --ignore=,$(FURTHER_TESTS))
+
+slow: .venv/.installed-dev ## run the other tests, except those of pages and the soak (25 minutes on two cores)
 	@[ "$$(uname)" != Linux ] || command -v strace >/dev/null || { apt-get update -qq && apt-get install --yes -qq strace; } \
 	  || { echo "The tests in a hostile checkout need strace: apt install strace" >&2; exit 1; }
-	$(PYTEST) --numprocesses $(WORKERS) --dist worksteal -m "slow and not soak and not browser"
+	$(RUN_TESTS) $(FAST) $(FURTHER_TESTS)
+	$(RUN_TESTS) -m "slow and not soak and not browser"
 
 lint: .venv/.installed-dev ## check format, lint, types and imports; changes nothing
 	$(BIN)/ruff format --check .
@@ -50,7 +57,7 @@ SOAK_rest := tests $(addprefix --ignore=,$(SOAK_results) $(SOAK_models) tests/le
 
 soak: .venv/.installed-dev ## run the long random tests (an hour), or only PART=results, models, commands or rest
 	$(if $(PART),$(if $(SOAK_$(PART)),,$(error PART must be results, models, commands or rest)))
-	$(PYTEST) --numprocesses $(WORKERS) --dist worksteal --hypothesis-profile=explore -m soak $(SOAK_$(PART))
+	$(RUN_TESTS) --hypothesis-profile=explore -m soak $(SOAK_$(PART))
 
 docs: .venv/.installed-dev ## build the documentation in out/site
 	$(BIN)/python -m sphinx --fail-on-warning --keep-going --quiet --doctree-dir .cache/doctrees $(WITH) docs out/site
@@ -66,14 +73,19 @@ PACKAGES := $(wildcard leadersim sim protocols analysis scenarios hatch_build.py
 SOURCES := $(if $(PACKAGES),$(shell find $(PACKAGES) -name __pycache__ -prune -o -print))
 
 .venv/.installed-user: .venv/.created pyproject.toml constraints.txt $(SOURCES)
-	@if [ -e .venv/.installed-dev ]; then $(MAKE) --silent .venv/.installed-dev; else \
+	@if [ -e .venv/.installed-test ]; then $(MAKE) --silent .venv/.installed-test; else \
 	  echo "Installing leadersim into .venv; the first time takes a minute."; $(PIP) .; fi
+	@touch $@
+
+.venv/.installed-test: .venv/.created pyproject.toml constraints.txt
+	@echo "Installing leadersim and pytest into .venv."
+	@$(PIP) --editable '.[test]'
 	@touch $@
 
 .venv/.installed-dev: .venv/.created pyproject.toml constraints.txt
 	@echo "Installing leadersim and its development tools into .venv; the first time takes minutes."
 	@$(PIP) --editable '.[dev]'
-	@touch $@
+	@touch $@ .venv/.installed-test
 
 .venv/.created:
 	@command -v $(PYTHON) >/dev/null \

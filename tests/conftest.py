@@ -11,6 +11,8 @@ from pathlib import Path
 import pytest
 from hypothesis import settings
 
+from leadersim._hosted import fork_server
+
 ROOT = Path(__file__).parents[1]
 collect_ignore = ["data"]  # inputs of tests, whose scenarios the plugin would run once more
 
@@ -27,6 +29,10 @@ os.environ.setdefault("PYTEST_XDIST_WORKER", "main")
 for name in {"SIGHUP", "SIGINT", "SIGQUIT"} & signal.Signals.__members__.keys():
     if signal.getsignal(signal.Signals[name]) == signal.SIG_IGN:
         signal.signal(signal.Signals[name], signal.default_int_handler)
+
+# Elsewhere, a test or a module is skipped as soon as it defines a service or runs Patroni.
+if not fork_server.is_linux():
+    fork_server.check_platform = lambda: pytest.skip("hosted programs need Linux", allow_module_level=True)
 
 # The same examples every time, so that a red test is red for everybody; `make soak` looks for new ones.
 settings.register_profile("fixed", derandomize=True, deadline=None)

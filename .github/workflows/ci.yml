@@ -14,10 +14,10 @@ jobs:
         with: {persist-credentials: false}
       - uses: actions/setup-python@v5
         with: {python-version: "${{ matrix.python }}"}
+      - run: make test
       - run: make lint
       - run: make -C tools wheel
       - run: make -C page browser
-      - run: make test
       - run: sudo apt-get update && sudo apt-get install --yes strace
       - run: make slow
       - run: make docs

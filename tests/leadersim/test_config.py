@@ -214,6 +214,7 @@ def rejected_by_type_checkers() -> None:
     Scenario(duration=30, protocol=Raft())  # type: ignore[arg-type]
 
 
+@pytest.mark.slow
 def test_a_scenario_is_displayed_as_its_file() -> None:
     """A notebook shows the same text as `print`, and no other form takes precedence."""
     formatter = pytest.importorskip("IPython.core.formatters").DisplayFormatter()

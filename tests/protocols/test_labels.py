@@ -43,6 +43,7 @@ def test_a_class_that_carries_many_operations_is_labelled_by_its_content(sent: o
     assert label_of(sent) == label
 
 
+@pytest.mark.slow
 def test_every_built_in_message_class_declares_a_label() -> None:
     """The source is read, because hosted programs cannot be imported everywhere."""
     files = [file for package in ("protocols", "sim") for file in (ROOT / package).rglob("*.py")]

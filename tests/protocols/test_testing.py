@@ -238,6 +238,7 @@ def test_settling_can_be_limited_to_some_nodes() -> None:
     assert [(e.source, e.target) for e in bench.network] == [("n2", "n3")]
 
 
+@pytest.mark.slow
 def test_settling_gives_up_on_an_endless_exchange() -> None:
     """A test that would never end fails instead."""
     bench = Bench(SPEC, Ring())

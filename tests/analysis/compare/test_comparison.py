@@ -129,6 +129,7 @@ def test_a_configuration_that_did_not_pass_is_marked_in_every_panel() -> None:
     assert [len(drawn(ax, "not passed")) for ax in figure.axes[1:]] == [1, 1]
 
 
+@pytest.mark.slow
 def test_a_comparison_names_the_timeout_of_clients_that_costs_downtime() -> None:
     base = {"duration": "8s", "protocol": {"name": "raft", "nodes": 3}, "client_timeout": "30ms"}
     base |= {"workload": {"name": "database-primary", "rate": "10/s"}}

@@ -123,6 +123,7 @@ def test_a_run_gives_the_command_that_completes_its_page_if_there_is_something_t
     assert "leadersim explain" in leadersim.report(crashed).partition("<details>")[0]
 
 
+@pytest.mark.slow
 def test_the_fix_of_a_broken_rule_is_not_offered_as_what_would_have_prevented_an_outage() -> None:
     """The rule of ten round trips asks for a longer timeout, with which the outage would be longer."""
     values = {"duration": "9s", "protocol": "etcd-cluster", "network": {"latency": "70ms"}}

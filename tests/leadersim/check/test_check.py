@@ -160,6 +160,7 @@ def test_timers_are_found_where_they_exist(
     assert [each.partition("=")[2] for each in election["recommended"]] == timers
 
 
+@pytest.mark.slow
 def test_the_real_timers_of_a_known_program_decide(run: Run) -> None:
     """The program's lease is 60 s. With the usual 15 s, the requirement would be met."""
     path = CASES / "crossplane.yaml"
@@ -210,6 +211,7 @@ def test_a_gate_measures_only_its_figure(run: Run, simulated: list[str]) -> None
     assert simulated == ["machine_dead"] * 5
 
 
+@pytest.mark.slow
 def test_a_recommendation_keeps_the_guarantee(run: Run) -> None:
     """The guarantee needs a session of 13 ticks, which is 26 s unless the tick is shortened."""
     Path("zoo.cfg").write_text(
@@ -230,6 +232,7 @@ def test_a_failover_gate_warns_of_a_single_replica(run: Run) -> None:
     assert [each.code for each in result.findings] == ["no-standby"]
 
 
+@pytest.mark.slow
 def test_rendering_simulates_nothing(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     result = leadersim.check("a.yaml")
     monkeypatch.delattr(runner.ExperimentRunner, "run")

@@ -101,6 +101,7 @@ def saying(chain: list[ChainStep], words: str) -> list[ChainStep]:
     return [step for step in chain if words in step.text and not step.is_raw]
 
 
+@pytest.mark.slow
 def test_an_outage_is_explained_by_the_lost_quorum_and_ends_with_an_election() -> None:
     chain = chain_of(NO_QUORUM)
 

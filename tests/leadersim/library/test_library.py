@@ -159,6 +159,7 @@ def test_a_correct_library_raises_no_alarm() -> None:
 # Adapters that fail -----------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_a_panic_fails_the_run_and_is_shown(tmp_path: Path) -> None:
     (tmp_path / "plain.yaml").write_text(json.dumps(scenario("raft")))
     run = ("run", tmp_path / "plain.yaml", "--protocol", f"{specs.__name__}:PANICS")
@@ -315,6 +316,7 @@ def source(tmp_path: Path) -> Path:
     return file
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "call",
     [

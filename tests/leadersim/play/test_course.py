@@ -342,6 +342,7 @@ def test_the_last_lesson_has_the_runs_of_the_shipped_comparison() -> None:
         assert shipped("16-comparison").draw(cell(row, protocol) | {"seed": 0})["digest"] == digest
 
 
+@pytest.mark.slow
 def test_a_separate_store_needs_fencing() -> None:
     """A pause interrupts a write in about half of the runs."""
     lesson, in_need = shipped("16-comparison"), set()
@@ -382,6 +383,7 @@ def test_a_row_cannot_name_a_file() -> None:
         shipped("16-comparison").scenario(cell("paused-leader", "raft") | {"row": str(find("03-raft")[0])})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["partition", "pause"])
 def test_the_first_click_of_free_play_is_fair_to_raft(student: Student, kind: str) -> None:
     faults = [{"of": None, "kind": kind, "at": 10, "for": 15, "who": ["leader"]}]
@@ -392,6 +394,7 @@ def test_the_first_click_of_free_play_is_fair_to_raft(student: Student, kind: st
         assert "stale-write" in student.harms(FREE_PLAY, faults=faults, protocol="lease")
 
 
+@pytest.mark.slow
 def test_a_node_that_leads_to_the_end_was_not_replaced() -> None:
     assert "was replaced" not in str(run("05-etcd-recipe"))
 

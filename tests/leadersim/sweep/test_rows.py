@@ -97,6 +97,7 @@ def test_what_identifies_no_run_is_refused(sweep: Sweep) -> None:
             sweep.result(each)
 
 
+@pytest.mark.slow
 def test_a_saved_sweep_is_read_unchanged_and_never_overwritten(sweep: Sweep, tmp_path: Path) -> None:
     sweep.save(tmp_path / "saved")
     loaded = leadersim.read(tmp_path / "saved")

@@ -38,6 +38,7 @@ def test_it_behaves_as_raft_with_the_features_of_etcd(preset: str, pre_vote: boo
     assert dict(run(pickle.loads(pickle.dumps(cluster))).metrics) == dict(run(raft).metrics)
 
 
+@pytest.mark.slow
 def test_the_timers_of_kubespray_give_a_failover_of_five_to_ten_seconds() -> None:
     """The first of two followers to time out wins. The median of that minimum is at 1 - sqrt(1/2)."""
     protocol = {"name": "etcd-cluster", "heartbeat_interval": "250ms", "election_timeout": "5000ms"}

@@ -38,6 +38,7 @@ def test_the_members_take_the_timers_of_etcd() -> None:
     assert "5.1 s runs as 5 s" in loaded.notices[0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("settings", "is_down"), [({}, True), ({"keep_alive_time": "10s"}, False)])
 def test_a_client_without_pings_stays_with_an_unreachable_member(
     settings: dict[str, str], is_down: bool

@@ -77,6 +77,7 @@ def test_a_new_consul_leader_restarts_the_timers() -> None:
     assert 30 + 1 + 30 + 15 < led < 30 + 6 + 30 + 15
 
 
+@pytest.mark.slow
 def test_the_holder_has_no_deadline_of_its_own() -> None:
     """No renewal succeeds. A query that a follower has forwarded fails, but one at the old leader waits."""
     apart = {"at": "10s", "partition": [["s1"], ["s2"], ["s3"]]}

@@ -75,6 +75,7 @@ def simulated(experiment: Experiment, seed: int) -> tuple[float | None, float | 
     return led, followed
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("experiment", [e for e in EXPERIMENTS if e.fault != "quorum"], ids="-".join)
 def test_the_medians_agree_with_real_consul(experiment: Experiment) -> None:
     """Within 15 %, or 0.1 s after SIGTERM. Each event happens in the model if it did in all real trials."""
@@ -88,6 +89,7 @@ def test_the_medians_agree_with_real_consul(experiment: Experiment) -> None:
             assert median(model) == pytest.approx(median(real), rel=0.15, abs=0.1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("experiment", [e for e in EXPERIMENTS if e.fault == "quorum"], ids="-".join)
 def test_without_a_quorum_only_some_holders_step_down(experiment: Experiment) -> None:
     """A holder steps down if its query waits on a server that dies. The times are 25 % too short."""

@@ -56,6 +56,7 @@ def test_a_granted_vote_counts_as_a_contact() -> None:
     assert raft.role == "follower"
 
 
+@pytest.mark.slow
 def test_failover_without_pre_vote_takes_as_long_as_in_the_library() -> None:
     """The mean of hashicorp/raft 1.5.0 is 2.97 s. The tolerance is three standard errors."""
     crash = scenario("hashicorp-raft", {"at": "6s..8s", "crash": "leader"}, pre_vote=False)
@@ -137,6 +138,7 @@ def test_pre_vote_can_be_turned_off(name: str, settings: dict[str, Any]) -> None
     assert not scenario(name, **settings).protocol.parameters.raft.pre_vote
 
 
+@pytest.mark.slow
 def test_consul_without_pre_vote_fails_over_as_measured() -> None:
     """The median of 36 trials with Consul 1.7.3 is 3.2 s. With pre-vote the model takes 2 s."""
     fault = {"at": "6s..8s", "crash": "leader"}

@@ -211,6 +211,7 @@ def test_a_lost_entry_does_not_wait_for_the_next_heartbeat() -> None:
     assert result.metrics["downtime"] == 0
 
 
+@pytest.mark.slow
 def test_a_new_leader_sends_its_first_entry_again() -> None:
     lossy = {"from": "followers", "to": "leader", "loss": "99.9%"}
     loss = {"when": {"event": "leader_elected"}, "degrade": lossy, "for": "100ms"}

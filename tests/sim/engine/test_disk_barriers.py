@@ -89,6 +89,7 @@ def test_no_message_arrives_before_what_was_saved_before_it_is_durable(
     assert list(run.durable) == sorted(set(run.durable))
 
 
+@pytest.mark.slow
 @given(HISTORIES, DISKS)
 def test_in_the_end_everything_is_durable_and_has_left(
     history: list[tuple[int, str]], fsync: Constant | Uniform

@@ -6,6 +6,7 @@ from collections.abc import Callable, Generator
 from itertools import count
 from typing import Any
 
+import pytest
 import simpy
 from hypothesis import given
 from hypothesis import strategies as st
@@ -135,6 +136,7 @@ def _program(make: Callable[[], simpy.Environment], scripts: list[list[Step]]) -
     return log
 
 
+@pytest.mark.slow
 @given(st.lists(STEPS, min_size=1, max_size=4))
 def test_any_program_of_processes_runs_as_on_simpy(scripts: list[list[Step]]) -> None:
     """Timeouts, conditions, stores, resources and interrupts, against SimPy's own environment."""

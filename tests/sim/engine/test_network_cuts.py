@@ -44,6 +44,7 @@ class Account:
             self.cuts.append((action, token))
 
 
+@pytest.mark.slow
 @given(HISTORIES)
 def test_messages_pass_are_held_or_dropped_as_the_cuts_say(history: list[tuple[str, str]]) -> None:
     """A link drops while any cut drops, holds while all of them hold, and passes while there is none."""
@@ -121,6 +122,7 @@ def test_a_cut_moves_no_draw_of_what_is_sent_after_it(
     assert sorted(expected) == sorted(world.arrivals("n2"))
 
 
+@pytest.mark.slow
 @given(
     st.lists(st.tuples(st.sampled_from(["degrade", "restore", "send"]), st.sampled_from(TOKENS)), max_size=30)
 )

@@ -112,6 +112,7 @@ def test_a_debugger_is_left_alone() -> None:
         sys.settrace(tracer)
 
 
+@pytest.mark.slow
 def test_code_runs_unwatched_where_no_signal_arrives(monkeypatch: pytest.MonkeyPatch) -> None:
     """No signal arrives in other threads than the main one, or on Windows."""
     with ThreadPoolExecutor() as threads:

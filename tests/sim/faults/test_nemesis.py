@@ -29,6 +29,7 @@ def test_a_fault_with_at_occurs_once() -> None:
     assert fired_ms({"at": "2500ms", **STEP}) == [2500]
 
 
+@pytest.mark.slow
 def test_a_range_of_times_is_drawn_anew_in_each_run() -> None:
     """Uniform from the one end to the other, once a run; the same seed draws the same."""
     times = [fired_ms({"at": "2s..4s", **STEP}, seed) for seed in range(40)]

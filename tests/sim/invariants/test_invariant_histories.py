@@ -211,6 +211,7 @@ def test_one_commit_index_that_goes_back_is_flagged(schedule: Schedule, choice: 
     assert fired([*events[:place], ("committed", node, 0, 1), *events[place:]]) == {"monotone_commit"}
 
 
+@pytest.mark.slow
 @settings(max_examples=40)
 @given(schedules, choices)
 def test_one_command_that_differs_in_one_log_is_flagged(schedule: Schedule, choice: int) -> None:

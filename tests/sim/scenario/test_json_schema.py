@@ -202,6 +202,7 @@ def test_patterns_are_those_of_the_loader() -> None:
     assert [bool(pattern.search(text)) for text in ("5", "010s", "-5s", "5s 5s", "5sec")] == [False] * 5
 
 
+@pytest.mark.slow
 def test_importing_the_package_stays_lean() -> None:
     """Validating a file needs neither the engine nor the analysis: no simpy, numpy, pandas or scipy."""
     code = (

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -59,6 +60,7 @@ def _goodness(op: Op, end: int) -> bool | None:
     return op.outcome == "ok" and op.ended_at - op.invoked_at <= BOUND
 
 
+@pytest.mark.slow
 @given(_histories())
 def test_counts_are_those_of_the_definition(history: tuple[list[Op], int]) -> None:
     """An operation that is open for longer than the bound is unknown; for less long, it is not counted."""
