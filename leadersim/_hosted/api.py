@@ -223,11 +223,12 @@ def service(
 
 def _check_importable(functions: Iterable[Main]) -> None:
     for function in functions:
-        if "<" in function.__qualname__ or function.__module__ == "__main__":
+        name = getattr(function, "__qualname__", f"<{type(function).__name__}>")
+        if "<" in name or function.__module__ == "__main__":
             reason = (
                 "each node imports it by name, so it must be a top-level function of an importable module"
             )
-            raise UserError(f"{function.__qualname__}: {reason}")
+            raise UserError(f"{name}: {reason}")
 
 
 def _check_guarantees(lease: float, tolerated: tuple[str, ...]) -> None:

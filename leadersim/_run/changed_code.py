@@ -2,13 +2,16 @@
 
 - A protocol runs from memory, and misses an edit of its file. `refuse_changed` asks for a reload.
 - The nodes of a service import its files, and miss `monkeypatch.setattr(my_service, "TTL", 60)`.
-  `refuse_changed` names the variable.
+  `refuse_changed` looks for patches that are in force, and for assignments since `service` was called. It
+  cannot compare with a new import, which also differs after an edit or a change of the environment.
 - Worker processes miss a patch of a protocol likewise. If `find_difference` finds one, no workers are used.
   Since that costs only time, it may be oversensitive: `STARTED = time.time()` counts as a patch.
 """
 
 from __future__ import annotations
 
+import gc
+import os
 import sys
 from argparse import Namespace
 from collections.abc import Iterable
@@ -27,6 +30,7 @@ Outlines = dict[str, dict[str, str]]
 DEPTH = 8
 """How many levels of a value are compared. A value may contain itself, or a whole application."""
 SCALARS = (type(None), bool, int, float, str, bytes)
+COLLECTIONS = (tuple, list, set, dict)
 
 
 @dataclass(frozen=True)
@@ -54,12 +58,12 @@ def refuse_changed(protocol: str, spec: ProtocolSpec) -> None:
         return
     checked.add(protocol)
     if spec.is_hosted:
-        for module in _list_users_modules(sys.modules.get(spec.name)):
-            if patched := _find_patched(module):
-                raise UserError(
-                    f"{module.__name__}.{patched} has changed, but each node imports the service from its "
-                    "files, and would see the original; restore it, or make it an argument of `main`"
-                )
+        modules = _list_users_modules(sys.modules.get(spec.name))
+        if changed := _find_patched(modules) or _find_assigned(modules):
+            raise UserError(
+                f"{changed} has changed, but each node imports the service from its files, and would see the "
+                "original; make it an argument of `main`, or reload its module if the original is meant"
+            )
         return
     home = sys.modules.get(protocol.rpartition(":")[0])
     for module in _list_users_modules(home, *(role.create for role in spec.roles)):
@@ -74,6 +78,8 @@ def refuse_changed(protocol: str, spec: ProtocolSpec) -> None:
 def remember_service(name: str) -> None:
     """Note the variables of the module with a service's `main`, and of the user's modules that it names."""
     modules = _list_users_modules(sys.modules.get(name))
+    if _find_patched(modules):
+        return  # the end of the patch would look like an assignment
     is_reload = any(_was_reloaded(module) for module in modules)
     for module in modules:
         # The nodes repeat what an import does to other modules, but not what a test did before a reload.
@@ -95,35 +101,73 @@ def _was_reloaded(module: ModuleType) -> bool:
     return module in _originals and _originals[module].imported_as is not module.__spec__
 
 
-def _find_patched(module: ModuleType) -> str:
-    """Return the first attribute that is not as it was when it was first seen, or ""."""
-    for name, value in _list_attributes(module).items():
-        new = _flatten(value)
-        old = _recall(module).contents.setdefault(name, new)
-        if len(old) != len(new) or not all(map(_is_same, old, new)):
-            return name
+def _find_patched(modules: list[ModuleType]) -> str:
+    """Return an attribute of these modules on or within which a patch is in force, or ""."""
+    for target, patched in _list_patches():
+        for module in modules:
+            if target is module:
+                return f"{module.__name__}.{patched}"
+            if type(target) is ModuleType or target is os.environ:
+                continue  # the nodes get the environment, and test suites patch libraries for other reasons
+            for name, value in _list_attributes(module).items():
+                if any(part is target for part in _flatten(value)):
+                    return f"{module.__name__}.{name}"
+    return ""
+
+
+def _list_patches() -> list[tuple[object, object]]:
+    """Return the target and the attribute of each patch of pytest or unittest.mock that is in force.
+
+    Neither keeps a public list, so their objects are found through their classes.
+    """
+    patches = []
+    if pytest := sys.modules.get("pytest"):
+        for patch in gc.get_referrers(pytest.MonkeyPatch):
+            if type(patch) is pytest.MonkeyPatch:
+                patches += [(target, name) for target, name, _ in (*patch._setattr, *patch._setitem)]
+    if mock := sys.modules.get("unittest.mock"):
+        for patch in gc.get_referrers(mock._patch, mock._patch_dict):
+            if type(patch) is mock._patch and hasattr(patch, "target"):
+                patches.append((patch.target, patch.attribute))
+            elif type(patch) is mock._patch_dict and patch._original not in (None, patch.in_dict):
+                patches.append((patch.in_dict, ""))
+    return patches
+
+
+def _find_assigned(modules: list[ModuleType]) -> str:
+    """Return an attribute of these modules that is not as it was when it was first seen, or ""."""
+    for module in modules:
+        for name, value in _list_attributes(module).items():
+            new = _flatten(value)
+            old = _recall(module).contents.setdefault(name, new)
+            if len(old) != len(new) or not all(map(_is_same, old, new)):
+                return f"{module.__name__}.{name}"
     return ""
 
 
 def _is_same(old: object, new: object) -> bool:
-    return old is new or (type(old) in SCALARS and type(new) is type(old) and old == new)
+    """Compare two items of `_flatten`. The parts of data are items of their own."""
+    if old is new:
+        return True
+    return type(old) is type(new) and (old == new if type(old) in SCALARS else _is_data(type(old)))
 
 
 def _flatten(value: object, depth: int = DEPTH) -> list[object]:
-    """Return the types and values within a variable: `{"ttl": 5}` gives `[dict, "ttl", 5]`.
+    """Return a value and all that is within it: `{"ttl": 5}` gives the dictionary, "ttl" and 5."""
+    if depth == 0 or not _is_data(type(value)):
+        return [value]
+    # Unlike its pickled state, the attributes of a pydantic model are the same after a patch as before.
+    has_attributes = type(value).__dictoffset__ and not isinstance(value, COLLECTIONS)
+    parts = _list_parts(vars(value) if has_attributes else value)
+    return [value] + [inner for part in parts for inner in _flatten(part, depth - 1)]
 
-    An object of a library counts as one value, since a logger or a web application changes by being used.
-    """
-    kind = type(value)
-    if kind in SCALARS:
-        return [value]
-    if issubclass(kind, tuple | list | set | dict | SimpleNamespace | Namespace):
-        parts = _list_parts(value)
-    elif _is_users(sys.modules.get(kind.__module__)):
-        parts = _list_parts(dict(vars(value)) if kind.__dictoffset__ else value)
-    else:
-        return [value]
-    return [kind] + [leaf for part in parts if depth for leaf in _flatten(part, depth - 1)]
+
+def _is_data(kind: type) -> bool:
+    """Return whether to look inside such a value. A logger or a web application changes by being used."""
+    if kind in SCALARS or issubclass(kind, type):
+        return False
+    is_standard = issubclass(kind, (*COLLECTIONS, SimpleNamespace, Namespace))
+    return is_standard or _is_users(sys.modules.get(kind.__module__))
 
 
 # Differences between processes ----------------------------------------------------------------------
@@ -182,7 +226,10 @@ def _list_users_modules(*roots: object) -> list[ModuleType]:
             value = sys.modules.get(value.__module__)
         if type(value) is ModuleType and value not in modules and _is_users(value):
             modules.append(value)
-            waiting += vars(value).values()
+            for attribute in _list_attributes(value).values():
+                waiting.append(attribute)
+                if type(attribute) is FunctionType:  # it may import a module only when it is called
+                    waiting += map(sys.modules.get, attribute.__code__.co_names)
     return modules
 
 

@@ -4,8 +4,11 @@ from __future__ import annotations
 
 import importlib
 import os
+from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
 from types import ModuleType
+from unittest import mock
 
 import pytest
 
@@ -125,3 +128,31 @@ def test_neither_a_reload_nor_the_use_of_a_library_is_a_patch(service: ModuleTyp
     service.settings.stopping.set()
     check(service)
     check(importlib.reload(service))
+
+
+@pytest.mark.parametrize("way", ["setattr", "setitem", "mock.patch", "mock.patch.dict"])
+def test_a_patch_may_precede_the_service(way: str, folder: Path) -> None:
+    """Only `main` imports the patched module."""
+    name = f"{folder.name}_settings"
+    (folder / f"{name}.py").write_text(SETTINGS)
+    (folder / f"{folder.name}.py").write_text(SERVICE.replace("time.sleep(1000)", f"import {name}"))
+    settings = importlib.import_module(name)
+
+    with pytest.MonkeyPatch.context() as patch, ExitStack() as mocks:
+        if way == "setattr":
+            patch.setattr(settings, "ttl", 60)
+        elif way == "setitem":
+            patch.setitem(settings.TABLE["lock"], "ttl", 60)
+        elif way == "mock.patch":
+            mocks.enter_context(mock.patch.object(settings.plain, "ttl", 60))
+        else:
+            mocks.enter_context(mock.patch.dict(settings.TABLE, lock=None))
+        service = importlib.import_module(folder.name)
+        with pytest.raises(UserError, match=name):
+            check(service)
+    check(service)
+
+
+def test_a_partial_is_no_way_to_vary_a_setting(service: ModuleType) -> None:
+    with pytest.raises(UserError, match="top-level function"):
+        leadersim.service(partial(service.main, nodes=3))
