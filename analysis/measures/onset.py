@@ -74,6 +74,8 @@ class Onsets:
         if not self._history.has_hit(self._timeline.replacements[0].lost_ns):
             return onset
         fault = self._history.find_suspect_of_loss(old.node, onset.at_ns, lost_ns)
+        if fault and self._was_over(fault, old, onset.at_ns):
+            fault = None
         struck_ns = self._history.find_earliest_cause_ns(old.node, onset.at_ns, lost_ns)
         if struck_ns > onset.at_ns:  # until then, the leader was only between two heartbeats
             return Onset(struck_ns, fault)
@@ -146,6 +148,15 @@ class Onsets:
             return True
         later = self._history.select_started(resumed_ns + 1, contact.at_ns)
         return any(not span.start.workload_only for span in later)
+
+    def _was_over(self, fault: FaultStarted, leader: Leader, contact_ns: int) -> bool:
+        """Return whether a crash, pause or partition had ended too early to be named for a leader's loss.
+
+        One that ends at 10 s is not named for a leader that is elected at 11 s, or still in contact at 16 s.
+        """
+        spans = self._history.select_started(fault.at_ns, fault.at_ns)
+        span = next(span for span in spans if span.start is fault)
+        return span.is_in_timeline and span.to_ns < max(leader.since_ns, contact_ns - self._start.timer_ns)
 
     def _find_request_to_leave(self, leader: Leader, lost_ns: int) -> FaultStarted | None:
         """Return the last fault within the recovery bound that asked a leader to leave, if any."""

@@ -320,7 +320,7 @@ class FuzzResult(Judged, Displayed):
 
     @staticmethod
     def _origin(found: Counterexample) -> str:
-        return f"The file {found.source} is a counterexample." if found.source else ""
+        return f"(The counterexample is the file {found.source}.)" if found.source else ""
 
     def _shown_counterexample(self) -> Iterator[Block]:
         if not has_steps(self.scenario):

@@ -507,3 +507,20 @@ def test_no_fault_is_suspected_once_a_leader_was_lost_without_any() -> None:
     changes = measured(*needless, DISK, Followed(40, "a", 2, "timeout"), *elected(50, "b", 3))
 
     assert [change.cause for change in changes.facts.leader_changes] == ["none", "unknown"]
+
+
+@pytest.mark.parametrize(("last_contact", "cause"), [(25, "partition"), (26, "unknown")])
+def test_a_partition_is_no_cause_once_the_timers_have_run_out(last_contact: int, cause: str) -> None:
+    partition = replace(DISK, action="partition", category="partition")
+    events = partition, disk_ends(20), LastContact(40, "a", last_contact)
+
+    assert lost_at(40, *events, timer_ns=5).cause == cause
+
+
+def test_a_crash_is_no_cause_for_a_leader_that_was_elected_after_the_restart() -> None:
+    crash = replace(DISK, action="crash", category="crash")
+    first = [Followed(15, "a", 1, "timeout"), disk_ends(20), *elected(21, "b", 2)]
+    second = [Followed(23, "b", 2, "timeout"), *elected(30, "a", 3)]
+    changes = measured(crash, *first, *second, timer_ns=5).facts.leader_changes
+
+    assert [change.cause for change in changes] == ["crash", "unknown"]
