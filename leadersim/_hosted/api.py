@@ -451,5 +451,7 @@ def _program() -> Any:
     from leadersim._hosted.stdlib import patches
 
     if "service" not in getattr(patches.current, "__dict__", ()):
-        raise UserError("this function works only inside a simulated service, while leadersim runs its `main`")
+        raise UserError(
+            "this function works only inside a simulated service, while leadersim runs its `main`"
+        )
     return patches.current

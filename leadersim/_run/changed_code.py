@@ -10,15 +10,18 @@
 
 from __future__ import annotations
 
+import ast
 import gc
-import os
 import sys
 from argparse import Namespace
-from collections.abc import Iterable
-from dataclasses import dataclass
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from functools import cache
 from importlib import import_module
+from importlib.util import resolve_name
+from itertools import takewhile
 from pathlib import Path
-from types import CodeType, FunctionType, ModuleType, SimpleNamespace
+from types import CodeType, FunctionType, MemberDescriptorType, ModuleType, SimpleNamespace
 
 from protocols import registry
 from protocols.api import ProtocolSpec
@@ -30,144 +33,145 @@ Outlines = dict[str, dict[str, str]]
 DEPTH = 8
 """How many levels of a value are compared. A value may contain itself, or a whole application."""
 SCALARS = (type(None), bool, int, float, str, bytes)
-COLLECTIONS = (tuple, list, set, dict)
 
-
-@dataclass(frozen=True)
-class _Original:
-    """A module as it was first seen."""
-
-    imported_as: object
-    """Its `__spec__`, which a reload replaces."""
-    source: bytes
-    """The content of its file."""
-    contents: dict[str, list[object]]
-    """For a module of a service, the result of `_flatten` for each attribute."""
-
-
-_originals: dict[ModuleType, _Original] = {}
-
-
-# Changes since the import ---------------------------------------------------------------------------
+_sources: dict[ModuleType, tuple[object, bytes]] = {}
+"""The `__spec__` of each module, which a reload replaces, and its source when that spec was first used."""
+_originals: dict[tuple[str, ModuleType], tuple[object, dict[str, object]]] = {}
+"""For the name of a service and each of its modules, the `__spec__` and the variables at `service()`."""
 
 
 def refuse_changed(protocol: str, spec: ProtocolSpec) -> None:
-    """Raise UserError if a protocol was edited and not reloaded, or if a service was patched."""
+    """Raise UserError if a protocol was edited and not reloaded, or if a service was changed in memory."""
     checked = call_cache.get({}).setdefault(refuse_changed, set())  # an edit must not end a running call
     if protocol in checked or protocol in registry.BUILT_IN:
         return
     checked.add(protocol)
-    if spec.is_hosted:
-        modules = _list_users_modules(sys.modules.get(spec.name))
-        if changed := _find_patched(modules) or _find_assigned(modules):
-            raise UserError(
-                f"{changed} has changed, but each node imports the service from its files, and would see the "
-                "original; make it an argument of `main`, or reload its module if the original is meant"
-            )
+    if not spec.is_hosted:
+        home = sys.modules.get(protocol.rpartition(":")[0])
+        for module in _list_users_modules(home, *(role.create for role in spec.roles)):
+            _refuse_edited(module)
         return
-    home = sys.modules.get(protocol.rpartition(":")[0])
-    for module in _list_users_modules(home, *(role.create for role in spec.roles)):
-        file = Path(str(module.__file__))
-        if file.read_bytes() != _recall(module).source:
-            raise UserError(
-                f"{file.name} has changed, but Python still has its old code; "
-                f"call importlib.reload({module.__name__}), or restart Python"
-            )
+    modules = _list_users_modules(sys.modules.get(spec.name))
+    if changed := _find_patched(modules) or _find_assigned(spec.name, modules):
+        raise UserError(
+            f"{changed} has changed, but each node imports the service from its files, and would see the "
+            "original; restore it, or make it an argument of `main`"
+        )
 
 
-def remember_service(name: str) -> None:
-    """Note the variables of the module with a service's `main`, and of the user's modules that it names."""
-    modules = _list_users_modules(sys.modules.get(name))
+def _refuse_edited(module: ModuleType) -> None:
+    file = Path(str(module.__file__))
+    source = file.read_bytes()
+    imported_as, loaded = _sources.get(module, (None, source))
+    if imported_as is module.__spec__ and loaded != source:
+        raise UserError(
+            f"{file.name} has changed, but Python still has its old code; "
+            f"call importlib.reload({module.__name__}), or restart Python"
+        )
+    _sources[module] = module.__spec__, source
+
+
+# Services -------------------------------------------------------------------------------------------
+
+
+def remember_service(service: str) -> None:
+    """Note the variables of the module with a service's `main`, and of the user's modules that it uses."""
+    modules = _list_users_modules(sys.modules.get(service))
     if _find_patched(modules):
         return  # the end of the patch would look like an assignment
-    is_reload = any(_was_reloaded(module) for module in modules)
     for module in modules:
-        # The nodes repeat what an import does to other modules, but not what a test did before a reload.
-        if not is_reload:
-            _recall(module).contents.clear()
-        for attribute, value in _list_attributes(module).items():
-            if is_reload and type(value) is ProtocolSpec:
-                break  # the reload has yet to replace this attribute and those that follow
-            _recall(module).contents.setdefault(attribute, _flatten(value))
+        # During a reload, the spec and all that follows it are still those of the last import.
+        defined = takewhile(lambda item: type(item[1]) is not ProtocolSpec, _list_variables(module).items())
+        _originals[service, module] = module.__spec__, dict(defined)
 
 
-def _recall(module: ModuleType) -> _Original:
-    if module not in _originals or _was_reloaded(module):
-        _originals[module] = _Original(module.__spec__, Path(str(module.__file__)).read_bytes(), {})
-    return _originals[module]
+def _find_assigned(service: str, modules: list[ModuleType]) -> str:
+    """Return a variable that was replaced since `remember_service`, other than by a reload, or "".
 
-
-def _was_reloaded(module: ModuleType) -> bool:
-    return module in _originals and _originals[module].imported_as is not module.__spec__
-
-
-def _find_patched(modules: list[ModuleType]) -> str:
-    """Return an attribute of these modules on or within which a patch is in force, or ""."""
-    for target, patched in _list_patches():
-        for module in modules:
-            if target is module:
-                return f"{module.__name__}.{patched}"
-            if type(target) is ModuleType or target is os.environ:
-                continue  # the nodes get the environment, and test suites patch libraries for other reasons
-            for name, value in _list_attributes(module).items():
-                if any(part is target for part in _flatten(value)):
-                    return f"{module.__name__}.{name}"
-    return ""
-
-
-def _list_patches() -> list[tuple[object, object]]:
-    """Return the target and the attribute of each patch of pytest or unittest.mock that is in force.
-
-    Neither keeps a public list, so their objects are found through their classes.
+    Unit tests of the service change its state, which the nodes should not see. A variable that begins empty
+    is taken for state, like `is_leader = False` or `STATS["wins"] = 0`, unless its name is in capitals.
     """
-    patches = []
-    if pytest := sys.modules.get("pytest"):
-        for patch in gc.get_referrers(pytest.MonkeyPatch):
-            if type(patch) is pytest.MonkeyPatch:
-                patches += [(target, name) for target, name, _ in (*patch._setattr, *patch._setitem)]
-    if mock := sys.modules.get("unittest.mock"):
-        for patch in gc.get_referrers(mock._patch, mock._patch_dict):
-            if type(patch) is mock._patch and hasattr(patch, "target"):
-                patches.append((patch.target, patch.attribute))
-            elif type(patch) is mock._patch_dict and patch._original not in (None, patch.in_dict):
-                patches.append((patch.in_dict, ""))
-    return patches
-
-
-def _find_assigned(modules: list[ModuleType]) -> str:
-    """Return an attribute of these modules that is not as it was when it was first seen, or ""."""
     for module in modules:
-        for name, value in _list_attributes(module).items():
-            new = _flatten(value)
-            old = _recall(module).contents.setdefault(name, new)
-            if len(old) != len(new) or not all(map(_is_same, old, new)):
+        imported_as, originals = _originals.get((service, module), (None, {}))
+        if imported_as is not module.__spec__:
+            continue
+        for name, new in _list_variables(module).items():
+            old = originals.get(name, new)
+            if old is new or (type(old) in SCALARS and type(new) in SCALARS and old == new):
+                continue
+            is_empty = type(old) in (*SCALARS, list, dict, set) and not old
+            if not is_empty or name.rpartition(".")[2].isupper():
                 return f"{module.__name__}.{name}"
     return ""
 
 
-def _is_same(old: object, new: object) -> bool:
-    """Compare two items of `_flatten`. The parts of data are items of their own."""
-    if old is new:
-        return True
-    return type(old) is type(new) and (old == new if type(old) in SCALARS else _is_data(type(old)))
+def _find_patched(modules: list[ModuleType]) -> str:
+    """Return a variable of these modules on which a patch is in force, or ""."""
+    patched = {id(target): attribute for target, attribute in _list_patches()}
+    for module in modules:
+        if id(module) in patched:
+            return f"{module.__name__}.{patched[id(module)]}"
+        for name, value in _list_variables(module).items():
+            if id(value) in patched and _is_own(value):
+                return f"{module.__name__}.{name}"
+    return ""
 
 
-def _flatten(value: object, depth: int = DEPTH) -> list[object]:
-    """Return a value and all that is within it: `{"ttl": 5}` gives the dictionary, "ttl" and 5."""
-    if depth == 0 or not _is_data(type(value)):
-        return [value]
-    # Unlike its pickled state, the attributes of a pydantic model are the same after a patch as before.
-    has_attributes = type(value).__dictoffset__ and not isinstance(value, COLLECTIONS)
-    parts = _list_parts(vars(value) if has_attributes else value)
-    return [value] + [inner for part in parts for inner in _flatten(part, depth - 1)]
+def _list_patches() -> Iterator[tuple[object, object]]:
+    """Yield the target and the attribute or key of each patch of pytest or unittest.mock that is in force.
+
+    Neither keeps a public list, so their objects are found through their classes.
+    """
+    if pytest := sys.modules.get("pytest"):
+        for patch in gc.get_referrers(pytest.MonkeyPatch):
+            if type(patch) is pytest.MonkeyPatch:
+                yield from ((target, name) for target, name, _ in (*patch._setattr, *patch._setitem))
+    if mock := sys.modules.get("unittest.mock"):
+        for patch in gc.get_referrers(mock._patch, mock._patch_dict):
+            if type(patch) is mock._patch and hasattr(patch, "target"):
+                yield patch.target, patch.attribute
+            elif type(patch) is mock._patch_dict and patch._original is not None:
+                # It keeps its copy of the original when it ends, so only the values tell.
+                current, original = dict(patch.in_dict), patch._original
+                keys = (key for key in patch.values if current.get(key) is not original.get(key))
+                yield from ((patch.in_dict, key) for key in keys)
 
 
-def _is_data(kind: type) -> bool:
-    """Return whether to look inside such a value. A logger or a web application changes by being used."""
-    if kind in SCALARS or issubclass(kind, type):
+def _list_variables(module: ModuleType) -> dict[str, object]:
+    """Return the attributes of a module, each followed by those within it, such as `SETTINGS.lock.ttl`."""
+    variables, entered = {}, set()
+    waiting = list(reversed(_list_attributes(module).items()))
+    while waiting:
+        name, value = waiting.pop()
+        variables[name] = value
+        if id(value) not in entered and _is_own(value):
+            entered.add(id(value))
+            waiting += [(f"{name}.{key}", member) for key, member in _list_members(value)]
+    return variables
+
+
+def _is_own(value: object) -> bool:
+    """Return whether this is a collection, or a class or object of the user's, unlike a logger or `Path`."""
+    kind = type(value)
+    if kind in SCALARS:
         return False
-    is_standard = issubclass(kind, (*COLLECTIONS, SimpleNamespace, Namespace))
-    return is_standard or _is_users(sys.modules.get(kind.__module__))
+    if issubclass(kind, tuple | list | dict | SimpleNamespace | Namespace):
+        return True
+    home = value.__module__ if issubclass(kind, type) else kind.__module__
+    return _is_users(sys.modules.get(home))
+
+
+def _list_members(value: object) -> Iterable[tuple[object, object]]:
+    match value:
+        case dict():
+            return value.items()
+        case tuple() | list():
+            return enumerate(value)
+        case type():
+            return ()  # its module lists them
+    slots = [name for name, each in vars(type(value)).items() if type(each) is MemberDescriptorType]
+    attributes = vars(value) if type(value).__dictoffset__ else {}
+    return [*attributes.items(), *((name, getattr(value, name, None)) for name in slots)]
 
 
 # Differences between processes ----------------------------------------------------------------------
@@ -226,11 +230,24 @@ def _list_users_modules(*roots: object) -> list[ModuleType]:
             value = sys.modules.get(value.__module__)
         if type(value) is ModuleType and value not in modules and _is_users(value):
             modules.append(value)
-            for attribute in _list_attributes(value).values():
-                waiting.append(attribute)
-                if type(attribute) is FunctionType:  # it may import a module only when it is called
-                    waiting += map(sys.modules.get, attribute.__code__.co_names)
+            waiting += vars(value).values()
+            imports = list_imports(Path(str(value.__file__)).read_bytes(), value.__package__)
+            waiting += map(sys.modules.get, imports)
     return modules
+
+
+@cache
+def list_imports(source: bytes, package: str | None) -> tuple[str, ...]:
+    """Return whatever the import statements of a module may import, also those inside functions."""
+    names: list[str] = []
+    with suppress(SyntaxError, ValueError, ImportError):  # importing it says so, if that matters
+        for node in ast.walk(ast.parse(source)):
+            if isinstance(node, ast.Import):
+                names += (alias.name for alias in node.names)
+            elif isinstance(node, ast.ImportFrom) and (package or not node.level):
+                base = resolve_name("." * node.level + (node.module or ""), package)
+                names += [base, *(f"{base}.{alias.name}" for alias in node.names)]
+    return tuple(names)
 
 
 def _is_users(module: ModuleType | None) -> bool:

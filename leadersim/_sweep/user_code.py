@@ -6,7 +6,6 @@ by each simulated process. Installed libraries are not sent: a worker must have 
 
 from __future__ import annotations
 
-import ast
 import sys
 import sysconfig
 from collections.abc import Iterable, Iterator, Mapping
@@ -16,11 +15,12 @@ from functools import cache, cached_property
 from hashlib import blake2b
 from importlib import import_module, metadata
 from importlib.machinery import ModuleSpec, PathFinder
-from importlib.util import find_spec, resolve_name
+from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 from uuid import uuid4  # noqa: TID251  it never affects a run
 
+from leadersim._run.changed_code import list_imports
 from leadersim._sweep import definitions
 from leadersim._sweep.definitions import MAIN
 from protocols import registry
@@ -103,7 +103,7 @@ class UserCode:
                 libraries.add(top)
             elif spec.origin and Path(spec.origin).is_file():
                 sources |= _files(spec, Path(spec.origin))
-                waiting += _imports(spec, Path(spec.origin))
+                waiting += list_imports(Path(spec.origin).read_bytes(), spec.parent)
         versions = {library: _version(library) for library in sorted(libraries)}
         return Bundle(UserCode(self.modules, self.registered), sources, versions, _digests(self.files))
 
@@ -200,17 +200,6 @@ def _files(spec: ModuleSpec, path: Path) -> dict[str, bytes]:
     data = [each for each in beside if each.is_file() and each.suffix != ".py" and each.name[0] != "."]
     paths = [path, *sorted(each for each in data if each.stat().st_size <= DATA_BYTES_MAX)]
     return {Path(*(spec.parent or "").split("."), each.name).as_posix(): each.read_bytes() for each in paths}
-
-
-def _imports(spec: ModuleSpec, path: Path) -> Iterator[str]:
-    """Yield whatever the import statements of a module may import, also those inside functions."""
-    with suppress(SyntaxError, ValueError):  # not Python source; importing it says so if that matters
-        for node in ast.walk(ast.parse(path.read_bytes())):
-            if isinstance(node, ast.Import):
-                yield from (alias.name for alias in node.names)
-            elif isinstance(node, ast.ImportFrom) and (spec.parent or not node.level):
-                base = resolve_name("." * node.level + (node.module or ""), spec.parent)
-                yield from (f"{base}.{alias.name}" for alias in node.names)
 
 
 @cache

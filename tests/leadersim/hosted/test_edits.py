@@ -89,6 +89,8 @@ class Slots:
 class Model(pydantic.BaseModel):
     ttl: int = 10
 ttl, TABLE, space = 10, {"lock": {"ttl": 10}}, types.SimpleNamespace(ttl=10)
+MARGIN, STATS, peers = 0, {"wins": 0}, []
+peers += [types.SimpleNamespace(peers=peers) for _ in range(100)]
 plain, slots, model = Plain(), Slots(), Model()
 log, stopping = logging.getLogger(__name__), threading.Event()
 """
@@ -116,15 +118,21 @@ def test_a_setting_is_refused_only_while_it_is_patched(name: str, service: Modul
     check(service)
 
 
-def test_reloading_the_service_does_not_hide_a_patched_item(service: ModuleType) -> None:
-    service.settings.TABLE["lock"]["ttl"] = 60
+@pytest.mark.parametrize(
+    "name", ["ttl", "MARGIN", "TABLE['lock']['ttl']", "slots.ttl", "model.ttl", "Plain.ttl"]
+)
+def test_an_assignment_in_a_notebook_is_refused(name: str, service: ModuleType) -> None:
+    exec(f"{name} = 60", vars(service.settings))
 
-    with pytest.raises(UserError, match="TABLE has changed"):
-        check(importlib.reload(service))
+    with pytest.raises(UserError, match=name.partition("[")[0]):
+        check(service)
 
 
-def test_neither_a_reload_nor_the_use_of_a_library_is_a_patch(service: ModuleType) -> None:
-    service.settings.log.debug("This fills a cache in the logger.")
+def test_neither_a_reload_nor_a_unit_test_is_a_change(
+    service: ModuleType, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(service.settings.log, "propagate", False)
+    service.settings.STATS["wins"] += 1
     service.settings.stopping.set()
     check(service)
     check(importlib.reload(service))
