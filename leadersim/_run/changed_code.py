@@ -2,7 +2,7 @@
 
 - A protocol runs from memory, and misses an edit of its file. `refuse_changed` asks for a reload.
 - The nodes of a service import its files, and miss `monkeypatch.setattr(my_service, "TTL", 60)`.
-  `refuse_changed` looks for patches that are in force, and for assignments since `service` was called. It
+  `refuse_changed` looks for patches that are in force, and for assignments to its variables. It
   cannot compare with a new import, which also differs after an edit or a change of the environment.
 - Worker processes miss a patch of a protocol likewise. If `find_difference` finds one, no workers are used.
   Since that costs only time, it may be oversensitive: `STARTED = time.time()` counts as a patch.
@@ -14,6 +14,7 @@ import ast
 import gc
 import sys
 from argparse import Namespace
+from collections import Counter
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from functools import cache
@@ -61,14 +62,18 @@ def refuse_changed(protocol: str, spec: ProtocolSpec) -> None:
 
 def _refuse_edited(module: ModuleType) -> None:
     file = Path(str(module.__file__))
-    source = file.read_bytes()
-    imported_as, loaded = _sources.get(module, (None, source))
-    if imported_as is module.__spec__ and loaded != source:
+    if file.read_bytes() != _recall_source(module):
         raise UserError(
             f"{file.name} has changed, but Python still has its old code; "
             f"call importlib.reload({module.__name__}), or restart Python"
         )
-    _sources[module] = module.__spec__, source
+
+
+def _recall_source(module: ModuleType) -> bytes:
+    """Return the source of a module as it was first seen after its import or its last reload."""
+    if module not in _sources or _sources[module][0] is not module.__spec__:
+        _sources[module] = module.__spec__, Path(str(module.__file__)).read_bytes()
+    return _sources[module][1]
 
 
 # Services -------------------------------------------------------------------------------------------
@@ -79,14 +84,34 @@ def remember_service(service: str) -> None:
     modules = _list_users_modules(sys.modules.get(service))
     if _find_patched(modules):
         return  # the end of the patch would look like an assignment
+    literals = _read_literals(modules)  # a fixture may have assigned to them before it imported the service
     for module in modules:
         # During a reload, the spec and all that follows it are still those of the last import.
         defined = takewhile(lambda item: type(item[1]) is not ProtocolSpec, _list_variables(module).items())
-        _originals[service, module] = module.__spec__, dict(defined)
+        _originals[service, module] = module.__spec__, dict(defined) | literals[module]
+
+
+def _read_literals(modules: list[ModuleType]) -> dict[ModuleType, dict[str, object]]:
+    """Return the constants such as `TTL = 10` to which no other statement in these modules assigns."""
+    trees = {module: _parse(_recall_source(module)) for module in modules}
+    assignments: Counter[str] = Counter()
+    for node in (node for tree in trees.values() for node in ast.walk(tree)):
+        match node:
+            case ast.Name(name, ast.Store()) | ast.Attribute(_, name, ast.Store()):
+                assignments[name] += 1
+    literals: dict[ModuleType, dict[str, object]] = {module: {} for module in modules}
+    for module, tree in trees.items():
+        for statement in tree.body:
+            match statement:
+                case ast.Assign([ast.Name(name)], ast.Constant(value)) | ast.AnnAssign(
+                    ast.Name(name), _, ast.Constant(value)
+                ) if assignments[name] == 1:
+                    literals[module][name] = value
+    return literals
 
 
 def _find_assigned(service: str, modules: list[ModuleType]) -> str:
-    """Return a variable that was replaced since `remember_service`, other than by a reload, or "".
+    """Return a variable that is not as `remember_service` noted it, other than after a reload, or "".
 
     Unit tests of the service change its state, which the nodes should not see. A variable that begins empty
     is taken for state, like `is_leader = False` or `STATS["wins"] = 0`, unless its name is in capitals.
@@ -240,14 +265,21 @@ def _list_users_modules(*roots: object) -> list[ModuleType]:
 def list_imports(source: bytes, package: str | None) -> tuple[str, ...]:
     """Return whatever the import statements of a module may import, also those inside functions."""
     names: list[str] = []
-    with suppress(SyntaxError, ValueError, ImportError):  # importing it says so, if that matters
-        for node in ast.walk(ast.parse(source)):
+    with suppress(ImportError):  # a relative import beyond the top level
+        for node in ast.walk(_parse(source)):
             if isinstance(node, ast.Import):
                 names += (alias.name for alias in node.names)
             elif isinstance(node, ast.ImportFrom) and (package or not node.level):
                 base = resolve_name("." * node.level + (node.module or ""), package)
                 names += [base, *(f"{base}.{alias.name}" for alias in node.names)]
     return tuple(names)
+
+
+def _parse(source: bytes) -> ast.Module:
+    try:
+        return ast.parse(source)
+    except (SyntaxError, ValueError):  # not Python source; importing it says so if that matters
+        return ast.parse("")
 
 
 def _is_users(module: ModuleType | None) -> bool:

@@ -164,3 +164,19 @@ def test_a_patch_may_precede_the_service(way: str, folder: Path) -> None:
 def test_a_partial_is_no_way_to_vary_a_setting(service: ModuleType) -> None:
     with pytest.raises(UserError, match="top-level function"):
         leadersim.service(partial(service.main, nodes=3))
+
+
+@pytest.mark.parametrize("statement", ["", "settings.TTL = 60"])
+def test_an_earlier_assignment_is_refused_unless_the_service_repeats_it(statement: str, folder: Path) -> None:
+    name = f"{folder.name}_settings"
+    (folder / f"{name}.py").write_text("TTL = 10")
+    (folder / f"{folder.name}.py").write_text(f"import {name} as settings\n{statement}\n{SERVICE}")
+    settings = vars(importlib.import_module(name))
+    settings["TTL"] = 60
+    service = importlib.import_module(folder.name)
+
+    if not statement:
+        with pytest.raises(UserError, match="TTL has changed"):
+            check(service)
+        settings["TTL"] = 10
+    check(service)
