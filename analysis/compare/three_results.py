@@ -73,6 +73,9 @@ def describe_spreads(summaries: Sequence[Runs]) -> str:
     """Return what the `interval` of the spreads of these configurations is."""
     if all(len(runs.values("availability")) >= FEWEST_FOR_A_MEAN for runs in summaries):
         return "95% confidence intervals"
+    medians = [measure(runs) for runs in summaries for measure in (election_time, split_brain_time)]
+    if not any(median and median.typical.value and median.interval for median in medians):
+        return "the range of the runs behind a mean"
     return "the 95% confidence interval of a median, and the range of the runs behind a mean"
 
 
