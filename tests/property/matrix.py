@@ -1,7 +1,7 @@
 """The matrix of protocols, workloads and faults on which election time and availability are tested.
 
 A test takes its cases from a `Coverage`. The sample has a few cases of most protocols, and each test runs
-some of these protocols in `make test` and the others in `make slow`. The whole matrix runs in `make soak`.
+these in `make slow`. The whole matrix runs in `make soak`.
 A case that fails is printed as a scenario.
 """
 

@@ -75,7 +75,7 @@ def stores(protocol: str) -> list[Entry]:
 def test_availability_is_the_share_of_acknowledged_requests(protocol: str, is_whole: bool) -> None:
     """Partial packet loss is left out: it fails requests at random although the leader would accept them."""
     coverage = Coverage(protocol, is_whole)
-    faults = [fault for fault in matrix.faults(protocol) if fault.get("degrade") != {"loss": "20%"}]
+    faults = [fault for fault in matrix.faults(protocol) if matrix.kind_of(fault) != "loss"]
     if protocol == "zk-naive-create":
         # Flapping gives it three leaders. The newest counts as having fenced the others out, although no
         # client has called it.
