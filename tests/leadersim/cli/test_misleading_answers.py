@@ -192,7 +192,8 @@ def test_only_the_fenced_setting_passes() -> None:
     options = ("--vary", "workload.fenced=false,true", "--set", "workload.rate=1/s")
     screen = command("compare", case("d1-varied-no-difference"), *options)
 
-    assert re.search(r"failed fenced=false had .*stale writes.* fenced=true passed", screen.text)
+    assert re.search(r"failed fenced=false had .*stale writes", screen.text)
+    assert "verdict failed ok" in screen.text
     assert not re.search(screens.REASSURANCE, screen.text)
 
 
