@@ -161,7 +161,8 @@ def service(
     """
     if not fork_server.inside:  # where each node calls this again
         fork_server.check_platform()
-    _check_importable([main, *(each for each in (servers or {}).values() if not isinstance(each, Ensemble))])
+    programs = [main, *(each for each in (servers or {}).values() if not isinstance(each, Ensemble))]
+    _check_importable(programs)
     _refuse_monkey_patching(main)
     placement, listed = _Placement(dict(servers or {})), tuple(writes)
     tolerated = placement.tolerated(listed) if tolerates is None else tuple(tolerates)
@@ -175,7 +176,7 @@ def service(
 
         isolation.isolate(isolate)
     else:
-        remember_service(main.__module__)
+        remember_service([program.__module__ for program in programs])
 
     def create(host: Any, group: Group, parameters: Any, storage: Any) -> Process:
         from leadersim._hosted.network import Addresses

@@ -18,7 +18,7 @@ import sys
 import time  # noqa: TID251  measures the CPU cost of a run; never affects the run itself
 import traceback
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field
 from functools import partial
 from importlib import import_module
 from importlib.machinery import SourceFileLoader
@@ -195,7 +195,31 @@ _servers_lock = Lock()
 
 def run_service(run: Callable[[Scenario, int], T], scenario: Scenario, seed: int, echo: bool) -> T:
     """Execute a run of a user's service, whose module the scenario names. This is its `Hosting`."""
-    return call(Preload(scenario.protocol.name.partition(":")[0]), run, scenario, seed, echo)
+    checked_run = partial(_run_as_declared, _list_declarations(scenario.protocol.spec), run)
+    return call(Preload(scenario.protocol.name.partition(":")[0]), checked_run, scenario, seed, echo)
+
+
+def _list_declarations(spec: ProtocolSpec) -> dict[str, object]:
+    """Return what the client takes from its own import of a service, by the name that an error gives it."""
+    defaults = asdict(spec.parameters())
+    return {
+        "the signature of `main`": list(defaults),
+        **{f"the default of `{name}`": value for name, value in defaults.items()},
+        "an argument of `service`": (spec.times_ns, set(spec.tolerates or ()), spec.peers, spec.lock_servers),
+    }
+
+
+def _run_as_declared(
+    declared: dict[str, object], run: Callable[[Scenario, int], T], scenario: Scenario, seed: int
+) -> T:
+    """Call `run` in a fork, unless an edit or an environment variable has outdated the client's import."""
+    for name, value in _list_declarations(scenario.protocol.spec).items():
+        if value != declared[name]:
+            raise UserError(
+                f"{scenario.protocol.name}: {name} differs when a node imports the service; "
+                "reload its module after an edit, and read the environment or the host name inside `main`"
+            )
+    return run(scenario, seed)
 
 
 def call(program: Preload, run: Callable[[Scenario, int], T], scenario: Scenario, seed: int, echo: bool) -> T:

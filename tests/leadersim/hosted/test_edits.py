@@ -14,6 +14,7 @@ import pytest
 
 import leadersim
 from leadersim._hosted import fork_server
+from leadersim._run import changed_code
 from leadersim._run.changed_code import refuse_changed
 from leadersim.errors import UserError
 
@@ -30,6 +31,7 @@ SPEC = leadersim.service(main)
 def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     (tmp_path / "edited_rule.py").write_text("LEADERS = ['n1']")
     monkeypatch.syspath_prepend(tmp_path)
+    monkeypatch.setattr(changed_code, "IMPORTS", 2)  # nothing here is equal by chance
     return tmp_path
 
 
@@ -59,6 +61,20 @@ def test_each_call_has_the_current_environment(folder: Path, monkeypatch: pytest
         assert leadersim.run(scenario).verdict.status == status
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(("old", "new"), [("nodes=2", "nodes=10"), ("(main)", "(main, lease=30)")])
+def test_an_edited_declaration_is_refused_until_it_is_reloaded(old: str, new: str, folder: Path) -> None:
+    (folder / f"{folder.name}.py").write_text(SERVICE)
+    module = importlib.import_module(folder.name)
+    (folder / f"{folder.name}.py").write_text(SERVICE.replace(old, new))
+    scenario = {"protocol": f"{folder.name}:SPEC", "duration": "2s"}
+
+    with pytest.raises(UserError, match="differs when a node imports"):
+        leadersim.run(scenario)
+    importlib.reload(module)
+    assert leadersim.run(scenario).verdict.status == "pass"
+
+
 def test_a_reloaded_service_has_its_new_defaults(folder: Path) -> None:
     (folder / "reloaded_service.py").write_text(SERVICE)
     module = importlib.import_module("reloaded_service")
@@ -80,16 +96,19 @@ def test_a_patch_that_no_node_would_see_is_refused(
 
 
 SETTINGS = """\
-import dataclasses, logging, threading, types, pydantic
+import dataclasses, functools, logging, os, threading, types, uuid, pydantic
 class Plain:
     ttl = 10
+    url = functools.cached_property(str)
+class Derived(Plain): ...
 @dataclasses.dataclass(slots=True)
 class Slots:
     ttl: int = 10
 class Model(pydantic.BaseModel):
     ttl: int = 10
 ttl, TABLE, space = 10, {"lock": {"ttl": 10}}, types.SimpleNamespace(ttl=10)
-MARGIN, STATS, peers = 0, {"wins": 0}, []
+TTL, ID = int(os.environ.get("TTL", 10)), str(uuid.uuid4())
+margin, options, peers = 0, {}, []
 peers += [types.SimpleNamespace(peers=peers) for _ in range(100)]
 plain, slots, model = Plain(), Slots(), Model()
 log, stopping = logging.getLogger(__name__), threading.Event()
@@ -109,35 +128,46 @@ def check(service: ModuleType) -> None:
     refuse_changed(f"{service.__name__}:SPEC", service.SPEC)
 
 
-@pytest.mark.parametrize("name", ["ttl", "space.ttl", "plain.ttl", "Plain.ttl", "slots.ttl", "model.ttl"])
-def test_a_setting_is_refused_only_while_it_is_patched(name: str, service: ModuleType) -> None:
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(f"{service.settings.__name__}.{name}", 60)
-        with pytest.raises(UserError, match=f"settings.{name.removesuffix('.ttl')}"):
-            check(service)
+def test_a_setting_is_refused_only_while_it_is_patched(service: ModuleType) -> None:
+    for name in "ttl", "space.ttl", "plain.ttl", "Plain.ttl", "slots.ttl", "model.ttl":
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr(f"{service.settings.__name__}.{name}", 60)
+            with pytest.raises(UserError, match=f"settings.{name} has changed"):
+                check(service)
     check(service)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
-    "name", ["ttl", "MARGIN", "TABLE['lock']['ttl']", "slots.ttl", "model.ttl", "Plain.ttl"]
+    ("statement", "name"),
+    [
+        *((f"{name} = 60", name) for name in ("margin", "ID", "slots.ttl", "plain.ttl", "Derived.ttl")),
+        ("TABLE['lock']['ttl'] = 60", "TABLE.lock.ttl"),
+        ("options['ttl'] = 60", "options"),
+        ("stopping = threading.Event()", "stopping"),
+    ],
 )
-def test_an_assignment_in_a_notebook_is_refused(name: str, service: ModuleType) -> None:
-    exec(f"{name} = 60", vars(service.settings))
+def test_an_assignment_in_a_notebook_is_refused(statement: str, name: str, service: ModuleType) -> None:
+    exec(statement, vars(service.settings))
 
-    with pytest.raises(UserError, match=name.partition("[")[0]):
+    with pytest.raises(UserError, match=f"settings.{name} has changed"):
         check(service)
 
 
-def test_neither_a_reload_nor_a_unit_test_is_a_change(
+@pytest.mark.slow
+def test_libraries_the_environment_and_reloads_are_no_change(
     service: ModuleType, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(service.settings.log, "propagate", False)
-    service.settings.STATS["wins"] += 1
+    monkeypatch.setenv("TTL", "60")
     service.settings.stopping.set()
+    assert service.settings.plain.url
     check(service)
-    check(importlib.reload(service))
+    importlib.reload(service.settings)
+    check(service)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("way", ["setattr", "setitem", "mock.patch", "mock.patch.dict"])
 def test_a_patch_may_precede_the_service(way: str, folder: Path) -> None:
     """Only `main` imports the patched module."""
@@ -166,10 +196,11 @@ def test_a_partial_is_no_way_to_vary_a_setting(service: ModuleType) -> None:
         leadersim.service(partial(service.main, nodes=3))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("statement", ["", "settings.TTL = 60"])
 def test_an_earlier_assignment_is_refused_unless_the_service_repeats_it(statement: str, folder: Path) -> None:
     name = f"{folder.name}_settings"
-    (folder / f"{name}.py").write_text("TTL = 10")
+    (folder / f"{name}.py").write_text(SETTINGS)
     (folder / f"{folder.name}.py").write_text(f"import {name} as settings\n{statement}\n{SERVICE}")
     settings = vars(importlib.import_module(name))
     settings["TTL"] = 60
