@@ -12,7 +12,7 @@ from typing import Any
 from zlib import crc32
 
 from analysis.render import Block, Finding
-from leadersim._arguments import checked
+from leadersim._arguments import checked, find_service_name
 from leadersim._cases import shrink
 from leadersim._cases.complexity import complexity
 from leadersim._cases.oracle import (
@@ -181,10 +181,10 @@ def _find_name(spec: ProtocolSpec) -> str:
     """Return a name by which a saved file can refer to a spec. Register one if no module has the spec."""
     if spec.name in registry.BUILT_IN and registry.get(spec.name) is spec:
         return spec.name
+    if spec.is_hosted:
+        return find_service_name(spec)
     if target := registry.find_definition(spec):
         return target
-    if spec.is_hosted:
-        raise UserError("other processes must import a service, so assign it at the top level of a module")
     # Variants often share a name. The new one must not depend on which other tests have run.
     test = current_test.get()
     first = crc32(test.nodeid.encode()) % 1_000_000 if test else 1

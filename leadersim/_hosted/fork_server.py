@@ -214,10 +214,10 @@ def _run_as_declared(
 ) -> T:
     """Call `run` in a fork, unless an edit or an environment variable has outdated the client's import."""
     for name, value in _list_declarations(scenario.protocol.spec).items():
-        if value != declared[name]:
+        if value != declared.get(name):
             raise UserError(
                 f"{scenario.protocol.name}: {name} differs when a node imports the service; "
-                "reload its module after an edit, and read the environment or the host name inside `main`"
+                "reload its module after an edit, and compute values that vary inside `main`"
             )
     return run(scenario, seed)
 

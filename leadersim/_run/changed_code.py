@@ -12,42 +12,39 @@ from __future__ import annotations
 
 import ast
 import gc
-import json
-import os
-import subprocess
 import sys
-from argparse import Namespace
 from collections import deque
 from collections.abc import Iterable, Iterator
-from configparser import RawConfigParser
 from contextlib import suppress
 from dataclasses import dataclass, field
-from datetime import date, timedelta
-from enum import Enum
-from functools import cache, cached_property
+from functools import cache
 from importlib import import_module
 from importlib.util import resolve_name
-from itertools import cycle, islice
-from numbers import Number
-from pathlib import Path, PurePath
-from tempfile import NamedTemporaryFile
-from types import CodeType, FunctionType, MemberDescriptorType, MethodType, ModuleType, SimpleNamespace
+from pathlib import Path
+from types import CodeType, FunctionType, ModuleType
 
+from leadersim._run.variables import (
+    Environment,
+    Variable,
+    find_home,
+    import_in_new_process,
+    is_bookkeeping,
+    is_opaque,
+    is_users,
+    list_variables,
+)
 from protocols import registry
 from protocols.api import ProtocolSpec
 from sim.errors import UserError, is_our_module
-from sim.interface import call_cache, command_line, is_command_line
+from sim.interface import call_cache, is_command_line
 
 Outlines = dict[str, dict[str, str]]
 """A text for each attribute of some modules and of their classes, which is the same in every process."""
 DEPTH = 8
-"""How many levels of a value are compared. A value may contain itself, or a whole application."""
+"""How many levels of a value an outline has. A value may contain itself, or a whole application."""
 SCALARS = (type(None), bool, int, float, str, bytes)
-VALUES = (*SCALARS, Number, Enum, date, timedelta, PurePath)
-"""The types whose `repr` says everything about a value."""
 IMPORTS = 6
 """How many new processes must agree on a variable to show that it does not depend on chance or time."""
-IMPORT_TIMEOUT_S = 60
 
 _sources: dict[ModuleType, tuple[object, bytes]] = {}
 """The `__spec__` of each module, which a reload replaces, and its source when that spec was first used."""
@@ -86,121 +83,140 @@ def _refuse_edited(module: ModuleType) -> None:
 
 @dataclass(slots=True)
 class _Service:
-    """The variables of a service at its last run, or else at the call of `service()`.
+    """What is recorded about a service.
 
     Attributes:
-        programs: The modules that its nodes import: that of `main`, and those of its own servers.
-        environment: The environment variables at the call of `service()`.
-        specs: The `__spec__` of each of its modules, which a reload replaces.
-        values: Each variable, by a name such as `config.SETTINGS.ttl`.
-        texts: The description of each value, which a later change of that value does not affect.
-        is_verified: Whether these have been compared with a new process. Until then they prove nothing,
-            since a fixture may assign to `config.TTL` before it imports the service.
+        roots: The modules that its nodes import: that of `main`, and those of its own servers.
+        environment: The environment at the first call of `service()`.
+        variables: Its variables at its last run, or else at that call.
+        imports: The `__spec__` of each of its modules at that time. A reload replaces it.
+        has_run: Whether the variables were accepted for a run. Until then they prove nothing, since a
+            fixture may assign to `config.TTL` before it imports the service.
     """
 
-    programs: list[str] = field(default_factory=list)
-    environment: dict[str, str] = field(default_factory=os.environ.copy)
-    specs: dict[str, object] = field(default_factory=dict)
-    values: dict[str, object] = field(default_factory=dict)
-    texts: dict[str, str] = field(default_factory=dict)
-    is_verified: bool = False
+    roots: list[str] = field(default_factory=list)
+    environment: Environment = field(default_factory=Environment)
+    variables: dict[str, Variable] = field(default_factory=dict)
+    imports: dict[str, object] = field(default_factory=dict)
+    has_run: bool = False
 
     def list_modules(self) -> list[ModuleType]:
-        return _list_users_modules(*map(sys.modules.get, self.programs))
+        return _list_users_modules(*map(sys.modules.get, self.roots))
 
-    def record(self, modules: list[ModuleType]) -> None:
-        self.specs = {module.__name__: module.__spec__ for module in modules}
-        self.values = _list_variables(modules)
-        self.texts = _describe_variables(self.values)
+    def record(self, modules: list[ModuleType], variables: dict[str, Variable]) -> None:
+        self.imports = {module.__name__: module.__spec__ for module in modules}
+        self.variables = variables
 
 
-def remember_service(programs: list[str]) -> None:
+def remember_service(roots: list[str]) -> None:
     """Record the variables of a service, given the module of its `main` and then those of its servers."""
-    service = _services.setdefault(programs[0], _Service())
-    service.programs += [name for name in programs if name not in service.programs]
+    service = _services.setdefault(roots[0], _Service())
+    service.roots += [name for name in roots if name not in service.roots]
+    if service.variables or is_command_line():
+        return
     modules = service.list_modules()
-    if not service.specs and not _find_patched(modules):  # the end of a patch would look like an assignment
-        service.record(modules)
+    variables = list_variables(modules)
+    if not _find_patched(modules, variables):  # the end of a patch would look like an assignment
+        service.record(modules, variables)
 
 
 def _refuse_changed_service(service: _Service) -> None:
     modules = service.list_modules()
-    if changed := _find_patched(modules) or _find_assigned(service, modules):
+    variables = list_variables(modules)
+    if name := _find_patched(modules, variables):
         raise UserError(
-            f"{changed} has changed, but only in this process, and each node imports the service from its "
-            "files; restore it or reload its module, and make settings arguments of `main`"
+            f"{name} is patched, but each node imports the service from its files, and would see the "
+            "original; make it an argument of `main`"
         )
-    service.record(modules)
-    service.is_verified = True
+    if name := _find_assigned(service, modules, variables):
+        raise UserError(
+            f"{name} differs from what the nodes would import from your files; "
+            "restore it, reload its module, or restart Python"
+        )
+    service.record(modules, variables)
+    service.has_run = True
 
 
-def _find_assigned(service: _Service, modules: list[ModuleType]) -> str:
+def _find_assigned(service: _Service, modules: list[ModuleType], variables: dict[str, Variable]) -> str:
     """Return a variable whose value does not come from importing the service, or "".
 
-    A variable that is as it was at the last run is not looked at again, so files and environment variables
-    may change between runs. One that differs in each import, like `ID = uuid4()`, must be as recorded.
+    A variable that is as it was at the last run is accepted, so files and the environment may change between
+    runs. One that differs in each import, like `ID = uuid4()`, can only be compared with the record.
     """
-    values = _list_variables(modules)
-    texts = _describe_variables(values)
-    is_reloaded = any(
-        service.specs.get(each.__name__, each.__spec__) is not each.__spec__ for each in modules
-    )
-    recorded = {} if is_reloaded else service.texts
-    for name, value in values.items():
-        if _is_opaque(value) and texts[name] == recorded.get(name) and value is not service.values[name]:
+    reloaded = {each.__name__ for each in modules if each.__spec__ is not service.imports.get(each.__name__)}
+    suspects, assigned = {}, set()
+    for name, new in variables.items():
+        old = service.variables.get(name)
+        if old is None or old.text != new.text or not service.has_run:
+            suspects[name] = new
+        if old is None or new.module in reloaded:
+            continue
+        if old.text != new.text:
+            assigned.add(name)
+        elif old.value is not new.value and is_opaque(new.value):
             return name
+    return _find_unlike_import(service, suspects, assigned) if suspects else ""
 
-    suspects = [name for name in texts if not service.is_verified or texts[name] != service.texts.get(name)]
-    assigned = {name for name in suspects if recorded.get(name, texts[name]) != texts[name]}
-    first: dict[str, str] = {}
-    for environment in islice(cycle([service.environment, dict(os.environ)]), IMPORTS):
-        if not suspects:
-            break
-        imported = _import_in_new_process([module.__name__ for module in modules], environment)
+
+def _find_unlike_import(service: _Service, suspects: dict[str, Variable], assigned: set[str]) -> str:
+    """Return a suspect that differs in a new process, and is either `assigned` or constant there, or ""."""
+    names = [module.__name__ for module in service.list_modules()]
+    # The modules were imported in the first environment, or reloaded in the current one.
+    for environment in service.environment, Environment():
+        imported = import_in_new_process(names, environment)
         if imported is None:  # as when the import opens a port that this process holds
             return min(assigned, default="")
-        first = first or imported
-        suspects = [name for name in suspects if imported.get(name, texts[name]) != texts[name]]
-        suspects = [name for name in suspects if name in assigned or imported[name] == first[name]]
-    return min(suspects, default="")
+        suspects = {name: each for name, each in suspects.items() if _differs(name, each, imported)}
+        if not suspects:
+            return ""
+        texts = {name: imported.get(name) for name in suspects}
+    if changed := assigned.intersection(suspects):
+        return min(changed)
+    return _find_constant(texts, names)
 
 
-def _import_in_new_process(modules: list[str], environment: dict[str, str]) -> dict[str, str] | None:
-    """Return the description of each variable of these modules in a new process, or None on failure."""
-    with NamedTemporaryFile() as file:
-        program = (
-            f"import sys; sys.path[:] = {list(map(str, sys.path))!r}; "
-            f"from {__name__} import _save_variables; _save_variables({modules!r}, {file.name!r})"
-        )
-        try:
-            subprocess.run(
-                [sys.executable, "-c", program],
-                env=environment,
-                input=b"",
-                capture_output=True,
-                timeout=IMPORT_TIMEOUT_S,
-            )
-            return dict(json.load(file))
-        except (subprocess.TimeoutExpired, json.JSONDecodeError):
-            return None
+def _differs(name: str, variable: Variable, imported: dict[str, str]) -> bool:
+    if name in imported:
+        return imported[name] != variable.text
+    # A new member shows in the text of its collection, and a submodule comes with any later import.
+    is_member = name.rpartition(".")[0] != variable.module
+    return not is_member and type(variable.value) is not ModuleType
 
 
-def _save_variables(modules: list[str], file: str) -> None:
-    with command_line():  # so that a module that runs its service starts no further process like this one
-        variables = _list_variables([import_module(name) for name in modules])
-    Path(file).write_text(json.dumps(_describe_variables(variables)), encoding="utf-8")
-    os._exit(0)  # without the threads and exit handlers of the service
+def _find_constant(texts: dict[str, str | None], modules: list[str]) -> str:
+    """Return a variable to which further imports give this same text, unlike `STARTED = time()`, or ""."""
+    for _ in range(IMPORTS - 1):
+        imported = import_in_new_process(modules, Environment()) or {}
+        texts = {name: text for name, text in texts.items() if imported.get(name) == text}
+        if not texts:
+            return ""
+    return min(texts)
 
 
-def _find_patched(modules: list[ModuleType]) -> str:
-    """Return a variable of these modules on which a patch is in force, or ""."""
-    names = {id(value): name for name, value in _list_variables(modules).items() if _is_own(value)}
+def _find_patched(modules: list[ModuleType], variables: dict[str, Variable]) -> str:
+    """Return a part of these modules, or of a library that they use, on which a patch is in force, or ""."""
+    patches = list(_list_patches())
+    if not patches:
+        return ""
+    names = {id(each.value): name for name, each in reversed(variables.items()) if not is_opaque(each.value)}
     names |= {id(module): module.__name__ for module in modules}
-    for target, attribute in _list_patches():
+    libraries = {_find_library(each.value) for each in variables.values()} - {""}
+    for target, attribute in patches:
         # An object may be in no variable, like the result of a cached `get_settings()`.
         if name := names.get(id(target)) or names.get(id(type(target))):
             return f"{name}.{attribute}"
+        if _find_library(target) in libraries:
+            return f"`{attribute}` of {_find_library(target)}"
     return ""
+
+
+def _find_library(value: object) -> str:
+    """Return the installed package that defines a module, a class, a function or an object's class, or ""."""
+    home = value.__name__ if type(value) is ModuleType else find_home(value)
+    package = home.partition(".")[0]
+    if package in sys.stdlib_module_names or is_our_module(package) or is_users(sys.modules.get(home)):
+        return ""
+    return package
 
 
 def _list_patches() -> Iterator[tuple[object, object]]:
@@ -221,76 +237,6 @@ def _list_patches() -> Iterator[tuple[object, object]]:
                 current, original = dict(patch.in_dict), patch._original
                 keys = (key for key in patch.values if current.get(key) is not original.get(key))
                 yield from ((patch.in_dict, key) for key in keys)
-
-
-def _list_variables(modules: list[ModuleType]) -> dict[str, object]:
-    """Return the attributes of these modules and all within them, such as `config.SETTINGS.lock.ttl`."""
-    variables, entered = {}, set()
-    waiting: deque[tuple[str, object]] = deque()
-    for module in modules:
-        waiting += [(f"{module.__name__}.{key}", value) for key, value in _list_attributes(module).items()]
-    while waiting:
-        name, value = waiting.popleft()
-        variables[name] = value
-        if id(value) not in entered and _is_own(value):
-            entered.add(id(value))
-            waiting += [(f"{name}.{key}", member) for key, member in _list_members(value)]
-    return variables
-
-
-def _list_members(value: object) -> Iterable[tuple[object, object]]:
-    """Return the items of a collection, or the attributes of a class or object, inherited ones included."""
-    if isinstance(value, dict):
-        return value.items()
-    if isinstance(value, tuple | list | deque):
-        return enumerate(value)
-    members: dict[str, object] = {}
-    for base in reversed((value if isinstance(value, type) else type(value)).__mro__):
-        if _is_own(base):
-            members |= vars(base)
-    cached = [name for name, member in members.items() if type(member) is cached_property]
-    if type(value).__dictoffset__:
-        members |= vars(value)
-    for name, member in members.items():
-        if type(member) is MemberDescriptorType:  # a slot
-            members[name] = getattr(value, name, None)
-        elif type(member) in (MethodType, classmethod, staticmethod):  # monkeypatch restores a bound method
-            members[name] = getattr(member, "__func__")  # noqa: B009
-    return [item for item in members.items() if item[0] not in cached and not _is_bookkeeping(*item)]
-
-
-def _describe_variables(variables: dict[str, object]) -> dict[str, str]:
-    return {name: _describe(value) for name, value in variables.items()}
-
-
-def _describe(value: object) -> str:
-    """Return a text by which processes can compare a value. Its members are variables of their own."""
-    kind = type(value)
-    if issubclass(kind, VALUES):
-        return repr(value)
-    if issubclass(kind, dict | tuple | list | deque):
-        return str(sorted(str(key) for key, _ in _list_members(value)))
-    if issubclass(kind, set | frozenset | type):
-        return _outline(value, 2)
-    if type(value) is FunctionType:
-        return f"{value.__module__}.{value.__code__.co_qualname}"
-    return kind.__qualname__
-
-
-def _is_own(value: object) -> bool:
-    """Return whether this is a collection, or a class or object of the user's, unlike a logger or `Path`."""
-    kind = type(value)  # `isinstance` would evaluate a lazy object, such as Django's settings
-    if issubclass(kind, VALUES):
-        return False
-    if issubclass(kind, tuple | list | deque | dict | SimpleNamespace | Namespace | RawConfigParser):
-        return True
-    home = value.__module__ if issubclass(kind, type) else kind.__module__
-    return _is_users(sys.modules.get(home))
-
-
-def _is_opaque(value: object) -> bool:
-    """Return whether only its identity tells this value from another of its kind, as with a Redis client."""
-    return not _is_own(value) and not issubclass(type(value), (*VALUES, set, frozenset, ProtocolSpec))
 
 
 # Differences between processes ----------------------------------------------------------------------
@@ -347,7 +293,7 @@ def _list_users_modules(*roots: object) -> list[ModuleType]:
         value = waiting.popleft()
         if issubclass(type(value), type | FunctionType):
             value = sys.modules.get(value.__module__)
-        if type(value) is ModuleType and value not in modules and _is_users(value):
+        if type(value) is ModuleType and value not in modules and is_users(value):
             modules.append(value)
             # A package also has the submodules that other code has imported.
             for name, each in vars(value).items():
@@ -372,15 +318,6 @@ def list_imports(source: bytes, package: str | None) -> tuple[str, ...]:
     return tuple(names)
 
 
-def _is_users(module: ModuleType | None) -> bool:
-    if module is None:
-        return False
-    name, file = module.__name__, Path(vars(module).get("__file__") or "")
-    if name == "__main__" or name.partition(".")[0] in sys.stdlib_module_names or is_our_module(name):
-        return False
-    return {"site-packages", "dist-packages"}.isdisjoint(file.parts) and file.is_file()
-
-
 def _list_attributes(module: ModuleType) -> dict[str, object]:
     """Return the variables and functions of a module, and those of its classes, such as `Server.start`."""
     values = {}
@@ -388,12 +325,7 @@ def _list_attributes(module: ModuleType) -> dict[str, object]:
         values[name] = value
         if issubclass(type(value), type) and value.__module__ == module.__name__:
             values |= {f"{name}.{member}": each for member, each in vars(value).items()}
-    return {name: value for name, value in values.items() if not _is_bookkeeping(name, value)}
-
-
-def _is_bookkeeping(name: str, value: object) -> bool:
-    """Return whether Python maintains this attribute, like `__doc__` or the `_member_map_` of an enum."""
-    return name.rpartition(".")[2].startswith("_") and name.endswith("_") and type(value) is not FunctionType
+    return {name: value for name, value in values.items() if not is_bookkeeping(name, value)}
 
 
 def _list_parts(value: object) -> Iterable[object]:

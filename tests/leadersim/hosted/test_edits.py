@@ -66,6 +66,7 @@ def test_each_call_has_the_current_environment(folder: Path, monkeypatch: pytest
 def test_an_edited_declaration_is_refused_until_it_is_reloaded(old: str, new: str, folder: Path) -> None:
     (folder / f"{folder.name}.py").write_text(SERVICE)
     module = importlib.import_module(folder.name)
+    check(module)
     (folder / f"{folder.name}.py").write_text(SERVICE.replace(old, new))
     scenario = {"protocol": f"{folder.name}:SPEC", "duration": "2s"}
 
@@ -91,7 +92,7 @@ def test_a_patch_that_no_node_would_see_is_refused(
     scenario = leadersim.from_dict({"protocol": "patched_service:SPEC", "duration": "2s"})
     monkeypatch.setattr(name, lambda: None)
 
-    with pytest.raises(UserError, match=f"{name} has changed"):
+    with pytest.raises(UserError, match=f"{name} is patched"):
         leadersim.run(scenario)
 
 
@@ -111,6 +112,7 @@ TTL, ID = int(os.environ.get("TTL", 10)), str(uuid.uuid4())
 margin, options, peers = 0, {}, []
 peers += [types.SimpleNamespace(peers=peers) for _ in range(100)]
 plain, slots, model = Plain(), Slots(), Model()
+used = slots
 log, stopping = logging.getLogger(__name__), threading.Event()
 """
 
@@ -132,7 +134,7 @@ def test_a_setting_is_refused_only_while_it_is_patched(service: ModuleType) -> N
     for name in "ttl", "space.ttl", "plain.ttl", "Plain.ttl", "slots.ttl", "model.ttl":
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(f"{service.settings.__name__}.{name}", 60)
-            with pytest.raises(UserError, match=f"settings.{name} has changed"):
+            with pytest.raises(UserError, match=f"settings.{name} is patched"):
                 check(service)
     check(service)
 
@@ -141,8 +143,12 @@ def test_a_setting_is_refused_only_while_it_is_patched(service: ModuleType) -> N
 @pytest.mark.parametrize(
     ("statement", "name"),
     [
-        *((f"{name} = 60", name) for name in ("margin", "ID", "slots.ttl", "plain.ttl", "Derived.ttl")),
+        *(
+            (f"{name} = 60", name)
+            for name in ("margin", "NEW", "ID", "slots.ttl", "plain.ttl", "Derived.ttl")
+        ),
         ("TABLE['lock']['ttl'] = 60", "TABLE.lock.ttl"),
+        ("used = Slots(60)", "used.ttl"),
         ("options['ttl'] = 60", "options"),
         ("stopping = threading.Event()", "stopping"),
     ],
@@ -150,7 +156,7 @@ def test_a_setting_is_refused_only_while_it_is_patched(service: ModuleType) -> N
 def test_an_assignment_in_a_notebook_is_refused(statement: str, name: str, service: ModuleType) -> None:
     exec(statement, vars(service.settings))
 
-    with pytest.raises(UserError, match=f"settings.{name} has changed"):
+    with pytest.raises(UserError, match=f"settings.{name} differs"):
         check(service)
 
 
@@ -207,7 +213,30 @@ def test_an_earlier_assignment_is_refused_unless_the_service_repeats_it(statemen
     service = importlib.import_module(folder.name)
 
     if not statement:
-        with pytest.raises(UserError, match="TTL has changed"):
+        with pytest.raises(UserError, match="TTL differs"):
             check(service)
         settings["TTL"] = 10
     check(service)
+
+
+def test_a_patched_library_is_refused(service: ModuleType) -> None:
+    with mock.patch("pydantic.BaseModel.copy"), pytest.raises(UserError, match="`copy` of pydantic"):
+        check(service)
+
+
+@pytest.mark.slow
+def test_a_sweep_of_a_service_is_not_resumed(service: ModuleType, folder: Path) -> None:
+    scenario = {"protocol": "raft", "duration": "2s"}
+    sweep = partial(leadersim.sweep, scenario, seeds=1, protocols=[service.SPEC], out=folder / "out")
+    assert sweep().summary.verdict.status == "pass"
+
+    with pytest.raises(UserError, match="cannot be resumed"):
+        sweep(resume=True)
+
+
+def test_the_spec_from_before_a_reload_is_refused(service: ModuleType) -> None:
+    outdated = service.SPEC
+    importlib.reload(service)
+
+    with pytest.raises(UserError, match="import it again"):
+        leadersim.sweep("leader-crash", seeds=1, protocols=[outdated])
