@@ -72,6 +72,8 @@ def _parameter(name: str, default: Any) -> Any:
 def _restore(names: tuple[str, str], values: dict[str, Any]) -> Any:
     if names not in _settings:
         import_module(names[0])
+    if names not in _settings or values.keys() != asdict(_settings[names]()).keys():
+        raise UserError(f"{'.'.join(names)} differs when a node imports the service; reload its module")
     return _settings[names](**values)
 
 

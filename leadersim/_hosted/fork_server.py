@@ -350,7 +350,10 @@ def _run_once(channel: Connection) -> NoReturn:
     """Execute one run, send the reply, and exit without calling the service's exit handlers."""
     code = 1
     try:
-        outcome = _outcome(channel.recv())
+        try:
+            outcome = _outcome(channel.recv())
+        except UserError as error:  # the request has the settings of a `main` that is no longer there
+            outcome = error
         channel.send((outcome, STARTUP_COST + EVENT_COST * run_limits.events(), run_limits.cpu_s()))
         code = 0
     except (ConnectionError, EOFError):

@@ -124,10 +124,7 @@ def _refuse_changed_service(service: _Service) -> None:
     modules = service.list_modules()
     variables = list_variables(modules)
     if name := _find_patched(modules, variables):
-        raise UserError(
-            f"{name} is patched, but each node imports the service from its files, and would see the "
-            "original; make it an argument of `main`"
-        )
+        raise UserError(f"{name} is patched, but the nodes import your files, and would see the original")
     if name := _find_assigned(service, modules, variables):
         raise UserError(
             f"{name} differs from what the nodes would import from your files; "

@@ -248,3 +248,10 @@ def test_tick_labels_do_not_overlap(latencies: tuple[int, ...]) -> None:
     boxes = [label.get_window_extent() for label in ax.get_xticklabels()]
 
     assert not any(left.overlaps(right) for left, right in pairwise(boxes))
+
+
+def test_the_legend_names_no_interval_that_three_runs_cannot_give() -> None:
+    """Three values enclose their median with a confidence of only 75 %."""
+    sweep = leadersim.sweep("leader-crash", seeds=3, vary={"protocol.nodes": [3, 5]}, jobs=1)
+
+    assert "In brackets: the range of the runs behind a mean." in " ".join(str(sweep.summary).split())

@@ -62,7 +62,9 @@ def test_each_call_has_the_current_environment(folder: Path, monkeypatch: pytest
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("old", "new"), [("nodes=2", "nodes=10"), ("(main)", "(main, lease=30)")])
+@pytest.mark.parametrize(
+    ("old", "new"), [("nodes=2", "nodes=10"), ("main", "serve"), ("(main)", "(main, lease=30)")]
+)
 def test_an_edited_declaration_is_refused_until_it_is_reloaded(old: str, new: str, folder: Path) -> None:
     (folder / f"{folder.name}.py").write_text(SERVICE)
     module = importlib.import_module(folder.name)
@@ -228,7 +230,7 @@ def test_a_patched_library_is_refused(service: ModuleType) -> None:
 def test_a_sweep_of_a_service_is_not_resumed(service: ModuleType, folder: Path) -> None:
     scenario = {"protocol": "raft", "duration": "2s"}
     sweep = partial(leadersim.sweep, scenario, seeds=1, protocols=[service.SPEC], out=folder / "out")
-    assert sweep().summary.verdict.status == "pass"
+    assert list(sweep().runs["verdict"]) == ["pass"]
 
     with pytest.raises(UserError, match="cannot be resumed"):
         sweep(resume=True)
