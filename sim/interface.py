@@ -37,6 +37,7 @@ class Argument(Enum):
     CASES = auto()
     FSYNC = auto()
     HEALTH_CHECK = auto()
+    JOBS = auto()
     MEMBERS = auto()
     OUT = auto()
     OVERRIDES = auto()

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from contextlib import chdir
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -30,7 +30,9 @@ from leadersim._explain.story import story_of
 from leadersim._run import replay_command
 from leadersim._run.loading import from_dict, load
 from leadersim._run.single import run
+from leadersim._sweep.placement import Placement, call_in_new_process, choose_placement
 from leadersim._sweep.pools import pool_for
+from leadersim._sweep.user_code import UserCode
 from sim.attempt import EXCEPTION, attempt_twice, not_deterministic
 from sim.engine.run_limits import EVENTS_MAX, work_s
 from sim.errors import UserError
@@ -70,14 +72,15 @@ def explain(
         protocol: The name of a protocol to use instead of the scenario's.
         overrides: Values to change, such as `{"nodes": 7}`.
         trusted: As for `load`.
-        jobs: The number of processes, or None for one per core. It does not affect the explanation.
+        jobs: The number of processes, or None for the default of `sweep`. With more than 1, your own
+            protocols, faults and workloads run only in worker processes, which import your saved files.
 
     Returns:
         The explanation. Its `finding` is None if the run has neither a serious finding nor an outage.
 
     Raises:
         ScenarioError: The scenario or an override is invalid.
-        UserError: An argument is invalid, or the protocol is not deterministic.
+        UserError: An argument is invalid, the protocol is not deterministic, or workers cannot load it.
 
     Example:
         >>> import leadersim
@@ -86,31 +89,53 @@ def explain(
         (None, 'pass')
     """
     loaded = load(scenario, overrides, protocol, trusted=trusted)
-    case = {**loaded.written, "seed": loaded.seed if seed is None else seed}
-    source, flags = replay_command.origin(loaded)
-    replay = replay_command.command(loaded, case["seed"])
-    with chdir(Path(loaded.source).absolute().parent):  # files that the scenario names are relative to it
-        start_s = work_s()
-        incident, finding, signature = _incident(loaded, case)
-        run_s = work_s() - start_s
-        _check_determinism(case, signature)
-        if finding is None or signature is None:
-            return Explanation(incident, None)
-        tolerated = tolerated_findings(incident, finding.metric)
-        likely = list(likely_mitigations(incident, loaded))
-        with pool_for(None, jobs, TYPICAL_RUNS * run_s, uses=case) as pool:
-            diagnosis = diagnose(case, signature, pool=pool, tolerated=tolerated, likely=likely)
-        # A file that expects the harm would fail once it is gone.
-        changes = ["expect={}"] if incident.verdict.status == "unsafe_as_expected" else []
-        explained = Explained(
-            finding,
-            story_of(case, signature, diagnosis.irrelevant, diagnosis.causes),
-            diagnosis,
-            blame_for(case, diagnosis),
-            replay,
-            ("leadersim", "run", source, *flags),
-            changes,
-        )
+    case = {**loaded.as_dict(), "seed": loaded.seed if seed is None else seed}
+    origin = replay_command.origin(loaded)
+    code = UserCode.of(case)
+    placement = choose_placement(code, jobs, scheduler=None)
+    if placement is Placement.CALLER:
+        jobs = 1
+    if placement is not Placement.WORKERS:
+        return _explain(loaded, case, origin, jobs)
+    return call_in_new_process(partial(_explain_saved_files, case, origin, jobs), code)
+
+
+def _explain_saved_files(case: Case, origin: replay_command.Origin, jobs: int | None) -> Explanation:
+    """Explain a run in a new process. The scenario is loaded again, to get the defaults in the files."""
+    explanation = _explain(from_dict(case), case, origin, jobs)
+    incident = replace(
+        explanation.incident,
+        replay=replay_command.command_of(origin, case["seed"]),
+        notices=[*explanation.incident.notices, Finding("saved-files")],
+        excerpt=None,  # it would repeat the run in the calling process
+    )
+    return replace(explanation, incident=incident)
+
+
+def _explain(loaded: Scenario, case: Case, origin: replay_command.Origin, jobs: int | None) -> Explanation:
+    source, flags = origin
+    replay = replay_command.command_of(origin, case["seed"])
+    start_s = work_s()
+    incident, finding, signature = _incident(loaded, case)
+    run_s = work_s() - start_s
+    _check_determinism(case, signature)
+    if finding is None or signature is None:
+        return Explanation(incident, None)
+    tolerated = tolerated_findings(incident, finding.metric)
+    likely = list(likely_mitigations(incident, loaded))
+    with pool_for(None, jobs, TYPICAL_RUNS * run_s, uses=case) as pool:
+        diagnosis = diagnose(case, signature, pool=pool, tolerated=tolerated, likely=likely)
+    # A file that expects the harm would fail once it is gone.
+    changes = ["expect={}"] if incident.verdict.status == "unsafe_as_expected" else []
+    explained = Explained(
+        finding,
+        story_of(case, signature, diagnosis.irrelevant, diagnosis.causes),
+        diagnosis,
+        blame_for(case, diagnosis),
+        replay,
+        ("leadersim", "run", source, *flags),
+        changes,
+    )
     return Explanation(incident, explained)
 
 

@@ -59,7 +59,7 @@ class Corpus:
         scenarios: Further files.
         skipped: One line for each file that could not be used, with the reason.
         trusted: What the `scenarios` may import and read.
-        is_cache: Whether the folder is that of `choose_cache`.
+        is_cache: Whether the folder is below `find_cache_root`, and was not chosen by the user.
         used: The code, as `module:Attribute`, and the data files of the `scenarios`, besides the protocol.
             Files in the folder may use only these, which the counterexamples of the `scenarios` need.
     """
@@ -72,6 +72,7 @@ class Corpus:
     trusted: Trusted = False
     is_cache: bool = False
     used: set[str] = field(default_factory=set)
+    _named: dict[Path, Case] = field(default_factory=dict)  # the `scenarios` that did not come in a folder
     _skipped_files: set[Path | str] = field(default_factory=set)
 
     def add(self, paths: Iterable[Path]) -> None:
@@ -81,10 +82,7 @@ class Corpus:
             self.scenarios += tuple(files)
             if not path.is_dir() and [file.stem for file in files] == [path.stem]:  # not a shipped folder
                 try:
-                    case = self._read(files[0], is_users=False)
-                    if has_steps(case) and replay(case, trusted=[self.protocol]).status == "inconclusive":
-                        command = quoted(["leadersim", "run", str(path), "--protocol", self.protocol])
-                        raise UserError(f"its replay is inconclusive; see `{command}`")
+                    self._named[files[0]] = self._read(files[0], is_users=False)
                 except UserError as error:
                     raise UserError(_reason(files[0], error)) from None
 
@@ -92,6 +90,13 @@ class Corpus:
             with suppress(UserError):  # `own` reports it
                 words = {str(leaf) for leaf in leaves(self._read(file, is_users=False))} - {self.protocol}
                 self.used |= {word for word in words if find_modules([word]) or Path(word).is_absolute()}
+
+    def check_step_files(self) -> None:
+        """Raise UserError if a step file that was named is inconclusive. This runs the protocol."""
+        for path, case in self._named.items():
+            if has_steps(case) and replay(case, trusted=[self.protocol]).status == "inconclusive":
+                command = quoted(["leadersim", "run", str(path), "--protocol", self.protocol])
+                raise UserError(f"{path}: its replay is inconclusive; see `{command}`")
 
     def counterexamples(self) -> list[Path]:
         """Return the files of past counterexamples."""
@@ -227,12 +232,17 @@ class Corpus:
         return path
 
 
-def choose_cache(protocol: str, *arguments: Iterable[str | Path], lose_state: bool = False) -> Path | None:
-    """Return the folder for the counterexamples of searches with these arguments, or None if that is off."""
+def find_cache_root() -> Path | None:
+    """Return the folder below which counterexamples are cached, or None if that is turned off."""
     test, base = current_test.get(), os.environ.get(CACHE_VARIABLE, ".leadersim")
     if not base:
         return None
     root = test.rootdir if test and test.rootdir != Path.cwd() else Path()
+    return root / base
+
+
+def name_cache(protocol: str, *arguments: Iterable[str | Path], lose_state: bool = False) -> str:
+    """Return the name of the cache folder for searches with these arguments. This runs the protocol."""
     # The recovery deadline of a saved scenario suits only the timeouts for which it was chosen.
     spec = registry.get(protocol)
     key = (
@@ -241,7 +251,7 @@ def choose_cache(protocol: str, *arguments: Iterable[str | Path], lose_state: bo
         [sorted(map(str, each)) for each in arguments],
         lose_state,
     )
-    return root / base / _digest(repr(key))
+    return _digest(repr(key))
 
 
 def _digest(text: str) -> str:

@@ -26,7 +26,6 @@ from analysis.render import (
     Table,
 )
 from analysis.verdict import Judged, decide
-from leadersim._fuzz.passed import describe_pass
 from leadersim._fuzz.search import CASES_MIN, Counterexample, FuzzStats, FuzzTarget
 from leadersim._fuzz.services.screen import covered, failure_sections, not_failures
 from leadersim._fuzz.services.search import Coverage, Failure
@@ -102,6 +101,8 @@ class FuzzResult(Judged, Displayed):
     coverage: Coverage | None = None
     _needs_trust: bool = False  # whether `scenarios` use code or data of their own
     _timeline: Sequence[Block] = ()  # of a counterexample that is a scenario
+    _pass_text: str = ""  # written by the process that searched, since the caller may have another spec
+    _notes: tuple[Finding, ...] = ()  # on which code was searched
 
     if not TYPE_CHECKING:  # a type checker would accept any attribute
 
@@ -215,7 +216,7 @@ class FuzzResult(Judged, Displayed):
         return {
             "failures": failures,
             "coverage": counts | {"unguaranteed": unguaranteed, "exceptions": dict(coverage.exceptions)},
-            "findings": [finding.as_dict() for finding in self._findings],
+            "findings": [finding.as_dict() for finding in (*self._findings, *self._notes)],
         }
 
     def write(self, path: Path | str) -> None:
@@ -287,7 +288,7 @@ class FuzzResult(Judged, Displayed):
             )
             steps = self._next_steps()
         title = f"Fuzzing {self.protocol}"
-        return Answer(title, list(self._scope()), (), blocks, findings, conclusion, steps)
+        return Answer(title, list(self._scope()), (), blocks, [*findings, *self._notes], conclusion, steps)
 
     @property
     def _findings(self) -> tuple[Finding, ...]:
@@ -307,12 +308,12 @@ class FuzzResult(Judged, Displayed):
     def _nothing_found(self) -> Conclusion:
         if not self.ok:
             return Conclusion(self.status, LABELS[self.status], "", self._inconclusive_reason)
-        return Conclusion("pass", LABELS["pass"], describe_pass(self.target, self.stats, self.coverage))
+        return Conclusion("pass", LABELS["pass"], self._pass_text)
 
     def _summarize(self) -> str:
         """Return the line for pytest's summary. That of a failure is cut, so the property comes first."""
         if self.counterexample is None:
-            sentences = self._nothing_found().sentences
+            sentences = " ".join([self._nothing_found().sentences, *map(str, self._notes)])
             return sentences if self.ok else f"inconclusive: {sentences}"
         found = self.counterexample.finding
         evidence = self.findings[0].fields.get("evidence", found.evidence)  # of the shrunk one, if possible

@@ -78,10 +78,12 @@ class Preload:
         module: The module that defines the protocol's specification.
         prepare: For a program that leadersim ships, a function that imports and adapts it. None for a user's
             service, which is `module` itself, and which each node imports afresh.
+        folder: The working directory of a service, which may read its settings from there.
     """
 
     module: str
     prepare: Callable[[], None] | None = None
+    folder: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -189,14 +191,15 @@ def _read_modified_ns(file: str) -> int | None:
     return os.stat(file).st_mtime_ns if os.path.exists(file) else None
 
 
-_servers: dict[tuple[int, str], ForkServer] = {}
+_servers: dict[tuple[int, str, str], ForkServer] = {}
 _servers_lock = Lock()
 
 
 def run_service(run: Callable[[Scenario, int], T], scenario: Scenario, seed: int, echo: bool) -> T:
     """Execute a run of a user's service, whose module the scenario names. This is its `Hosting`."""
     checked_run = partial(_run_as_declared, _list_declarations(scenario.protocol.spec), run)
-    return call(Preload(scenario.protocol.name.partition(":")[0]), checked_run, scenario, seed, echo)
+    program = Preload(scenario.protocol.name.partition(":")[0], folder=os.getcwd())
+    return call(program, checked_run, scenario, seed, echo)
 
 
 def _list_declarations(spec: ProtocolSpec) -> dict[str, object]:
@@ -227,7 +230,7 @@ def call(program: Preload, run: Callable[[Scenario, int], T], scenario: Scenario
     if inside:
         return run(scenario, seed)
     with _servers_lock:
-        key = os.getpid(), program.module
+        key = os.getpid(), program.module, program.folder
         if key in _servers and not _servers[key].is_usable():
             _servers.pop(key).close()
         if key not in _servers:

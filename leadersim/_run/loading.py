@@ -29,6 +29,7 @@ from protocols.api import (
     timer_fields,
 )
 from sim.errors import Problem, ScenarioError, UserError
+from sim.interface import is_command_line
 from sim.run import topology_of
 from sim.scenario import model
 from sim.scenario.loading import build, find, parse_path, read_document
@@ -141,7 +142,16 @@ def notices_of(scenario: model.Scenario) -> tuple[Finding, ...]:
     if scenario.dropped:
         found.append(Finding("parameters-left-out", {"parameters": list(scenario.dropped)}))
     found += find_impatient_clients(scenario)
+    if _hosts_user_code(scenario) and not is_command_line():
+        found.append(Finding("saved-files"))
     return tuple(found)
+
+
+def _hosts_user_code(scenario: model.Scenario) -> bool:
+    """Return whether a fork server imports the user's code: a service, or a custom fault beside Patroni."""
+    spec = scenario.protocol.spec
+    has_own_fault = any(not fault._is_built_in() for fault in scenario.faults)
+    return spec.is_service or (spec.is_hosted and has_own_fault)
 
 
 def list_broken_rules(scenario: model.Scenario) -> list[BrokenRule]:

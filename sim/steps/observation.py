@@ -38,15 +38,15 @@ class Observed(NamedTuple):
     ticks: frozenset[str] = frozenset()
 
 
-_observed: list[tuple[ProtocolSpec, Observed]] = []  # a spec need not be hashable
+_outside_calls: dict[object, list[tuple[ProtocolSpec, Observed]]] = {}
+"""Takes the place of `call_cache` for code that drives the engine without a public function."""
 
 
 def observe(spec: ProtocolSpec) -> Observed:
-    """Return what a protocol shows without faults. It is run only once, or a library once in each call."""
-    # The spec of a library stays the same when its code is edited.
-    earlier: list[tuple[ProtocolSpec, Observed]] = (
-        call_cache.get({}).setdefault(observe, []) if spec.has_adapter else _observed
-    )
+    """Return what a protocol shows without faults. It is run once in each call of a public function."""
+    # A spec stays the same when its code is patched or edited, so one test must not reuse another's result.
+    # The results are kept in a list, because a spec need not be hashable.
+    earlier: list[tuple[ProtocolSpec, Observed]] = call_cache.get(_outside_calls).setdefault(observe, [])
     for known, observed in reversed(earlier):
         if known is spec:
             return observed

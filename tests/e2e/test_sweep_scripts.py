@@ -15,12 +15,10 @@ pytestmark = pytest.mark.slow
 
 CELL = """
 import dataclasses, os
-import leadersim, leadersim._sweep
+import leadersim
 from leadersim.examples import lease
 from leadersim.faults import Fault, Targets
 from sim.workloads import external_store
-
-leadersim._sweep.pools.SERIAL_S = leadersim._sweep.planning.PROBE_S = 0  # so that workers start
 
 def mark():
     if "a" in {"a", "b", "c"}:  # the order of a set differs between processes
@@ -74,8 +72,13 @@ def test_workers_run_the_code_of_a_script_without_running_the_script(tmp_path: P
     assert len([*tmp_path.glob("*.pid")]) > 1
 
 
+def test_workers_fuzz_the_protocol_of_a_script(tmp_path: Path) -> None:
+    end = "print(leadersim.fuzz('mine', cases=2, jobs=2).stats.cases, os.path.exists(f'{os.getpid()}.pid'))"
+
+    assert run(tmp_path, CELL + end) == ["2 False"]
+
+
 def test_an_existing_scenario_runs_the_edited_cell(tmp_path: Path) -> None:
-    """The first seed runs in the script's process, and the others in workers."""
     before, after = (f"print(*sweep(jobs={jobs}).leader_changes)" for jobs in (1, 2))
 
     assert run(tmp_path, CELL + SCENARIO + before + HARMLESS + after) == ["1 1 1", "0 0 0"]

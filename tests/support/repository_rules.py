@@ -109,8 +109,6 @@ ALLOWED = {
         "uuid.UUID",
         "uuid.uuid4",
     },
-    "leadersim/_run/changed_code.py": {"id"},  # before a run, to recognise objects that have no hash
-    "leadersim/_run/variables.py": {"id"},
     "leadersim/_hosted/writes.py": {"id"},  # only to drop duplicates from an ordered list
 }
 # It replaces all of them for the services that it runs, and has to name them.

@@ -1,4 +1,4 @@
-"""What leadersim and its libraries log while they work, printed on stderr."""
+"""What libraries log while they work, printed on stderr."""
 
 from __future__ import annotations
 
@@ -25,23 +25,15 @@ class _PrintOnce(logging.Handler):
 
 @contextmanager
 def printing_notices() -> Iterator[None]:
-    """Print the notices of the `leadersim` logger for the duration of the block.
-
-    The warnings of libraries are printed in the same way, because they may quote untrusted files.
-    """
-    logger, handler, of_libraries = logging.getLogger("leadersim"), _PrintOnce(), _PrintOnce()
-    of_libraries.setLevel(logging.WARNING)
+    """Print the warnings of libraries like our own in this block, because they may quote untrusted files."""
+    handler = _PrintOnce()
+    handler.setLevel(logging.WARNING)
     changes = [
-        (logger, "propagate", False),  # a user's module may have configured the root logger
-        (logging, "lastResort", of_libraries),
+        (logging, "lastResort", handler),
         (warnings, "showwarning", lambda message, category, *_: warn(f"{category.__name__}: {message}")),
     ]
     with ExitStack() as restore:
         for owner, name, value in changes:
             restore.callback(setattr, owner, name, getattr(owner, name))
             setattr(owner, name, value)
-        restore.callback(logger.setLevel, logger.level)
-        logger.setLevel(logging.INFO)
-        restore.callback(logger.removeHandler, handler)
-        logger.addHandler(handler)
         yield

@@ -129,14 +129,15 @@ def test_a_machine_without_a_library_or_a_data_file_is_refused(own: Path) -> Non
         bundle.install(own / "there")
 
 
-def test_a_protocol_that_cannot_be_pickled_stays_in_this_process(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_protocol_that_cannot_be_pickled_gets_no_workers(monkeypatch: pytest.MonkeyPatch) -> None:
     """Nor can an edit be ruled out, so its fingerprint never matches."""
     generator = (text for text in "ab")
     spec = replace(registry.get("bully"), name="inline", check=lambda parameters: generator)
     monkeypatch.setitem(registry._registered, "inline", spec)
 
     assert UserCode.of("inline").fingerprints() != UserCode.of("inline").fingerprints()
-    assert type(pool_for(None, 2, uses="inline")) is Pool
+    with pytest.raises(UserError, match="jobs=1"):
+        pool_for(None, 2, uses="inline")
     with pytest.raises(UserError, match="a module of its own"):
         pool_for("tcp://127.0.0.1:9", None, uses="inline")
 
