@@ -17,7 +17,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from analysis.measures import linearizability
 from analysis.measures.metrics import LIVENESS, METRICS
@@ -171,11 +171,25 @@ def judge(
 ) -> CaseFinding | None:
     """Run a test case for `steps` steps, or for its `step_budget`, and return its `confirmed` finding."""
     trial = Trial(dict(case), steps or step_budget(case), ignore=ignore)
-    return confirmed(trial, run_trial(trial), confirm)[0]
+    return confirmed(trial, run_trial(trial), confirm).finding
 
 
-def confirmed(trial: Trial, outcome: Attempt, confirm: bool = True) -> tuple[CaseFinding | None, str]:
-    """Return the finding in the run of a test case, or None and why a missed deadline is a false alarm.
+class Confirmation(NamedTuple):
+    """Whether the violation in a test case counts.
+
+    Attributes:
+        finding: The violation if it counts, and otherwise None.
+        false_alarm: Why a missed deadline does not count, or "".
+        recovered: The run with the extended deadline, if the cluster recovered only in that one.
+    """
+
+    finding: CaseFinding | None
+    false_alarm: str = ""
+    recovered: Attempt | None = None
+
+
+def confirmed(trial: Trial, outcome: Attempt, confirm: bool = True) -> Confirmation:
+    """Return the finding in the run of a test case, unless it is a false alarm.
 
     Nothing counts once the run has left the fault model. Nor does a cluster that only needs more time to
     recover. Ruling that out takes a much longer run, which `confirm=False` skips.
@@ -183,22 +197,27 @@ def confirmed(trial: Trial, outcome: Attempt, confirm: bool = True) -> tuple[Cas
     case, steps = trial.case, trial.steps
     finding = None if outcome.broken_assumption else first_finding(outcome)
     if finding is None or not may_need_more_time(case, finding.property):
-        return finding, ""
+        return Confirmation(finding)
     # The settings are to blame if they elect no leader without faults, even if `convergence` is ignored.
     ignore = tuple(name for name in trial.ignore if name != "convergence")
     if finding.property not in COUNT_WITHOUT_FAULTS and any(
         first_finding(run_trial(Trial(variant, steps, ignore=ignore)))
         for variant in _fault_free_variants(case)
     ):
-        return None, f"fails even without faults with these settings and hardware ({finding.evidence})"
+        reason = f"fails even without faults with these settings and hardware ({finding.evidence})"
+        return Confirmation(None, reason)
     if not confirm:
-        return finding, ""
+        return Confirmation(finding)
     clusters: list[Cluster] = []
     longer = replace(trial, case=with_extended_deadline(case), steps=DEADLINE_FACTOR * steps)
-    later = first_finding(run_trial(longer, clusters.append))
-    if later is None or later.property != finding.property or any(map(_has_half_open_connection, clusters)):
-        return None, f"fails, but may only need a longer deadline ({finding.evidence})"
-    return finding, ""
+    extended = run_trial(longer, clusters.append)
+    later = first_finding(extended)
+    reason = f"fails, but may only need a longer deadline ({finding.evidence})"
+    if later is None:
+        return Confirmation(None, reason, recovered=extended)
+    if later.property != finding.property or any(map(_has_half_open_connection, clusters)):
+        return Confirmation(None, reason)
+    return Confirmation(finding)
 
 
 def _has_half_open_connection(cluster: Cluster) -> bool:

@@ -30,10 +30,12 @@ from typing import Any
 from leadersim._cases.complexity import SIZES, complexity, role_sizes
 from leadersim._cases.editing import Case, put, walk, without, without_faults
 from leadersim._run.loading import from_dict
+from protocols.api import SECOND
 from sim.cluster.topology import Topology
 from sim.engine.run_limits import work_s
 from sim.errors import UserError
 from sim.syntax.quantities import duration, is_duration, write_duration
+from sim.syntax.times import read_time_in
 
 Fails = Callable[[Case], int | None]
 """The predicate: the time in nanoseconds at which a case shows the failure of interest, or None."""
@@ -105,6 +107,25 @@ def shrink(case: Case, fails: Fails, budget_s: float) -> Case:
     for seeds in SEEDS:
         shrinker.simplify(passes, seeds, started_s + budget_s)
     return shrinker.case
+
+
+def heal_sooner(case: Case, fails: Fails, deadline_ns: int) -> Case:
+    """Return a failing case with about the shortest outage that still fails, but none below `deadline_ns`.
+
+    An outage of 30 days is cheap only while the nodes back off without a limit. Once that bug is fixed, the
+    saved counterexample would take hours to run.
+    """
+    heal_at_ns = read_time_in(case, case["liveness"]["heal_at"])
+    remainder_ns = read_time_in(case, case["duration"]) - heal_at_ns
+    sooner_s = 1 + deadline_ns // SECOND
+    while sooner_s * SECOND < heal_at_ns:
+        shorter = put(case, ("liveness", "heal_at"), f"{sooner_s}s")
+        shorter = put(shorter, ("duration",), write_duration(sooner_s * SECOND + remainder_ns))
+        with suppress(UserError):  # a fault may now begin after the end
+            if fails(shorter) is not None:
+                return shorter
+        sooner_s += 1 + sooner_s // 2  # doubling would always hit the same phase of a back-off that doubles
+    return case
 
 
 def shrink_faults_and_nodes(case: Case, fails: Fails, budget_s: float) -> Case:

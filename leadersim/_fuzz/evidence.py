@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 
+from analysis.measures.facts import Facts
 from sim.trace.records import (
     FaultCategory,
     FaultEnded,
@@ -34,6 +35,8 @@ class Evidence:
         has_overlap: Whether two running nodes led at the same time.
         has_lost_state: Whether a disk was wiped or a lock was deleted.
         longest_leadership_ns: The longest time for which a running node led.
+        slowest_recovery_ns: The highest result of `measure_slowest_recovery`, or 0 if none was measured.
+            Only long cases count, because most others have random settings, which the user does not know.
     """
 
     faults: frozenset[FaultCategory] = frozenset()
@@ -42,6 +45,7 @@ class Evidence:
     has_overlap: bool = False
     has_lost_state: bool = False
     longest_leadership_ns: int = 0
+    slowest_recovery_ns: int = 0
 
     def __or__(self, other: Evidence) -> Evidence:
         return Evidence(
@@ -51,6 +55,7 @@ class Evidence:
             self.has_overlap or other.has_overlap,
             self.has_lost_state or other.has_lost_state,
             max(self.longest_leadership_ns, other.longest_leadership_ns),
+            max(self.slowest_recovery_ns, other.slowest_recovery_ns),
         )
 
 
@@ -69,6 +74,20 @@ def collect_evidence(records: Sequence[Record]) -> Evidence:
         has_lost_state=any(fault.loses_state for fault in faults),
         longest_leadership_ns=max((to_ns - from_ns for from_ns, to_ns in spans), default=0),
     )
+
+
+def measure_slowest_recovery(facts: Facts) -> int:
+    """Return the longest wait for a leader after the last fault of a run has ended, in nanoseconds."""
+    healed_ns = max((ended.at_ns for ended in facts.of(FaultEnded)), default=0)
+    elections_ns = [led.at_ns for led in facts.of(Led)]
+    slowest_ns = 0
+    for from_ns, to_ns in facts.timeline.gaps:
+        # `each_must_lead` kills a leader at the instant of its election, so one gap may have several waits.
+        begin_ns = max(from_ns, healed_ns)
+        within_gap = [at_ns for at_ns in elections_ns if begin_ns < at_ns < to_ns]
+        for earlier_ns, later_ns in pairwise([begin_ns, *within_gap, to_ns]):
+            slowest_ns = max(slowest_ns, later_ns - earlier_ns)
+    return slowest_ns
 
 
 def _measure_longest_outage(records: Sequence[Record]) -> int:

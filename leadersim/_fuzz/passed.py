@@ -43,8 +43,12 @@ def describe_pass(target: FuzzTarget, stats: FuzzStats, coverage: Coverage | Non
         allowed.append("two leaders at once" + (", which happened" if evidence.has_overlap else ""))
     elif coverage and any(violated == "exclusive_leadership" for violated, _ in coverage.unguaranteed):
         allowed.append("two leaders at once under other faults, which happened")
+    slowest = []
+    if evidence.slowest_recovery_ns and checked & RECOVERY:
+        slowest.append(f"{format_duration(evidence.slowest_recovery_ns)} with the default settings")
     parts = {
         "Held": list(_list_guarantees(spec, checked, coverage)),
+        "Slowest recovery": slowest,
         "Tried": tried,
         "Assumed with the default settings" if callable(spec.assumptions) else "Assumed": assumed,
         "Allowed": allowed,

@@ -38,7 +38,7 @@ from leadersim._cases.oracle import (
     step_budget,
 )
 from leadersim._fuzz.corpus import Corpus
-from leadersim._fuzz.evidence import Evidence, collect_evidence
+from leadersim._fuzz.evidence import Evidence, collect_evidence, measure_slowest_recovery
 from leadersim._fuzz.scenarios.generate import CASES_PER_SEED, GROUP_SIZE, CaseGenerator
 from leadersim._fuzz.scenarios.long_faults import LONG_EVENTS
 from leadersim._fuzz.steps.cases import StepCases, explore
@@ -70,6 +70,8 @@ RESEEDED = 0.25
 """The share of a search that may go into further seeds of the user's scenarios."""
 LONG = 0.15
 """The share of a search that may go into long cases."""
+RECOVERY_BATCH = 2
+"""The batch, from 0, that begins with the recovery cases. It is the last that begins before `CASES_MIN`."""
 STEP_FAMILIES = 6
 """The families of step search that follow each one of scenarios, which costs as much as three or four."""
 SPLIT_PERIOD = 2
@@ -119,7 +121,7 @@ class FuzzStats:
     Attributes:
         cases: The number of test cases run, without the first run of each file.
         elections: The number of leaders elected in them.
-        work: Their cost, in the unit of `WORK`.
+        work: Their cost, in the unit of `WORK`, without that of the two recovery cases.
         cpu_s: The CPU time of all workers, in seconds.
         unconfirmed: Whether the time ran out while a missed recovery deadline was being confirmed.
         is_finished: Whether the search has reached its limit.
@@ -177,7 +179,8 @@ class Family:
         target: What is fuzzed.
         number: The number of the first case to generate.
         given: The test case to run instead, or None.
-        kind: What is generated: ordinary scenarios, split cases, one long case, or step search.
+        kind: What is generated: ordinary scenarios, split cases, one long case, the recovery cases, or step
+            search.
         cases: The number of test cases after which the worker may stop.
         limits: Those of the search.
         search: Identifies the search, so that each worker can tell how long it has worked for it.
@@ -187,7 +190,7 @@ class Family:
     target: FuzzTarget
     number: int
     given: Trial | None = None
-    kind: Literal["scenarios", "splits", "long", "steps"] = "scenarios"
+    kind: Literal["scenarios", "splits", "long", "recovery", "steps"] = "scenarios"
     cases: int = GROUP_SIZE
     limits: SearchLimits = field(default_factory=SearchLimits)
     search: UUID | None = None
@@ -255,7 +258,9 @@ def run_family(family: Family) -> tuple[list[CaseOutcome], float, float]:
             worker.scenarios.reset_caches()
         counted = events()
         for outcome in islice(_outcomes(family, worker), family.cases):
-            outcomes.append(replace(outcome, work=outcome.work + CASE_WORK + events() - counted))
+            # The recovery cases come on top of the budget, so they displace no other test case.
+            work = 0 if family.kind == "recovery" else outcome.work + CASE_WORK + events() - counted
+            outcomes.append(replace(outcome, work=work))
             counted = events()
             if outcome.finding is not None or cpu_s() >= end_s:
                 break
@@ -273,7 +278,11 @@ def _outcomes(family: Family, worker: _Worker) -> Iterator[CaseOutcome]:
     elif family.kind == "splits":
         yield from (_run(target, Trial(worker.scenarios.split_case(number))) for number in numbers)
     elif family.kind == "long":
-        yield _run(target, Trial(worker.scenarios.long_case(family.number, target.ignore), STEPS_MAX))
+        case = worker.scenarios.long_case(family.number, target.ignore)
+        yield _run(target, Trial(case, STEPS_MAX), is_long=True)
+    elif family.kind == "recovery":
+        for case in worker.scenarios.recovery_cases(family.number, target.ignore):
+            yield _run(target, Trial(case, STEPS_MAX), is_long=True)
     elif family.given is None:
         for case in map(worker.scenarios.case, numbers):
             yield _run(target, Trial(case, step_budget(case)))
@@ -306,14 +315,17 @@ def _replay(target: FuzzTarget, trial: Trial) -> CaseOutcome:
     return CaseOutcome(trial, skip_reason=reason, is_incomplete=bool(reason))
 
 
-def _run(target: FuzzTarget, trial: Trial) -> CaseOutcome:
+def _run(target: FuzzTarget, trial: Trial, is_long: bool = False) -> CaseOutcome:
     trial = replace(trial, ignore=target.ignore)
     attempt = None
     try:
         attempt = run_trial(trial)
-        finding, false_alarm = confirmed(trial, attempt)
+        finding, false_alarm, recovered = confirmed(trial, attempt)
     except OutOfTime:
         return CaseOutcome(trial, first_finding(attempt) if attempt else None, is_cut_short=True)
+    if is_long and recovered is not None:  # a pass must say how long this recovery took
+        attempt = recovered
+        false_alarm = ""
     elections = sum(isinstance(record, (Led, ServiceLed)) for record in attempt.run.records)
     if attempt.broken_assumption:
         return CaseOutcome(
@@ -331,7 +343,10 @@ def _run(target: FuzzTarget, trial: Trial) -> CaseOutcome:
     end = attempt.run.records[-1]
     if not (elections and isinstance(end, RunEnded)):
         return CaseOutcome(trial, finding, elections)
-    return CaseOutcome(trial, finding, elections, end=end, evidence=collect_evidence(attempt.run.records))
+    evidence = collect_evidence(attempt.run.records)
+    if is_long and finding is None:
+        evidence |= Evidence(slowest_recovery_ns=measure_slowest_recovery(Facts(attempt.run)))
+    return CaseOutcome(trial, finding, elections, end=end, evidence=evidence)
 
 
 def _unchecked(trial: Trial, attempt: Attempt) -> str:
@@ -422,17 +437,20 @@ class FuzzSearch:
             for trial in self.corpus.own()
         ]
         families, planned = self._families(), 0
-        while True:
+        for index in count():
             size = max(BATCH, planned // 8)
             planned += size
-            yield [*self._plan_long_cases(), *islice(self._reseeded(), size), *islice(families, size)]
+            yield [*self._plan_long_cases(index), *islice(self._reseeded(), size), *islice(families, size)]
 
-    def _plan_long_cases(self) -> list[Family]:
-        """Return as many long cases as fit into what is left of their share of the work."""
+    def _plan_long_cases(self, batch: int) -> list[Family]:
+        """Return the recovery cases if they are due, and as many long cases as their share of work allows."""
         if registry.get(self.target.protocol).is_hosted:  # their length needs a probe's rate of events
             return []
         affordable = max(0, int(LONG * self.stats.work - self._long_work)) // LONG_EVENTS
-        return [Family(self.target, number, kind="long") for number in islice(self._long_numbers, affordable)]
+        families = [Family(self.target, self.first, kind="recovery")] if batch == RECOVERY_BATCH else []
+        for number in islice(self._long_numbers, affordable):
+            families.append(Family(self.target, number, kind="long"))
+        return families
 
     def _reseeded(self) -> Iterator[Family]:
         """Yield the user's scenarios in turn with new seeds, until they have had their share of the work."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from math import inf
 from typing import Any
 
 from leadersim.examples import lease, raft, zookeeper
@@ -195,6 +196,44 @@ class StopsCampaigning(raft.Server):
         super().become_follower()
 
 
+class BacksOffForEver(lease.Contender):
+    """It waits as long as the server has been silent before it asks again, so each wait doubles."""
+
+    cap: float = inf
+
+    def start(self) -> None:
+        self.heard_at = self.host.now()
+        self.handlers[lease.Denied] = self.on_reply
+        super().start()
+
+    def ask(self) -> None:
+        super().ask()
+        if self.token is None:
+            silence = self.host.now() - self.heard_at
+            self.request_timer.set(max(self.parameters.poll_interval, int(min(silence, self.cap))))
+
+    def on_granted(self, server: NodeId, reply: lease.Granted) -> None:
+        self.on_reply(server, reply)
+        super().on_granted(server, reply)
+
+    def on_reply(self, server: NodeId, reply: object) -> None:
+        self.heard_at = self.host.now()
+
+
+class LosesJitter(raft.Server):
+    """After three lost elections in a row, its timeout reaches a cap and is no longer random."""
+
+    failures = 0
+
+    def start_election(self) -> None:
+        self.failures = self.failures + 1 if self.state == "candidate" else 0
+        super().start_election()
+        if self.failures >= 3 and self.state == "candidate":
+            self.election_timer.set(2 * self.parameters.election_timeout[1])
+
+
+BACKS_OFF_FOR_EVER = with_process(lease.SPEC, BacksOffForEver)
+LOSES_JITTER = with_process(raft.SPEC, LosesJitter)
 STOPS_CAMPAIGNING = with_process(raft.SPEC, StopsCampaigning)
 NO_REARM = with_process(raft.SPEC, NoRearm)
 COUNTS_FROM_RETRY = with_process(zookeeper.SPEC, CountsFromRetry)

@@ -12,6 +12,7 @@ the protocol's own timeouts and its measured failover time (see `probe`). There 
   all roles. They find bugs that need these and the settings to work together. In the other cases that is a
   coincidence, and further faults keep the sides of a partition from electing anybody.
 - Long cases have default settings, and a fault or a leader that lasts for a hundred timeouts (`long_faults`).
+  Two of them, the recovery cases, are part of every search that passes.
 
 Disks are wiped only on request, because no shipped protocol claims to tolerate that. Nodes with different
 settings are not generated. Halving or doubling one timer on every other node reached no new kind of event,
@@ -21,7 +22,7 @@ and found none of the seven harmful mutants that the fuzzer misses, in a minute 
 from __future__ import annotations
 
 import re
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
 from dataclasses import dataclass, replace
 from functools import cached_property, lru_cache
 from typing import Any
@@ -29,7 +30,18 @@ from typing import Any
 from leadersim._cases.oracle import STEPS, STEPS_MAX, check_case
 from leadersim._fuzz.evidence import RECOVERY
 from leadersim._fuzz.random_parameters import ParameterSampler, timeouts_of
-from leadersim._fuzz.scenarios.long_faults import CALM, TOTAL_OUTAGE, Then, choose_length, list_long_cases
+from leadersim._fuzz.scenarios.long_faults import (
+    CALM,
+    LONG_DEADLINE,
+    LONG_EVENTS,
+    LONGEST_OUTAGE_DEADLINE_NS,
+    SERVERS_DOWN,
+    TOTAL_OUTAGE,
+    Then,
+    choose_length,
+    list_long_cases,
+    measure_longest_outage,
+)
 from leadersim._fuzz.scenarios.probe import EventProfile, ProbeResult, can_be_fenced, probe, profile_events
 from leadersim._fuzz.scenarios.random_faults import (
     FaultContext,
@@ -83,8 +95,6 @@ FAILOVERS_PER_CASE = 40
 """The duration of a targeted case without a liveness check, in failover times."""
 FAILOVERS_PER_SPLIT_CASE = 15
 """The duration of a split case. After a few splits, other settings are more promising than another split."""
-LONG_DEADLINE = 20
-"""The timeouts in which a long case must recover. Its confirmation also outlasts an unlimited back-off."""
 ATTEMPTS = 4
 """How often settings are sampled in search of some with which a failover succeeds."""
 DEFAULT_DRIFT_PPM = 9000
@@ -197,10 +207,21 @@ class CaseGenerator:
         return case | {"clocks": self._opposed_clocks(rng, config), "faults": [split]}
 
     def long_case(self, number: int, ignore: Collection[str] = ()) -> dict[str, Any]:
-        """Return long case `number`. These are numbered apart from the others too, and need `STEPS_MAX`.
+        """Return long case `number`. These are numbered apart from the others too, and need `STEPS_MAX`."""
+        tolerates = strictest_assumptions(self.spec, self._resize(3))
+        choices = list_long_cases(tolerates, has_servers=len(self.spec.roles) > 1)
+        fault, then = choices[number % CASES_PER_SEED % len(choices)]
+        return self._build_long_case(number, fault, then, ignore)
 
-        Most have these phases: start, long fault, gap, next failover, gap, healing, deadline.
-        """
+    def recovery_cases(self, seed: int, ignore: Collection[str] = ()) -> Iterator[Fragment]:
+        """Yield the long cases that look for a recovery time without a bound."""
+        yield self._build_long_case(seed, TOTAL_OUTAGE, Then.RECOVER_LATE, ignore)
+        tolerates_any_pause = strictest_assumptions(self.spec, self._resize(3)).pause_ns is None
+        if tolerates_any_pause:
+            yield self._build_long_case(seed, TOTAL_OUTAGE, Then.RESUME_TOGETHER, ignore)
+
+    def _build_long_case(self, number: int, fault: Fragment, then: Then, ignore: Collection[str]) -> Fragment:
+        """Return a case with these phases: start, long fault, gap, next failover, gap, healing, deadline."""
         rng = Seed(number).stream(f"{self.stream_name} long")
         config = self._sample_config(rng, True, True, self._resize(3))
         config = replace(config, tolerates=strictest_assumptions(self.spec, config.parameters))
@@ -218,12 +239,24 @@ class CaseGenerator:
             self._opposed_clocks(rng, config) if config.tolerates.clock_error_ns is None else {}
         )
 
-        choices = list_long_cases(config.tolerates, has_servers=len(self.spec.roles) > 1)
-        fault, then = choices[number % CASES_PER_SEED % len(choices)]
         faults = [] if fault is CALM else [{"at": us(start_ns), **fault, "for": us(long_ns)}]
         context = self._context(config, timeout_ns, end_ns)
-        if fault is TOTAL_OUTAGE and then is Then.RECOVER:  # an old leader would rescue those that gave up
+        if fault is TOTAL_OUTAGE and then in (Then.RECOVER, Then.RECOVER_LATE, Then.RESUME_TOGETHER):
+            # An old leader would rescue those that gave up.
             faults.append({"at": us(start_ns), **instant_restart(context, "leader")})
+        if then is Then.RECOVER_LATE:
+            del faults[0]["for"]  # the outage lasts until everything is healed
+            if context.has_service and config.tolerates.down_at_once is None:
+                faults.append({"at": us(start_ns), **SERVERS_DOWN})
+            outage = self._header(number, end_ns) | cluster | {"faults": faults}
+            shortest_setting_ns = min(timeouts_of(self.spec, config.parameters, least_ns=1))
+            end_ns = max(end_ns, measure_longest_outage(outage, LONG_EVENTS, shortest_setting_ns))
+            within_ns = max(within_ns, LONGEST_OUTAGE_DEADLINE_NS)
+        if then is Then.RESUME_TOGETHER:
+            faults.append(
+                {"at": us(start_ns + long_ns / 2), "pause": "contenders", "for": us(long_ns / 2 + gap_ns)}
+            )
+            cluster["clocks"] = {}  # drift would separate their timers
         if then in (Then.FAIL_OVER, Then.RESTART):
             faults.append({"at": us(end_ns + gap_ns), "isolate": "leader"})
         if then is Then.RESTART:

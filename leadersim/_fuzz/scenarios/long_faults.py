@@ -3,22 +3,41 @@
 The other test cases span some tens of failovers. They never exhaust a budget of retries, overflow a counter
 or let a small error add up. A long case costs as much as ten of them, so the few that a search can afford
 come from a list, and are not drawn at random.
+
+Two *recovery cases* look for a recovery time that has no bound. A tighter deadline could not do that, because
+some correct protocols recover more slowly from an ordinary fault than broken ones do.
+
+- The longest outage lasts for up to 30 days, so a back-off without a cap outgrows even a generous deadline.
+- In the simultaneous resume, all contenders lose many elections, are paused, and resume at the same instant
+  with perfect clocks. If a capped back-off has lost its jitter by then, they split the vote for ever.
 """
 
 from __future__ import annotations
 
 from enum import Enum, auto
 
+from leadersim._cases.editing import Case
+from leadersim._cases.oracle import run_case
 from leadersim._fuzz.scenarios.random_faults import Fragment
-from protocols.api import Assumptions
+from protocols.api import SECOND, Assumptions
+from sim.invariants import PROPERTIES
+from sim.scenario.components import INTERVALS_MAX
+from sim.syntax.quantities import write_duration
 
 TIMEOUTS = 120
 """The length of a long fault, in multiples of the protocol's longest timer. Limits of 100 are common."""
 LONG_EVENTS = 50_000
 """The events that this time may cost. A protocol with many events in one timeout gets shorter faults."""
+LONG_DEADLINE = 20
+"""The timeouts in which a long case must recover. A failure is confirmed with `DEADLINE_FACTOR` times more."""
+LONGEST_OUTAGE_NS = 30 * 86_400 * SECOND
+LONGEST_OUTAGE_DEADLINE_NS = 60 * SECOND
+"""The least deadline after the longest outage. Once extended, it outlasts TCP's back-off and common caps."""
 CALM: Fragment = {}
 """In place of a fault, this leaves one leader in peace."""
 TOTAL_OUTAGE: Fragment = {"isolate": "contenders"}
+SERVERS_DOWN: Fragment = {"crash": "servers"}
+"""This is part of the longest outage, whose events the heartbeats between servers would otherwise use up."""
 
 
 class Then(Enum):
@@ -28,6 +47,8 @@ class Then(Enum):
     FAIL_OVER = auto()  # the leader is isolated before that
     RESTART = auto()  # a server also restarts, and so reads what it saved long ago
     STAY = auto()  # one leader must last
+    RECOVER_LATE = auto()  # like RECOVER, but after the longest outage
+    RESUME_TOGETHER = auto()  # like RECOVER, but all contenders resume from a pause at the same instant
 
 
 def list_long_cases(tolerates: Assumptions, has_servers: bool) -> list[tuple[Fragment, Then]]:
@@ -49,6 +70,22 @@ def choose_length(timeout_ns: int, events_per_ns: float) -> float:
     if wanted_ns * events_per_ns <= LONG_EVENTS:
         return wanted_ns
     return LONG_EVENTS / events_per_ns
+
+
+def measure_longest_outage(case: Case, events: int, shortest_setting_ns: int) -> int:
+    """Return the time in nanoseconds at which to heal a case, so that its faults cost fewer than `events`.
+
+    Nodes that back off cause few events, so the protocols that need a very long outage can also afford it.
+    """
+    # A scenario is invalid if it lasts for too many multiples of a setting. Leave room for the deadline.
+    limit_ns = min(LONGEST_OUTAGE_NS, shortest_setting_ns * INTERVALS_MAX // 10)
+    endless = {key: value for key, value in case.items() if key not in ("liveness", "expect")}
+    endless["duration"] = write_duration(limit_ns)
+    reached_ns = run_case(endless, events, ignore=tuple(PROPERTIES)).run.records[-1].at_ns
+    if reached_ns >= limit_ns:
+        return limit_ns
+    # The events ran out during a retry. Healing at that very moment would hide even the longest back-off.
+    return reached_ns * 3 // 4
 
 
 def list_long_faults(tolerates: Assumptions, has_servers: bool) -> list[Fragment]:

@@ -20,9 +20,19 @@ from math import ceil
 from typing import Any
 
 from leadersim._cases.editing import Case
-from leadersim._cases.oracle import only_guarantees
+from leadersim._cases.oracle import DEADLINE_FACTOR, only_guarantees
+from leadersim._fuzz.random_parameters import timeouts_of
 from leadersim._fuzz.scenarios.generate import case_name
-from leadersim._fuzz.scenarios.long_faults import CALM, TOTAL_OUTAGE, choose_length, list_long_faults
+from leadersim._fuzz.scenarios.long_faults import (
+    CALM,
+    LONG_DEADLINE,
+    LONGEST_OUTAGE_DEADLINE_NS,
+    SERVERS_DOWN,
+    TOTAL_OUTAGE,
+    choose_length,
+    list_long_faults,
+    measure_longest_outage,
+)
 from leadersim._fuzz.scenarios.random_faults import FaultContext, Fragment, any_fault, log_uniform
 from leadersim._fuzz.search import FuzzTarget
 from leadersim._fuzz.services.elections import ElectionFaults, at, whole_ms
@@ -42,6 +52,10 @@ SIZES = (3, 4, 5)
 """The numbers of peers that are tried besides the default. A wrong majority may show only in an even one."""
 CONTESTED = 0.75
 """The share of the random scenarios of peers that have the faults of `elections`."""
+OUTAGE_EVENTS = 8_000
+"""The events that the longest outage may cost. Those of a program are far slower than those of a model."""
+OUTAGE_RESTARTS = 10
+"""The restarts that end it sooner. They are slow, and a program that keeps exiting forgets its back-off."""
 _VARYING = re.compile(r"[0-9a-f-]{16,}|(?<![a-z])-?\d+|(?<=\bn)\d+|\d{3,}")
 """Identities, numbers and the number of a node, but not the version in `/v1/`."""
 
@@ -146,10 +160,43 @@ class ServiceCases:
             if fault is CALM:  # an old lease shows its flaw only when it cannot be renewed
                 faults = [{"at": write_duration(end_ns), "isolate": "leader"}]
                 end_ns += 3 * self.lease_ns
-            elif fault is TOTAL_OUTAGE and self._spec.peers:  # an old leader would rescue those that gave up
-                faults.append({"at": start, "crash": "leader", "for": write_duration(RESTART_NS)})
+            elif fault is TOTAL_OUTAGE:
+                faults += self._depose_peer()
             patience = 2 + long_ns // self.lease_ns // 2  # a back-off may have become as long as the fault
             yield self._case(faults, end_ns, patience)
+
+    def longest_outage(self) -> Case:
+        """Return the first recovery case of `long_faults`. Choosing its length takes a run."""
+        start = write_duration(self.crash_ns)
+        faults = [{"at": start, **TOTAL_OUTAGE}, *self._depose_peer()]
+        if self._spec.peers is None:
+            faults.append({"at": start, **SERVERS_DOWN})
+        earliest_ns = 2 * self.crash_ns
+        shortest_setting_ns = min(timeouts_of(self._spec, self._spec.parameters(), least_ns=1))
+        outage = self._case(faults, earliest_ns) | {
+            "stop_when": {"event": "restarted", "nth": OUTAGE_RESTARTS}
+        }
+        end_ns = measure_longest_outage(outage, OUTAGE_EVENTS, shortest_setting_ns)
+        # Nothing confirms the failure of a service, so it gets the extended deadline from the start.
+        within_ns = DEADLINE_FACTOR * max(LONG_DEADLINE * self.lease_ns, LONGEST_OUTAGE_DEADLINE_NS)
+        return self._case(faults, max(whole_seconds(end_ns), earliest_ns), min_within_ns=within_ns)
+
+    def simultaneous_resume(self) -> Case:
+        """Return the second recovery case of `long_faults`."""
+        phase_ns = LONG_DEADLINE * self.lease_ns
+        paused_ns = self.crash_ns + phase_ns
+        faults = [
+            {"at": write_duration(self.crash_ns), **TOTAL_OUTAGE},
+            *self._depose_peer(),
+            {"at": write_duration(paused_ns), "pause": "contenders", "for": write_duration(phase_ns)},
+        ]
+        return self._case(faults, paused_ns + phase_ns, min_within_ns=DEADLINE_FACTOR * phase_ns)
+
+    def _depose_peer(self) -> list[Fragment]:
+        """Return the restart of a peer that leads, because it would rescue those that give up in an outage."""
+        if self._spec.peers is None:
+            return []
+        return [{"at": write_duration(self.crash_ns), "crash": "leader", "for": write_duration(RESTART_NS)}]
 
     def to_measure_rate(self) -> Case:
         """Return a case without faults that is long enough to show the rate of events."""
@@ -216,7 +263,12 @@ class ServiceCases:
         }
 
     def _case(
-        self, faults: list[Fragment], heal_at_ns: int, patience: int = 1, nodes: int | None = None
+        self,
+        faults: list[Fragment],
+        heal_at_ns: int,
+        patience: int = 1,
+        nodes: int | None = None,
+        min_within_ns: int = 0,
     ) -> Case:
         """Return a scenario in which every copy must get the lock after these faults."""
         spec = self._spec
@@ -228,7 +280,7 @@ class ServiceCases:
         phases_ns = {
             "heal_at": heal_at_ns,
             "settle": self.lease_ns,
-            "within": patience * (2 * nodes * longest_ns + 20 * SECOND),
+            "within": max(patience * (2 * nodes * longest_ns + 20 * SECOND), min_within_ns),
         }
         return {
             "schema": 2,

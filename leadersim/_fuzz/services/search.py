@@ -22,9 +22,9 @@ from analysis.verdict import Verdict
 from leadersim._cases.complexity import role_sizes
 from leadersim._cases.editing import Case, without, without_faults
 from leadersim._cases.oracle import only_guarantees
-from leadersim._cases.shrink import shrink
+from leadersim._cases.shrink import heal_sooner, shrink
 from leadersim._fuzz.corpus import Corpus
-from leadersim._fuzz.evidence import collect_evidence
+from leadersim._fuzz.evidence import Evidence, collect_evidence, measure_slowest_recovery
 from leadersim._fuzz.search import (
     CASE_WORK,
     CASES_MIN,
@@ -110,6 +110,7 @@ class CaseRun:
     problem: str = ""
     cpu_s: float = 0.0
     work: int = 0
+    slowest_recovery_ns: int = 0
 
     def of(self, kind: type) -> list[Any]:
         """Return the records of one class."""
@@ -170,8 +171,16 @@ def run_case(case: Case, with_requests: bool = False) -> CaseRun:
         run, requests = record_requests(scenario, case["seed"])
     else:
         run, requests = simulate(scenario, case["seed"], digest=False), []
-    verdict = Result(**vars(run), preconditions=scenario.preconditions, expect=scenario.expect).verdict
-    return CaseRun(case, verdict, run.records, requests, cpu_s=cpu_s() - started_s, work=events() - counted)
+    result = Result(**vars(run), preconditions=scenario.preconditions, expect=scenario.expect)
+    return CaseRun(
+        case,
+        result.verdict,
+        run.records,
+        requests,
+        cpu_s=cpu_s() - started_s,
+        work=events() - counted,
+        slowest_recovery_ns=measure_slowest_recovery(result.metrics.facts),
+    )
 
 
 def try_case(job: tuple[Case, bool, float]) -> CaseRun:
@@ -322,6 +331,8 @@ class ServiceSearch:
         coverage.planned = len(planned) if crashed else len(planned) + 1
         for _ in self._judged(planned):
             coverage.tried += 1
+        if not self.failures and not self._is_over:  # they would report a known bug as another one
+            self._try_recovery_cases(cases)
         self._is_random = True
         has_tried_long = False
         for _ in self._judged(self._random_cases(cases, planned)):
@@ -330,11 +341,30 @@ class ServiceSearch:
                 has_tried_long = True
                 self._try_long_faults(cases, plain)
 
+    def _try_recovery_cases(self, cases: ServiceCases) -> None:
+        """Run the recovery cases. They come on top of the budget, so they displace no other test case."""
+        work = self.stats.work
+        started_s = cpu_s()
+        recovery_cases = [cases.simultaneous_resume()]
+        try:
+            with time_limit(self._allowed_s):
+                recovery_cases.append(cases.longest_outage())
+        except UserError as error:  # as in `try_case`
+            self.corpus.skip("the longest outage", error)
+        self.stats.cpu_s += cpu_s() - started_s
+        self._time_recoveries(recovery_cases)
+        self.stats.work = work
+
+    def _time_recoveries(self, cases: Iterable[Case]) -> None:
+        """Run test cases with long faults, and note the slowest recovery."""
+        for ran in self._judged(cases):
+            self.stats.evidence |= Evidence(slowest_recovery_ns=ran.slowest_recovery_ns)
+
     def _try_long_faults(self, cases: ServiceCases, plain: CaseRun) -> None:
         """Run the long cases. The work of `plain` is mostly that of starting, which they do only once."""
         for calm in list(self._judged([cases.to_measure_rate()])):
             events_per_ns = (calm.work - plain.work) / calm.records[-1].at_ns
-            list(self._judged(cases.list_long(events_per_ns)))
+            self._time_recoveries(cases.list_long(events_per_ns))
 
     def _random_cases(self, cases: ServiceCases, planned: list[Case]) -> Iterator[Case]:
         """Yield random scenarios without end, and among them those of the user with new seeds."""
@@ -435,10 +465,19 @@ def _longest_takeover_ns(ran: CaseRun) -> int:
 
 
 def _reduced(case: Case, cause: Cause, shrinks: bool) -> tuple[CaseRun, Cause]:
-    """Replay a failing case with its requests and, if it `shrinks`, without its needless faults."""
+    """Replay a failing case with its requests and, if it `shrinks`, without needless faults or time."""
     ran = run_case(case, with_requests=True)
     if cause not in ran.causes():
         raise not_deterministic(case["protocol"]["name"], case["seed"])
+
+    def fails(shorter: Case) -> int | None:
+        violation = run_case(shorter).causes().get(cause)
+        return None if violation is None else violation.at_ns
+
+    if shrinks and "liveness" in case:
+        shorter = heal_sooner(case, fails, duration(case["liveness"]["within"]))
+        if shorter is not case:
+            ran = run_case(shorter, with_requests=True)
     for index in reversed(range(len(case["faults"]) if shrinks else 0)):
         with suppress(UserError):
             simpler = run_case(without_faults(ran.case, index), with_requests=True)

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 import leadersim
-from leadersim._cases.oracle import CaseFinding
+from leadersim._cases.oracle import CaseFinding, Confirmation
 from leadersim._cli.program import status
 from leadersim._fuzz import fuzzer, search
 from leadersim._fuzz.scenarios.generate import GROUP_SIZE
@@ -66,10 +66,10 @@ def test_an_unconfirmed_failure_is_inconclusive(
     """One unconfirmed failure makes the search inconclusive, although the other test case passes."""
     is_late = iter([False, True])
 
-    def confirmed(*_: Any) -> tuple[None, str]:
+    def confirmed(*_: Any) -> Confirmation:
         if next(is_late, False):
             raise OutOfTime
-        return None, ""
+        return Confirmation(None)
 
     monkeypatch.setattr(search, "confirmed", confirmed)
     monkeypatch.setattr(search, "first_finding", lambda _: CaseFinding("convergence", "leaderless", 0))

@@ -18,7 +18,7 @@ from validation.corpus.alarms import PROTOCOLS
 
 
 class BacksOff(zookeeper.Client):
-    """It doubles the time between its repetitions without a limit, which is slow, but recovers."""
+    """It doubles the time between its repetitions without a limit, which only the longest outage shows."""
 
     def send_request(self) -> None:
         super().send_request()

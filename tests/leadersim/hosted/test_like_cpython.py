@@ -73,7 +73,7 @@ def output(tmp_path_factory: pytest.TempPathFactory) -> Iterator[IO[str]]:
             os.dup2(stderr, 2)
             os.close(stderr)
         yield reader
-    fork_server._servers[os.getpid(), "tests.leadersim.hosted.hosting"].close()
+    fork_server._servers[os.getpid(), "tests.leadersim.hosted.hosting", os.getcwd()].close()
 
 
 @pytest.mark.parametrize("name", programs.PROGRAMS)

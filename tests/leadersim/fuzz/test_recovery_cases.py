@@ -1,0 +1,104 @@
+"""The two test cases that look for a recovery time without a bound, and the time that a pass states."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+import leadersim
+from leadersim._fuzz.evidence import measure_slowest_recovery
+from leadersim._fuzz.search import CASES_MIN, CaseOutcome, Family, FuzzTarget, run_family
+from leadersim.examples import lease
+from leadersim.protocol import SECOND
+from sim.syntax.quantities import duration
+from tests.mutants.short import BacksOffForEver
+from validation.corpus.alarms import PROTOCOLS
+
+BACKS_OFF = "tests.mutants.short:BACKS_OFF_FOR_EVER"
+MINUTE = 60 * SECOND
+
+
+def run_recovery_cases(protocol: str) -> list[CaseOutcome]:
+    outcomes, _, _ = run_family(Family(FuzzTarget(protocol), 0, kind="recovery"))
+    return outcomes
+
+
+@pytest.mark.slow
+def test_the_shortest_search_that_can_pass_finds_a_back_off_without_a_cap() -> None:
+    found = leadersim.fuzz(BACKS_OFF, cases=CASES_MIN)
+
+    assert found.status == "fail"
+    assert duration(found.scenario["liveness"]["heal_at"]) < 24 * 60 * MINUTE
+
+
+@pytest.mark.slow
+def test_a_simultaneous_resume_finds_a_timeout_without_jitter() -> None:
+    _, resumed = run_recovery_cases("tests.mutants.short:LOSES_JITTER")
+
+    assert resumed.finding is not None
+    assert resumed.finding.property == "progress"
+
+
+@pytest.mark.slow
+def test_a_capped_back_off_passes_and_is_timed_beyond_the_first_deadline(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(BacksOffForEver, "cap", 120 * MINUTE)
+
+    (outcome,) = run_recovery_cases(BACKS_OFF)
+
+    assert outcome.finding is None
+    deadline_ns = duration(outcome.trial.case["liveness"]["within"])
+    assert deadline_ns < outcome.evidence.slowest_recovery_ns < 121 * MINUTE
+
+
+def test_a_recovery_includes_neither_the_outage_nor_the_next_failover() -> None:
+    """Each of three leaders is killed at once, and the next waits for the lease and at most one poll."""
+    scenario = {
+        "protocol": {"name": f"{lease.__name__}:SPEC", "nodes": 3, "ttl": "30s", "poll_interval": "1s"},
+        "duration": "10min",
+        "faults": [{"at": "5s", "isolate": "contenders"}],
+        "liveness": {"heal_at": "5min", "within": "4min", "each_must_lead": True},
+    }
+
+    assert 29 * SECOND < measure_slowest_recovery(leadersim.run(scenario).metrics.facts) < 32 * SECOND
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("protocol", [name for name in PROTOCOLS if name != "patroni"])
+def test_recovery_cases_raise_no_false_alarm(protocol: str) -> None:
+    assert not any(outcome.finding for outcome in run_recovery_cases(protocol))
+
+
+SERVICE = """
+import os, time, leadersim, redis
+def main():
+    client, until, wait = redis.Redis("redis", socket_timeout=2), 0, 1
+    leadersim.leading(until=lambda: until)
+    while True:
+        asked = time.monotonic()
+        try:
+            if client.set("lock", 1, nx=True, ex=10):
+                until = asked + 9
+            wait = 1
+        except redis.RedisError:
+            wait = min(2 * wait, float(os.environ["CAP"]))
+        time.sleep(wait)
+SPEC = leadersim.service(main, {"redis": leadersim.servers.redis})
+"""
+
+
+@pytest.mark.slow
+def test_the_back_off_of_a_service_needs_a_cap_too(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "backs_off.py").write_text(SERVICE)
+    monkeypatch.syspath_prepend(tmp_path)
+    monkeypatch.setattr("leadersim._fuzz.services.cases.ServiceCases.at_requests", lambda *_: (0, []))
+    monkeypatch.setenv("CAP", "inf")
+
+    (failure,) = leadersim.fuzz("backs_off:SPEC", cases=4).failures
+
+    assert failure.cause.property == "progress"
+    assert duration(failure.scenario["liveness"]["heal_at"]) < 24 * 60 * MINUTE
+    monkeypatch.setenv("CAP", "300")
+    assert leadersim.run(failure.scenario)
