@@ -116,16 +116,21 @@ def heal_sooner(case: Case, fails: Fails, deadline_ns: int) -> Case:
     saved counterexample would take hours to run.
     """
     heal_at_ns = read_time_in(case, case["liveness"]["heal_at"])
-    remainder_ns = read_time_in(case, case["duration"]) - heal_at_ns
     sooner_s = 1 + deadline_ns // SECOND
     while sooner_s * SECOND < heal_at_ns:
-        shorter = put(case, ("liveness", "heal_at"), f"{sooner_s}s")
-        shorter = put(shorter, ("duration",), write_duration(sooner_s * SECOND + remainder_ns))
+        shorter = _heal_at(case, sooner_s * SECOND)
         with suppress(UserError):  # a fault may now begin after the end
             if fails(shorter) is not None:
                 return shorter
         sooner_s += 1 + sooner_s // 2  # doubling would always hit the same phase of a back-off that doubles
     return case
+
+
+def _heal_at(case: Case, at_ns: int) -> Case:
+    """Return the case with an earlier end of its faults, and a duration that is shorter by as much."""
+    saved_ns = read_time_in(case, case["liveness"]["heal_at"]) - at_ns
+    liveness = case["liveness"] | {"heal_at": write_duration(at_ns)}
+    return case | {"liveness": liveness, "duration": write_duration(duration(case["duration"]) - saved_ns)}
 
 
 def shrink_faults_and_nodes(case: Case, fails: Fails, budget_s: float) -> Case:
@@ -271,6 +276,9 @@ def _shorter_outages(case: Case) -> Iterator[Case]:
     """Yield the case with a long fault half as long, which shows how long an outage the bug needs."""
     if not case.get("liveness", {}).get("each_must_lead"):
         return
+    heal_at_ns = read_time_in(case, case["liveness"]["heal_at"])
+    if heal_at_ns > SHORT_NS:  # healing ends the faults that have no `for`
+        yield _heal_at(case, heal_at_ns // 2)
     for index, fault in enumerate(case.get("faults", ())):
         if is_duration(fault.get("for")) and duration(fault["for"]) > SHORT_NS:
             yield put(case, ("faults", index, "for"), write_duration(duration(fault["for"]) // 2))

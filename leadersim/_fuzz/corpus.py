@@ -19,9 +19,9 @@ from typing import Any
 
 from analysis.measures.metrics import METRICS
 from leadersim._cases.editing import Case
-from leadersim._cases.oracle import STEPS, STEPS_MAX, Trial
+from leadersim._cases.oracle import DEADLINE_FACTOR, STEPS, STEPS_MAX, Trial
 from leadersim._fuzz.random_parameters import timeouts_of
-from leadersim._fuzz.scenarios.generate import case_name
+from leadersim._fuzz.scenarios.generate import case_name, is_shrunk
 from leadersim._run.current_test import current_test
 from leadersim._run.replay_command import quoted
 from leadersim._steps.replay import load_steps, replay
@@ -34,15 +34,13 @@ from sim.rng.streams import Stream
 from sim.scenario import Scenario
 from sim.scenario.components import ProtocolBlock
 from sim.scenario.loading import build, find, library, read_document
-from sim.steps.file import has_steps
+from sim.steps.file import COUNTEREXAMPLE, find_defaults, has_steps
 from sim.syntax.trust import Trust, Trusted, find_modules
 from sim.syntax.yaml_document import of_mapping, to_yaml
 from sim.untrusted.file_kinds import FileKind, kind_of
 from sim.untrusted.files import entries, write_text
 from sim.workloads.registry import keeps_log
 
-COUNTEREXAMPLE = "counterexample"
-"""The prefix of the files that the fuzzer writes."""
 CACHE_VARIABLE = "LEADERSIM_COUNTEREXAMPLES"
 """The environment variable that names a folder in place of `.leadersim`. If it is empty, none is used."""
 _NOT_FOR_TEST_CASES = ("expect", "preconditions", "must_tolerate", "stop_when", "stop_after_faults")
@@ -136,7 +134,9 @@ class Corpus:
             except UserError as error:
                 self.skip(path, error)
                 continue
-            yield Trial(case, STEPS_MAX, source=path)
+            # A shrunk counterexample has an extended deadline, which a fixed protocol may use in full.
+            steps = DEADLINE_FACTOR * STEPS_MAX if is_shrunk(case) else STEPS_MAX
+            yield Trial(case, steps, source=path)
 
     def skip(self, path: Path | str, error: UserError | str) -> None:
         """Note that a file cannot be used."""
@@ -184,6 +184,7 @@ class Corpus:
             values["must_tolerate"] = {"lost_state": required["lost_state"]}
         values["protocol"] = settings | {"name": self.protocol}
         if kind is FileKind.STEPS:
+            values = find_defaults(path) | values
             self._check_settings(load_steps(values, trusted=[self.protocol]).protocol)
             return values
         scenario = self._validate(values, path)

@@ -39,7 +39,7 @@ from leadersim._cases.oracle import (
 )
 from leadersim._fuzz.corpus import Corpus
 from leadersim._fuzz.evidence import Evidence, collect_evidence, measure_slowest_recovery
-from leadersim._fuzz.scenarios.generate import CASES_PER_SEED, GROUP_SIZE, CaseGenerator
+from leadersim._fuzz.scenarios.generate import CASES_PER_SEED, GROUP_SIZE, CaseGenerator, is_shrunk
 from leadersim._fuzz.scenarios.long_faults import LONG_EVENTS
 from leadersim._fuzz.steps.cases import StepCases, explore
 from leadersim._steps.replay import Replayer, load_steps
@@ -320,7 +320,9 @@ def _run(target: FuzzTarget, trial: Trial, is_long: bool = False) -> CaseOutcome
     attempt = None
     try:
         attempt = run_trial(trial)
-        finding, false_alarm, recovered = confirmed(trial, attempt)
+        # Extending the deadline of a saved counterexample once more would pass a file that `run` fails.
+        may_extend = trial.source is None or not is_shrunk(trial.case)
+        finding, false_alarm, recovered = confirmed(trial, attempt, may_extend)
     except OutOfTime:
         return CaseOutcome(trial, first_finding(attempt) if attempt else None, is_cut_short=True)
     if is_long and recovered is not None:  # a pass must say how long this recovery took
@@ -351,7 +353,10 @@ def _run(target: FuzzTarget, trial: Trial, is_long: bool = False) -> CaseOutcome
 
 def _unchecked(trial: Trial, attempt: Attempt) -> str:
     """Return which part of a user's scenario did not run, or "" if all of it did."""
-    ended_ns = attempt.run.records[-1].at_ns
+    end = attempt.run.records[-1]
+    if isinstance(end, RunEnded) and "progress" in end.checked:  # the run ends once each contender has led
+        return ""
+    ended_ns = end.at_ns
     if ended_ns + 1 >= min(get_start(attempt.run.records).duration_ns, liveness_end_ns(trial.case) or inf):
         return ""
     if attempt.error:
@@ -513,8 +518,9 @@ class FuzzSearch:
     def _take_file(self, path: Path, outcome: CaseOutcome) -> None:
         """Note how much of a file was judged."""
         is_steps = has_steps(outcome.trial.case)
-        # A fix makes some steps impossible, or narrows the assumptions.
-        is_fixed = (is_steps or outcome.may_be_fixed) and path in self.corpus.counterexamples()
+        # A fix may narrow the assumptions, or remove the event that triggers a fault.
+        is_counterexample = path in self.corpus.counterexamples() or is_shrunk(outcome.trial.case)
+        is_fixed = outcome.may_be_fixed and is_counterexample
         if is_fixed or not outcome.is_incomplete:
             self._finished.add(path)
         if outcome.skip_reason and outcome.finding is None:

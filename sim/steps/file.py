@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import asdict
+from pathlib import Path
 from typing import Annotated, Literal, Self
 
-from pydantic import Field, field_validator, model_validator
+from pydantic import Field, ValidationInfo, field_validator, model_validator
 
 from protocols.api import ChangeMembers, ProtocolSpec
 from sim.invariants import PROPERTIES
@@ -37,6 +38,18 @@ _ACTIONS: tuple[Action, ...] = (
     "members",
     "disconnect",
 )
+
+
+COUNTEREXAMPLE = "counterexample"
+"""The prefix of the files that the fuzzer writes into its corpus."""
+
+
+def find_defaults(path: Path) -> dict[str, object]:
+    """Return the values that a step file may leave out because of its name.
+
+    Version 6.0 saved counterexamples without `prevented: any`, but its searches read them as if they had it.
+    """
+    return {"prevented": "any"} if path.match(f"{COUNTEREXAMPLE}-{'[0-9a-f]' * 8}.yaml") else {}
 
 
 def takes_steps(spec: ProtocolSpec) -> bool:
@@ -127,6 +140,16 @@ class StepFile(Model):
     ignore: tuple[Annotated[str, Read(str, _check_property)], ...] = ()
     steps: tuple[WrittenStep, ...]
     prevented: tuple[Number, ...] = ()
+
+    @field_validator("prevented", mode="before")
+    @classmethod
+    def _expand_any(cls, written: object, info: ValidationInfo) -> object:
+        """Read `prevented: any` as the numbers of all steps."""
+        if written == "any":
+            return tuple(range(1, len(info.data.get("steps", ())) + 1))
+        if isinstance(written, str):
+            raise ValueError(f"found {written!r}, expected `any`, or step numbers such as [3, 4]")
+        return written
 
     @field_validator("protocol")
     @classmethod

@@ -201,10 +201,10 @@ class BacksOffForEver(lease.Contender):
 
     cap: float = inf
 
-    def start(self) -> None:
+    def __init__(self, *arguments: Any) -> None:
+        super().__init__(*arguments)
         self.heard_at = self.host.now()
         self.handlers[lease.Denied] = self.on_reply
-        super().start()
 
     def ask(self) -> None:
         super().ask()

@@ -41,7 +41,7 @@ if TYPE_CHECKING:
 )  # fmt: skip
 @click.option(
     "--for", "budget_ns", metavar="TIME", type=read_duration,
-    help="CPU time to search for, per process (default: a fixed amount of work, about a minute in all).",
+    help="CPU time to search for, per process (default: a fixed amount of work, a few minutes in all).",
 )  # fmt: skip
 @click.option("--cases", type=click.IntRange(min=1), metavar="N", help="Run at most N test cases.")
 @click.option("--seed", type=read_seed, metavar="N", default="0", help="Select the sequence of test cases.")

@@ -589,6 +589,11 @@ def case_name(spec: ProtocolSpec, is_shrunk: bool = False) -> str:
     return name if is_shrunk else f"{name}-not-shrunk"
 
 
+def is_shrunk(case: Fragment) -> bool:
+    """Return whether a test case is a scenario that the fuzzer has shrunk and saved for its protocol."""
+    return case.get("name") == case_name(registry.get(case["protocol"]["name"]), is_shrunk=True)
+
+
 def _disk(rng: Stream, fsync_ns: float) -> Fragment:
     fsync = duration(us(fsync_ns))
     # The ratio of p99 to median is fixed, because the distribution's table is cached for each ratio.

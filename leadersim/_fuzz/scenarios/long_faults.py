@@ -29,7 +29,7 @@ TIMEOUTS = 120
 LONG_EVENTS = 50_000
 """The events that this time may cost. A protocol with many events in one timeout gets shorter faults."""
 LONG_DEADLINE = 20
-"""The timeouts in which a long case must recover. A failure is confirmed with `DEADLINE_FACTOR` times more."""
+"""The timeouts in which a long case must recover. Its confirmation allows `DEADLINE_FACTOR` times more."""
 LONGEST_OUTAGE_NS = 30 * 86_400 * SECOND
 LONGEST_OUTAGE_DEADLINE_NS = 60 * SECOND
 """The least deadline after the longest outage. Once extended, it outlasts TCP's back-off and common caps."""

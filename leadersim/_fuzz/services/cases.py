@@ -193,7 +193,7 @@ class ServiceCases:
         return self._case(faults, paused_ns + phase_ns, min_within_ns=DEADLINE_FACTOR * phase_ns)
 
     def _depose_peer(self) -> list[Fragment]:
-        """Return the restart of a peer that leads, because it would rescue those that give up in an outage."""
+        """Return the restart of a leading peer, which would rescue those that give up in an outage."""
         if self._spec.peers is None:
             return []
         return [{"at": write_duration(self.crash_ns), "crash": "leader", "for": write_duration(RESTART_NS)}]

@@ -530,6 +530,7 @@ def _failure(ran: CaseRun, cause: Cause, number: int, source: Path | None) -> Fa
         findings += [each for each in ran.verdict.findings if "exception" in each.fields]
     findings += [each for each in ran.verdict.findings if each.code == "error-logged"]
     scenario = ran.case | {"description": f"{cause.property} is violated: {violation.evidence}"}
+    scenario.pop("preconditions", None)  # a fix may remove the request that the fault is aimed at
     struck, around = ran.struck(), []
     if struck is not None:
         own = [each for each in ran.requests if each.node == struck.node]

@@ -57,6 +57,13 @@ def test_an_ignored_guarantee_is_not_said_to_have_held() -> None:
     assert "two leaders" in ignored
 
 
+def test_a_pass_states_its_slowest_recovery() -> None:
+    evidence = Evidence(slowest_recovery_ns=42 * SECOND) | Evidence(slowest_recovery_ns=SECOND)
+    stats = FuzzStats(checked={"progress"}, evidence=evidence)
+
+    assert "42.0 s" in describe_pass(FuzzTarget(LEASE), stats, None)
+
+
 def draw(mutant: str, *steps: dict[str, Any]) -> str:
     replay = leadersim.replay(
         {"protocol": {"name": f"tests.mutants.short:{mutant}", "nodes": 2}, "steps": steps}

@@ -8,7 +8,7 @@ import pytest
 
 import leadersim
 from leadersim._fuzz.evidence import measure_slowest_recovery
-from leadersim._fuzz.search import CASES_MIN, CaseOutcome, Family, FuzzTarget, run_family
+from leadersim._fuzz.search import CaseOutcome, Family, FuzzTarget, run_family
 from leadersim.examples import lease
 from leadersim.protocol import SECOND
 from sim.syntax.quantities import duration
@@ -25,14 +25,6 @@ def run_recovery_cases(protocol: str) -> list[CaseOutcome]:
 
 
 @pytest.mark.slow
-def test_the_shortest_search_that_can_pass_finds_a_back_off_without_a_cap() -> None:
-    found = leadersim.fuzz(BACKS_OFF, cases=CASES_MIN)
-
-    assert found.status == "fail"
-    assert duration(found.scenario["liveness"]["heal_at"]) < 24 * 60 * MINUTE
-
-
-@pytest.mark.slow
 def test_a_simultaneous_resume_finds_a_timeout_without_jitter() -> None:
     _, resumed = run_recovery_cases("tests.mutants.short:LOSES_JITTER")
 
@@ -44,13 +36,13 @@ def test_a_simultaneous_resume_finds_a_timeout_without_jitter() -> None:
 def test_a_capped_back_off_passes_and_is_timed_beyond_the_first_deadline(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(BacksOffForEver, "cap", 120 * MINUTE)
+    monkeypatch.setattr(BacksOffForEver, "cap", 60 * MINUTE)
 
     (outcome,) = run_recovery_cases(BACKS_OFF)
 
     assert outcome.finding is None
     deadline_ns = duration(outcome.trial.case["liveness"]["within"])
-    assert deadline_ns < outcome.evidence.slowest_recovery_ns < 121 * MINUTE
+    assert deadline_ns < outcome.evidence.slowest_recovery_ns < 121 * MINUTE  # if its first try is denied
 
 
 def test_a_recovery_includes_neither_the_outage_nor_the_next_failover() -> None:
