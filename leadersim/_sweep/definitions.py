@@ -10,7 +10,8 @@ from __future__ import annotations
 import dataclasses
 import pickle
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
+from functools import _lru_cache_wrapper, lru_cache
 from io import BytesIO
 from types import CodeType, FunctionType, ModuleType
 
@@ -71,11 +72,18 @@ class _Packer(cloudpickle.Pickler):  # type: ignore[misc]
     def reducer_override(self, value: object) -> object:
         if value is dataclasses.MISSING:  # a copy would look like the default of a field
             return getattr, (dataclasses, "MISSING")
+        if isinstance(value, _lru_cache_wrapper) and value.__module__ == MAIN:  # pickle sends only its name
+            options = value.cache_parameters()
+            return _add_cache, (value.__wrapped__, options["maxsize"], options["typed"])
         if isinstance(value, type | FunctionType):
             name = value.__name__
             if vars(sys.modules[MAIN]).get(name) is value:
                 self.used[f"{MAIN}:{name}"] = value
         return super().reducer_override(value)
+
+
+def _add_cache(function: Callable[..., object], maxsize: int | None, typed: bool) -> Callable[..., object]:
+    return lru_cache(maxsize, typed)(function)
 
 
 class _Describer(_Packer):

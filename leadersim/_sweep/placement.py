@@ -59,7 +59,7 @@ def _load_and_call(load_code: Callable[[], None], pickled: bytes) -> object:
         function = pickle.loads(pickled)  # it may refer to the classes of a notebook
     except (Exception, SystemExit) as error:
         raise UserError(
-            f"a worker process could not import your code from its saved files ({error!r}); "
+            f"a worker process could not load your code ({error!r}); "
             "to run the code that is in memory instead, leave out `jobs` and `scheduler`"
         ) from None
     return function()

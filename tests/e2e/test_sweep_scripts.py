@@ -14,12 +14,13 @@ from tests.support.paths import ROOT
 pytestmark = pytest.mark.slow
 
 CELL = """
-import dataclasses, os
+import dataclasses, functools, os
 import leadersim
 from leadersim.examples import lease
 from leadersim.faults import Fault, Targets
 from sim.workloads import external_store
 
+@functools.cache
 def mark():
     if "a" in {"a", "b", "c"}:  # the order of a set differs between processes
         open(f"{os.getpid()}.pid", "w").close()

@@ -25,7 +25,7 @@ class _PrintOnce(logging.Handler):
 
 @contextmanager
 def printing_notices() -> Iterator[None]:
-    """Print the warnings of libraries like our own in this block, because they may quote untrusted files."""
+    """Escape and print the warnings of libraries in this block, because they may quote untrusted files."""
     handler = _PrintOnce()
     handler.setLevel(logging.WARNING)
     changes = [

@@ -142,6 +142,7 @@ def test_a_sweep_says_when_it_reuses_saved_runs(
     monkeypatch.setattr(module, "SHARE", 1)
 
     assert list_codes(resume()._answer()) >= {"invariant-violated", "sweep-resumed"}
+    assert "saved-files" not in list_codes(resume(jobs=2)._answer())
     assert "sweep-resumed" in list_codes(leadersim.read(tmp_path / "out")._answer())
 
 
