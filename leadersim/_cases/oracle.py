@@ -264,6 +264,13 @@ def with_extended_deadline(case: Case) -> dict[str, Any]:
     return with_deadline(case, longer)
 
 
+def with_healing_at(case: Case, at_ns: int) -> dict[str, Any]:
+    """Return the case with another end of its faults, and a duration that has changed by as much."""
+    added_ns = at_ns - read_time_in(case, case["liveness"]["heal_at"])
+    liveness = {**case["liveness"], "heal_at": write_duration(at_ns)}
+    return {**case, "liveness": liveness, "duration": write_duration(duration(case["duration"]) + added_ns)}
+
+
 def with_deadline(case: Case, within_ns: int) -> dict[str, Any]:
     """Return the case with a longer recovery deadline, and a duration that is longer by as much."""
     added_ns = within_ns - duration(case["liveness"]["within"])

@@ -29,6 +29,7 @@ from typing import Any
 
 from leadersim._cases.complexity import SIZES, complexity, role_sizes
 from leadersim._cases.editing import Case, put, walk, without, without_faults
+from leadersim._cases.oracle import with_healing_at
 from leadersim._run.loading import from_dict
 from protocols.api import SECOND
 from sim.cluster.topology import Topology
@@ -118,19 +119,12 @@ def heal_sooner(case: Case, fails: Fails, deadline_ns: int) -> Case:
     heal_at_ns = read_time_in(case, case["liveness"]["heal_at"])
     sooner_s = 1 + deadline_ns // SECOND
     while sooner_s * SECOND < heal_at_ns:
-        shorter = _heal_at(case, sooner_s * SECOND)
+        shorter = with_healing_at(case, sooner_s * SECOND)
         with suppress(UserError):  # a fault may now begin after the end
             if fails(shorter) is not None:
                 return shorter
         sooner_s += 1 + sooner_s // 2  # doubling would always hit the same phase of a back-off that doubles
     return case
-
-
-def _heal_at(case: Case, at_ns: int) -> Case:
-    """Return the case with an earlier end of its faults, and a duration that is shorter by as much."""
-    saved_ns = read_time_in(case, case["liveness"]["heal_at"]) - at_ns
-    liveness = case["liveness"] | {"heal_at": write_duration(at_ns)}
-    return case | {"liveness": liveness, "duration": write_duration(duration(case["duration"]) - saved_ns)}
 
 
 def shrink_faults_and_nodes(case: Case, fails: Fails, budget_s: float) -> Case:
@@ -278,7 +272,7 @@ def _shorter_outages(case: Case) -> Iterator[Case]:
         return
     heal_at_ns = read_time_in(case, case["liveness"]["heal_at"])
     if heal_at_ns > SHORT_NS:  # healing ends the faults that have no `for`
-        yield _heal_at(case, heal_at_ns // 2)
+        yield with_healing_at(case, heal_at_ns // 2)
     for index, fault in enumerate(case.get("faults", ())):
         if is_duration(fault.get("for")) and duration(fault["for"]) > SHORT_NS:
             yield put(case, ("faults", index, "for"), write_duration(duration(fault["for"]) // 2))

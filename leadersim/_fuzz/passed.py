@@ -9,7 +9,7 @@ from leadersim._fuzz.evidence import RECOVERY
 from leadersim._fuzz.search import WORK, FuzzStats, FuzzTarget
 from leadersim._fuzz.services.search import Coverage
 from protocols import registry
-from protocols.api import Assumptions, ProtocolSpec
+from protocols.api import SECOND, Assumptions, ProtocolSpec
 from sim.monitors.assumptions import PPB_PER_PPM, ratio, strictest_assumptions
 from sim.trace.wording import join_words
 
@@ -33,7 +33,7 @@ def describe_pass(target: FuzzTarget, stats: FuzzStats, coverage: Coverage | Non
     if evidence.has_lost_state:
         tried.append("lost state")
     if evidence.longest_outage_ns:
-        tried.append(f"an outage of {format_duration(evidence.longest_outage_ns)}")
+        tried.append(f"an outage of {_format_outage(evidence.longest_outage_ns)}")
     tried.append(f"one leader for {format_duration(evidence.longest_leadership_ns)}")
     assumed = [] if coverage else list(_list_limits(strictest_assumptions(spec, spec.parameters())))
     if not evidence.has_lost_state:
@@ -59,6 +59,11 @@ def describe_pass(target: FuzzTarget, stats: FuzzStats, coverage: Coverage | Non
     if stats.work < WORK:
         size += f", only {max(1, 100 * stats.work // WORK)}% of the default search"
     return " ".join([f"{size}.", *(f"{name}: {', '.join(items)}." for name, items in parts.items() if items)])
+
+
+def _format_outage(outage_ns: int) -> str:
+    hours = outage_ns / (3600 * SECOND)
+    return format_duration(outage_ns) if hours < 2 else f"{hours:.0f} hours"
 
 
 def _list_guarantees(spec: ProtocolSpec, checked: Set[str], coverage: Coverage | None) -> Iterator[str]:

@@ -123,7 +123,7 @@ class FuzzResult(Judged, Displayed):
 
         A search passes only if it reached its limit, ran at least 100 test cases and saw a failover, and ran
         every scenario that it was given and every counterexample in its corpus. For the clients of a
-        lock, having tried every fault at each request takes the place of the 100 test cases.
+        lock, the faults at each request and the tests of recovery take the place of the 100 test cases.
         A declared guarantee that cannot be checked makes the search inconclusive.
         """
         is_safe, is_thorough = self.counterexample is None, None if self._inconclusive_reason else True
@@ -141,6 +141,8 @@ class FuzzResult(Judged, Displayed):
             return Finding("requests-not-covered", {"tried": coverage.tried, "planned": coverage.planned})
         if stats.cases < CASES_MIN and (coverage is None or coverage.needs_random_cases):
             return Finding("too-few-cases", {"cases": stats.cases, "needed": CASES_MIN})
+        if coverage and not coverage.has_tested_recovery and "progress" not in self.target.ignore:
+            return Finding("recovery-not-tested")
         if not stats.evidence.has_rivals:
             return Finding("no-failover-in-search")
         for name, lack in sorted(stats.unchecked.items()):

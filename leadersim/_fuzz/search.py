@@ -13,6 +13,7 @@ those branches, found no more held-out mutants in the same CPU time.
 
 from __future__ import annotations
 
+import sys
 import time  # noqa: TID251  CPU time ends the search, but never influences a test case
 from collections import deque
 from collections.abc import Iterator
@@ -28,6 +29,7 @@ from uuid import UUID, uuid4  # noqa: TID251  tells apart equal searches on the 
 from analysis.formatting import format_count, format_duration
 from analysis.measures.facts import Facts
 from leadersim._cases.oracle import (
+    DEADLINE_FACTOR,
     STEPS_MAX,
     CaseFinding,
     Trial,
@@ -40,7 +42,7 @@ from leadersim._cases.oracle import (
 from leadersim._fuzz.corpus import Corpus
 from leadersim._fuzz.evidence import Evidence, collect_evidence, measure_slowest_recovery
 from leadersim._fuzz.scenarios.generate import CASES_PER_SEED, GROUP_SIZE, CaseGenerator, is_shrunk
-from leadersim._fuzz.scenarios.long_faults import LONG_EVENTS
+from leadersim._fuzz.scenarios.long_faults import LONG_EVENTS, list_simultaneous_resumes, with_longer_outage
 from leadersim._fuzz.steps.cases import StepCases, explore
 from leadersim._steps.replay import Replayer, load_steps
 from leadersim._sweep.pools import Pool
@@ -51,6 +53,7 @@ from sim.errors import UserError
 from sim.rng.streams import Seed
 from sim.steps.file import has_steps, takes_steps
 from sim.steps.observation import observe
+from sim.syntax.quantities import duration
 from sim.trace.records import Led, RunEnded, ServiceLed, get_start
 
 WORK = 4_000_000
@@ -121,7 +124,7 @@ class FuzzStats:
     Attributes:
         cases: The number of test cases run, without the first run of each file.
         elections: The number of leaders elected in them.
-        work: Their cost, in the unit of `WORK`, without that of the two recovery cases.
+        work: Their cost, in the unit of `WORK`, without that of the recovery cases.
         cpu_s: The CPU time of all workers, in seconds.
         unconfirmed: Whether the time ran out while a missed recovery deadline was being confirmed.
         is_finished: Whether the search has reached its limit.
@@ -191,7 +194,7 @@ class Family:
     number: int
     given: Trial | None = None
     kind: Literal["scenarios", "splits", "long", "recovery", "steps"] = "scenarios"
-    cases: int = GROUP_SIZE
+    cases: int = sys.maxsize
     limits: SearchLimits = field(default_factory=SearchLimits)
     search: UUID | None = None
     is_saved: bool = False
@@ -281,8 +284,7 @@ def _outcomes(family: Family, worker: _Worker) -> Iterator[CaseOutcome]:
         case = worker.scenarios.long_case(family.number, target.ignore)
         yield _run(target, Trial(case, STEPS_MAX), is_long=True)
     elif family.kind == "recovery":
-        for case in worker.scenarios.recovery_cases(family.number, target.ignore):
-            yield _run(target, Trial(case, STEPS_MAX), is_long=True)
+        yield from _run_recovery_cases(target, worker.scenarios, family.number)
     elif family.given is None:
         for case in map(worker.scenarios.case, numbers):
             yield _run(target, Trial(case, step_budget(case)))
@@ -293,6 +295,19 @@ def _outcomes(family: Family, worker: _Worker) -> Iterator[CaseOutcome]:
             yield _run(target, family.given)
         except UserError as error:  # the file asks for too much memory, for example
             yield CaseOutcome(family.given, skip_reason=str(error), is_incomplete=True)
+
+
+def _run_recovery_cases(target: FuzzTarget, scenarios: CaseGenerator, seed: int) -> Iterator[CaseOutcome]:
+    longest = scenarios.longest_outage(seed, target.ignore)
+    deadline_ns = DEADLINE_FACTOR * duration(longest["liveness"]["within"])
+    outcome = _run(target, Trial(longest, STEPS_MAX), is_long=True)
+    yield outcome
+    if longer := with_longer_outage(longest, outcome.evidence.slowest_recovery_ns, deadline_ns):
+        yield _run(target, Trial(longer, DEADLINE_FACTOR * STEPS_MAX), is_long=True)
+    tolerates_any_pause = scenarios.long_case_assumptions.pause_ns is None
+    if tolerates_any_pause:
+        for case in list_simultaneous_resumes(longest, deadline_ns):
+            yield _run(target, Trial(case, STEPS_MAX), is_long=True)
 
 
 def _explore(target: FuzzTarget, cases: StepCases, number: int) -> CaseOutcome:
@@ -392,10 +407,10 @@ class FuzzSearch:
         """Return the first counterexample, or None at the limits."""
         stats, batches = self.stats, self._batches()
         search = uuid4()
-        last = (1 << 63) if limits.cases is None else limits.cases
+        last = sys.maxsize if limits.cases is None else limits.cases
 
         def limited(family: Family) -> Family:
-            return replace(family, cases=min(GROUP_SIZE, last - stats.cases), limits=limits, search=search)
+            return replace(family, cases=last - stats.cases, limits=limits, search=search)
 
         while True:
             started_s = time.process_time()

@@ -7,7 +7,7 @@ from math import inf
 from typing import Any
 
 from leadersim.examples import lease, raft, zookeeper
-from leadersim.protocol import NodeId, ProtocolSpec, message
+from leadersim.protocol import SECOND, NodeId, ProtocolSpec, message
 
 
 def with_process(spec: ProtocolSpec, process: type, role: str = "contender") -> ProtocolSpec:
@@ -221,15 +221,16 @@ class BacksOffForEver(lease.Contender):
 
 
 class LosesJitter(raft.Server):
-    """After three lost elections in a row, its timeout reaches a cap and is no longer random."""
+    """It doubles its timeout after each lost election, up to a cap of a minute that is not random."""
 
     failures = 0
 
     def start_election(self) -> None:
-        self.failures = self.failures + 1 if self.state == "candidate" else 0
+        self.failures = min(self.failures + 1, 10) if self.state == "candidate" else 0
         super().start_election()
-        if self.failures >= 3 and self.state == "candidate":
-            self.election_timer.set(2 * self.parameters.election_timeout[1])
+        if self.state == "candidate":
+            timeout = self.host.random.randint(*self.parameters.election_timeout)
+            self.election_timer.set(min(timeout << self.failures, 60 * SECOND))
 
 
 BACKS_OFF_FOR_EVER = with_process(lease.SPEC, BacksOffForEver)

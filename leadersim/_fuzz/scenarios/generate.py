@@ -12,7 +12,7 @@ the protocol's own timeouts and its measured failover time (see `probe`). There 
   all roles. They find bugs that need these and the settings to work together. In the other cases that is a
   coincidence, and further faults keep the sides of a partition from electing anybody.
 - Long cases have default settings, and a fault or a leader that lasts for a hundred timeouts (`long_faults`).
-  Two of them, the recovery cases, are part of every search that passes.
+  The recovery cases among them are part of every search that passes.
 
 Disks are wiped only on request, because no shipped protocol claims to tolerate that. Nodes with different
 settings are not generated. Halving or doubling one timer on every other node reached no new kind of event,
@@ -22,7 +22,7 @@ and found none of the seven harmful mutants that the fuzzer misses, in a minute 
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterator
+from collections.abc import Collection
 from dataclasses import dataclass, replace
 from functools import cached_property, lru_cache
 from typing import Any
@@ -208,23 +208,24 @@ class CaseGenerator:
 
     def long_case(self, number: int, ignore: Collection[str] = ()) -> dict[str, Any]:
         """Return long case `number`. These are numbered apart from the others too, and need `STEPS_MAX`."""
-        tolerates = strictest_assumptions(self.spec, self._resize(3))
-        choices = list_long_cases(tolerates, has_servers=len(self.spec.roles) > 1)
+        choices = list_long_cases(self.long_case_assumptions, has_servers=len(self.spec.roles) > 1)
         fault, then = choices[number % CASES_PER_SEED % len(choices)]
         return self._build_long_case(number, fault, then, ignore)
 
-    def recovery_cases(self, seed: int, ignore: Collection[str] = ()) -> Iterator[Fragment]:
-        """Yield the long cases that look for a recovery time without a bound."""
-        yield self._build_long_case(seed, TOTAL_OUTAGE, Then.RECOVER_LATE, ignore)
-        tolerates_any_pause = strictest_assumptions(self.spec, self._resize(3)).pause_ns is None
-        if tolerates_any_pause:
-            yield self._build_long_case(seed, TOTAL_OUTAGE, Then.RESUME_TOGETHER, ignore)
+    def longest_outage(self, seed: int, ignore: Collection[str] = ()) -> Fragment:
+        """Return the first recovery case of `long_faults`. Choosing its length takes a run."""
+        return self._build_long_case(seed, TOTAL_OUTAGE, Then.RECOVER_LATE, ignore)
+
+    @property
+    def long_case_assumptions(self) -> Assumptions:
+        """What the protocol tolerates with the settings of the long cases."""
+        return strictest_assumptions(self.spec, self._resize(3))
 
     def _build_long_case(self, number: int, fault: Fragment, then: Then, ignore: Collection[str]) -> Fragment:
         """Return a case with these phases: start, long fault, gap, next failover, gap, healing, deadline."""
         rng = Seed(number).stream(f"{self.stream_name} long")
         config = self._sample_config(rng, True, True, self._resize(3))
-        config = replace(config, tolerates=strictest_assumptions(self.spec, config.parameters))
+        config = replace(config, tolerates=self.long_case_assumptions)
         timeout_ns = find_longest_timer(self.spec, config.parameters)
         long_ns = choose_length(timeout_ns, config.probed.steps_per_ns)
         within_ns = min(LONG_DEADLINE * timeout_ns, long_ns)
@@ -241,22 +242,14 @@ class CaseGenerator:
 
         faults = [] if fault is CALM else [{"at": us(start_ns), **fault, "for": us(long_ns)}]
         context = self._context(config, timeout_ns, end_ns)
-        if fault is TOTAL_OUTAGE and then in (Then.RECOVER, Then.RECOVER_LATE, Then.RESUME_TOGETHER):
-            # An old leader would rescue those that gave up.
+        if fault is TOTAL_OUTAGE and then is Then.RECOVER:  # an old leader would rescue those that gave up
             faults.append({"at": us(start_ns), **instant_restart(context, "leader")})
         if then is Then.RECOVER_LATE:
-            del faults[0]["for"]  # the outage lasts until everything is healed
-            if context.has_service and config.tolerates.down_at_once is None:
-                faults.append({"at": us(start_ns), **SERVERS_DOWN})
+            faults = self._list_endless_outage(context, start_ns)
             outage = self._header(number, end_ns) | cluster | {"faults": faults}
             shortest_setting_ns = min(timeouts_of(self.spec, config.parameters, least_ns=1))
-            end_ns = max(end_ns, measure_longest_outage(outage, LONG_EVENTS, shortest_setting_ns))
+            end_ns = max(end_ns, measure_longest_outage(outage, LONG_EVENTS, shortest_setting_ns, ignore))
             within_ns = max(within_ns, LONGEST_OUTAGE_DEADLINE_NS)
-        if then is Then.RESUME_TOGETHER:
-            faults.append(
-                {"at": us(start_ns + long_ns / 2), "pause": "contenders", "for": us(long_ns / 2 + gap_ns)}
-            )
-            cluster["clocks"] = {}  # drift would separate their timers
         if then in (Then.FAIL_OVER, Then.RESTART):
             faults.append({"at": us(end_ns + gap_ns), "isolate": "leader"})
         if then is Then.RESTART:
@@ -274,6 +267,13 @@ class CaseGenerator:
             if RECOVERY.isdisjoint(ignore) and self._can_each_lead(config, control):
                 header["liveness"]["each_must_lead"] = True
         return header | cluster | {"faults": faults}
+
+    def _list_endless_outage(self, context: FaultContext, start_ns: float) -> list[Fragment]:
+        """Return the faults of the longest outage, which last until the liveness check heals them."""
+        faults = [TOTAL_OUTAGE, instant_restart(context, "leader")]
+        if context.has_service and context.tolerates.down_at_once is None:
+            faults.append(SERVERS_DOWN)
+        return [{"at": us(start_ns), **fault} for fault in faults]
 
     def _can_each_lead(self, config: SampledConfig, control: Fragment) -> bool:
         """Return whether one leader after another may be killed, and all lead in a case without faults."""

@@ -4,7 +4,7 @@ The other test cases span some tens of failovers. They never exhaust a budget of
 or let a small error add up. A long case costs as much as ten of them, so the few that a search can afford
 come from a list, and are not drawn at random.
 
-Two *recovery cases* look for a recovery time that has no bound. A tighter deadline could not do that, because
+Two kinds of *recovery case* look for an unbounded recovery time. A tighter deadline could not, because
 some correct protocols recover more slowly from an ordinary fault than broken ones do.
 
 - The longest outage lasts for up to 30 days, so a back-off without a cap outgrows even a generous deadline.
@@ -14,15 +14,15 @@ some correct protocols recover more slowly from an ordinary fault than broken on
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from enum import Enum, auto
 
 from leadersim._cases.editing import Case
-from leadersim._cases.oracle import run_case
+from leadersim._cases.oracle import DEADLINE_FACTOR, first_finding, run_case, with_healing_at
 from leadersim._fuzz.scenarios.random_faults import Fragment
 from protocols.api import SECOND, Assumptions
-from sim.invariants import PROPERTIES
 from sim.scenario.components import INTERVALS_MAX
-from sim.syntax.quantities import write_duration
+from sim.syntax.quantities import duration, write_duration
 
 TIMEOUTS = 120
 """The length of a long fault, in multiples of the protocol's longest timer. Limits of 100 are common."""
@@ -33,11 +33,13 @@ LONG_DEADLINE = 20
 LONGEST_OUTAGE_NS = 30 * 86_400 * SECOND
 LONGEST_OUTAGE_DEADLINE_NS = 60 * SECOND
 """The least deadline after the longest outage. Once extended, it outlasts TCP's back-off and common caps."""
+RESUME_SEEDS = 8
+"""The most seeds with which the simultaneous resume is tried."""
 CALM: Fragment = {}
 """In place of a fault, this leaves one leader in peace."""
 TOTAL_OUTAGE: Fragment = {"isolate": "contenders"}
 SERVERS_DOWN: Fragment = {"crash": "servers"}
-"""This is part of the longest outage, whose events the heartbeats between servers would otherwise use up."""
+"""The longest outage also stops the servers, so that their heartbeats do not use up its budget of events."""
 
 
 class Then(Enum):
@@ -48,7 +50,6 @@ class Then(Enum):
     RESTART = auto()  # a server also restarts, and so reads what it saved long ago
     STAY = auto()  # one leader must last
     RECOVER_LATE = auto()  # like RECOVER, but after the longest outage
-    RESUME_TOGETHER = auto()  # like RECOVER, but all contenders resume from a pause at the same instant
 
 
 def list_long_cases(tolerates: Assumptions, has_servers: bool) -> list[tuple[Fragment, Then]]:
@@ -72,7 +73,7 @@ def choose_length(timeout_ns: int, events_per_ns: float) -> float:
     return LONG_EVENTS / events_per_ns
 
 
-def measure_longest_outage(case: Case, events: int, shortest_setting_ns: int) -> int:
+def measure_longest_outage(case: Case, events: int, shortest_setting_ns: int, ignore: Collection[str]) -> int:
     """Return the time in nanoseconds at which to heal a case, so that its faults cost fewer than `events`.
 
     Nodes that back off cause few events, so the protocols that need a very long outage can also afford it.
@@ -81,11 +82,45 @@ def measure_longest_outage(case: Case, events: int, shortest_setting_ns: int) ->
     limit_ns = min(LONGEST_OUTAGE_NS, shortest_setting_ns * INTERVALS_MAX // 10)
     endless = {key: value for key, value in case.items() if key not in ("liveness", "expect")}
     endless["duration"] = write_duration(limit_ns)
-    reached_ns = run_case(endless, events, ignore=tuple(PROPERTIES)).run.records[-1].at_ns
+    attempt = run_case(endless, events, ignore=tuple(ignore))
+    reached_ns = attempt.run.records[-1].at_ns
+    if first_finding(attempt) is not None:  # as when `min(cap, 0.1 * 2**retries)` overflows
+        return reached_ns + SECOND
     if reached_ns >= limit_ns:
         return limit_ns
     # The events ran out during a retry. Healing at that very moment would hide even the longest back-off.
     return reached_ns * 3 // 4
+
+
+def with_longer_outage(longest: Case, recovery_ns: int, deadline_ns: int) -> Case | None:
+    """Return a still longer outage if the recovery from `longest` was suspiciously slow, and otherwise None.
+
+    A timer that ticks every second uses up the events within hours, before a back-off has outgrown the
+    extended deadline, `deadline_ns`. Only protocols that needed that extension pay for a longer run.
+    """
+    outage_ns = duration(longest["liveness"]["heal_at"])
+    longer_ns = DEADLINE_FACTOR * min(outage_ns, deadline_ns)
+    was_slow = recovery_ns > deadline_ns / DEADLINE_FACTOR
+    if was_slow and longer_ns > outage_ns:
+        return with_healing_at(longest, longer_ns)
+    return None
+
+
+def list_simultaneous_resumes(longest: Case, deadline_ns: int) -> list[Case]:
+    """Return variants of the longest outage that end with all contenders resuming at the same instant.
+
+    A cap that can pass is below the extended deadline, `deadline_ns`. So that time is enough for a back-off
+    to reach its cap, and then for every timer to come due during the pause.
+    """
+    outage_ns = duration(longest["liveness"]["heal_at"])
+    paused_ns = min(outage_ns, deadline_ns)
+    pause = {"at": write_duration(paused_ns), "pause": "contenders", "for": write_duration(deadline_ns)}
+    case = with_healing_at(longest, paused_ns + deadline_ns)
+    case.pop("clocks", None)  # drift would separate the timers again
+    case["faults"] = [*case["faults"], pause]
+    # A node that is a term ahead wins despite the bug, so try as many seeds as the events of `longest` allow.
+    seeds = min(RESUME_SEEDS, outage_ns // paused_ns)
+    return [case | {"seed": case["seed"] + offset} for offset in range(seeds)]
 
 
 def list_long_faults(tolerates: Assumptions, has_servers: bool) -> list[Fragment]:

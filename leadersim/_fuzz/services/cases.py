@@ -176,21 +176,10 @@ class ServiceCases:
         outage = self._case(faults, earliest_ns) | {
             "stop_when": {"event": "restarted", "nth": OUTAGE_RESTARTS}
         }
-        end_ns = measure_longest_outage(outage, OUTAGE_EVENTS, shortest_setting_ns)
+        end_ns = measure_longest_outage(outage, OUTAGE_EVENTS, shortest_setting_ns, self.target.ignore)
         # Nothing confirms the failure of a service, so it gets the extended deadline from the start.
         within_ns = DEADLINE_FACTOR * max(LONG_DEADLINE * self.lease_ns, LONGEST_OUTAGE_DEADLINE_NS)
         return self._case(faults, max(whole_seconds(end_ns), earliest_ns), min_within_ns=within_ns)
-
-    def simultaneous_resume(self) -> Case:
-        """Return the second recovery case of `long_faults`."""
-        phase_ns = LONG_DEADLINE * self.lease_ns
-        paused_ns = self.crash_ns + phase_ns
-        faults = [
-            {"at": write_duration(self.crash_ns), **TOTAL_OUTAGE},
-            *self._depose_peer(),
-            {"at": write_duration(paused_ns), "pause": "contenders", "for": write_duration(phase_ns)},
-        ]
-        return self._case(faults, paused_ns + phase_ns, min_within_ns=DEADLINE_FACTOR * phase_ns)
 
     def _depose_peer(self) -> list[Fragment]:
         """Return the restart of a leading peer, which would rescue those that give up in an outage."""

@@ -25,6 +25,7 @@ from leadersim._cases.oracle import only_guarantees
 from leadersim._cases.shrink import heal_sooner, shrink
 from leadersim._fuzz.corpus import Corpus
 from leadersim._fuzz.evidence import Evidence, collect_evidence, measure_slowest_recovery
+from leadersim._fuzz.scenarios.long_faults import list_simultaneous_resumes, with_longer_outage
 from leadersim._fuzz.search import (
     CASE_WORK,
     CASES_MIN,
@@ -241,6 +242,7 @@ class Coverage:
         requests: The number of distinct requests, or None if the search ended before it had recorded them.
         planned: The number of faults at these requests.
         tried: How many of them were run and judged.
+        has_tested_recovery: Whether all recovery cases were run and judged.
         random: The number of random scenarios that were run and judged.
         unguaranteed: The number of test cases by a violated property and the reason why it did not count.
         examples: The first of these test cases, by the same keys, as a mapping for `leadersim.run`.
@@ -256,6 +258,7 @@ class Coverage:
     requests: int | None = None
     planned: int = 0
     tried: int = 0
+    has_tested_recovery: bool = False
     random: int = 0
     unguaranteed: Counter[tuple[str, str]] = field(default_factory=Counter)
     examples: dict[tuple[str, str], dict[str, Any]] = field(default_factory=dict)
@@ -331,7 +334,8 @@ class ServiceSearch:
         coverage.planned = len(planned) if crashed else len(planned) + 1
         for _ in self._judged(planned):
             coverage.tried += 1
-        if not self.failures and not self._is_over:  # they would report a known bug as another one
+        # The recovery cases strike no request, so they would list a known failure under a second cause.
+        if not self.failures and not self._is_over:
             self._try_recovery_cases(cases)
         self._is_random = True
         has_tried_long = False
@@ -345,26 +349,33 @@ class ServiceSearch:
         """Run the recovery cases. They come on top of the budget, so they displace no other test case."""
         work = self.stats.work
         started_s = cpu_s()
-        recovery_cases = [cases.simultaneous_resume()]
         try:
             with time_limit(self._allowed_s):
-                recovery_cases.append(cases.longest_outage())
+                longest = cases.longest_outage()
         except UserError as error:  # as in `try_case`
             self.corpus.skip("the longest outage", error)
+            return
         self.stats.cpu_s += cpu_s() - started_s
-        self._time_recoveries(recovery_cases)
+        deadline_ns = duration(longest["liveness"]["within"])
+        are_judged = self._time_recoveries([longest, *list_simultaneous_resumes(longest, deadline_ns)])
+        longer = with_longer_outage(longest, self.stats.evidence.slowest_recovery_ns, deadline_ns)
+        if longer is not None and not self.failures:
+            are_judged &= self._time_recoveries([longer])
+        self.coverage.has_tested_recovery = are_judged
         self.stats.work = work
 
-    def _time_recoveries(self, cases: Iterable[Case]) -> None:
-        """Run test cases with long faults, and note the slowest recovery."""
-        for ran in self._judged(cases):
+    def _time_recoveries(self, cases: list[Case]) -> bool:
+        """Run long test cases, and note the slowest recovery. Return whether all had a verdict."""
+        runs = list(self._judged(cases))
+        for ran in runs:
             self.stats.evidence |= Evidence(slowest_recovery_ns=ran.slowest_recovery_ns)
+        return len(runs) == len(cases)
 
     def _try_long_faults(self, cases: ServiceCases, plain: CaseRun) -> None:
         """Run the long cases. The work of `plain` is mostly that of starting, which they do only once."""
         for calm in list(self._judged([cases.to_measure_rate()])):
             events_per_ns = (calm.work - plain.work) / calm.records[-1].at_ns
-            self._time_recoveries(cases.list_long(events_per_ns))
+            self._time_recoveries(list(cases.list_long(events_per_ns)))
 
     def _random_cases(self, cases: ServiceCases, planned: list[Case]) -> Iterator[Case]:
         """Yield random scenarios without end, and among them those of the user with new seeds."""

@@ -1,4 +1,4 @@
-"""The two test cases that look for a recovery time without a bound, and the time that a pass states."""
+"""The test cases that look for a recovery time without a bound, and the time that a pass states."""
 
 from __future__ import annotations
 
@@ -12,11 +12,26 @@ from leadersim._fuzz.search import CaseOutcome, Family, FuzzTarget, run_family
 from leadersim.examples import lease
 from leadersim.protocol import SECOND
 from sim.syntax.quantities import duration
-from tests.mutants.short import BacksOffForEver
+from tests.mutants.short import BacksOffForEver, with_process
 from validation.corpus.alarms import PROTOCOLS
 
 BACKS_OFF = "tests.mutants.short:BACKS_OFF_FOR_EVER"
 MINUTE = 60 * SECOND
+
+
+class AlsoTicks(BacksOffForEver):
+    """Its other timer uses up the events of the longest outage within an hour."""
+
+    def start(self) -> None:
+        self.tick_timer = self.host.timer("tick", self.tick)
+        self.tick()
+        super().start()
+
+    def tick(self) -> None:
+        self.tick_timer.set(SECOND // 4)
+
+
+ALSO_TICKS = with_process(lease.SPEC, AlsoTicks)
 
 
 def run_recovery_cases(protocol: str) -> list[CaseOutcome]:
@@ -26,7 +41,7 @@ def run_recovery_cases(protocol: str) -> list[CaseOutcome]:
 
 @pytest.mark.slow
 def test_a_simultaneous_resume_finds_a_timeout_without_jitter() -> None:
-    _, resumed = run_recovery_cases("tests.mutants.short:LOSES_JITTER")
+    *_, resumed = run_recovery_cases("tests.mutants.short:LOSES_JITTER")
 
     assert resumed.finding is not None
     assert resumed.finding.property == "progress"
@@ -43,6 +58,30 @@ def test_a_capped_back_off_passes_and_is_timed_beyond_the_first_deadline(
     assert outcome.finding is None
     deadline_ns = duration(outcome.trial.case["liveness"]["within"])
     assert deadline_ns < outcome.evidence.slowest_recovery_ns < 121 * MINUTE  # if its first try is denied
+
+
+@pytest.mark.slow
+def test_an_exception_late_in_the_outage_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A float overflows at 2**1024, which this cap reaches after four hours of silence."""
+
+    def cap(self: BacksOffForEver) -> float:
+        retries = (self.host.now() - self.heard_at) // (15 * SECOND)
+        return min(15 * SECOND, 2.0**retries)
+
+    monkeypatch.setattr(BacksOffForEver, "cap", property(cap))
+
+    (outcome,) = run_recovery_cases(BACKS_OFF)
+
+    assert outcome.finding is not None
+    assert outcome.finding.property == "exception"
+
+
+@pytest.mark.slow
+def test_a_slow_recovery_is_tested_again_after_a_longer_outage() -> None:
+    first, longer = run_recovery_cases(f"{__name__}:ALSO_TICKS")
+
+    assert first.finding is None
+    assert longer.finding is not None
 
 
 def test_a_recovery_includes_neither_the_outage_nor_the_next_failover() -> None:
@@ -88,9 +127,12 @@ def test_the_back_off_of_a_service_needs_a_cap_too(tmp_path: Path, monkeypatch: 
     monkeypatch.setattr("leadersim._fuzz.services.cases.ServiceCases.at_requests", lambda *_: (0, []))
     monkeypatch.setenv("CAP", "inf")
 
-    (failure,) = leadersim.fuzz("backs_off:SPEC", cases=4).failures
+    (failure,) = leadersim.fuzz("backs_off:SPEC", cases=3).failures
 
     assert failure.cause.property == "progress"
     assert duration(failure.scenario["liveness"]["heal_at"]) < 24 * 60 * MINUTE
     monkeypatch.setenv("CAP", "300")
     assert leadersim.run(failure.scenario)
+    # Two cases record the service, so the limit leaves room for only one of the recovery cases.
+    monkeypatch.setattr("leadersim._fuzz.result.CASES_MIN", 1)
+    assert leadersim.fuzz("backs_off:SPEC", cases=3)._findings[0].code == "recovery-not-tested"
