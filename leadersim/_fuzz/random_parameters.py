@@ -30,8 +30,8 @@ def _is_processing_time(field: Field[Any]) -> bool:
     return bool(field.metadata["internal"] and field.metadata["unit"] == "duration_range" and default[0])
 
 
-def timeouts_of(spec: ProtocolSpec, parameters: Any, least_ns: int = MS) -> list[int]:
-    """Return the protocol's distinct durations of at least `least_ns`, in nanoseconds."""
+def timeouts_of(spec: ProtocolSpec, parameters: Any) -> list[int]:
+    """Return the protocol's distinct durations of at least a millisecond, in nanoseconds."""
     values = [
         getattr(parameters, field.name)
         for field in effective_fields(parameters)
@@ -41,7 +41,7 @@ def timeouts_of(spec: ProtocolSpec, parameters: Any, least_ns: int = MS) -> list
     durations.append(longest_timer(parameters))  # a timeout counted in ticks is not a duration setting
     if constant_ns := observe(spec).constant_ns:
         durations += [constant_ns // 10, constant_ns]  # its shorter constants are unknown
-    return [ns for ns in dict.fromkeys(durations) if ns >= least_ns] or [*spec.times_ns]
+    return [ns for ns in dict.fromkeys(durations) if ns >= MS] or [*spec.times_ns]
 
 
 class ParameterSampler:

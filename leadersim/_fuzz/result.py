@@ -267,9 +267,8 @@ class FuzzResult(Judged, Displayed):
             call = f"leadersim.fuzz(..., first={self.first + self.stats.cases})"
             steps = [Step("continue", command=self.command, call=call)]
             if self.coverage and not (self.ok or self.coverage.random):  # it would start all over
-                steps = [
-                    Step("next", f"Repeat the search with a higher {Argument.SECONDS} or {Argument.CASES}.")
-                ]
+                advice = f"Repeat the search with a higher {Argument.SECONDS} or {Argument.CASES}."
+                steps = [Step("next", advice if self.stats.is_finished else "Repeat the search.")]
             elif self.stats.cases >= CASES_MIN and not self.stats.evidence.has_rivals:
                 steps = []  # more of the same would not help
         elif self.coverage and self.failures:

@@ -287,15 +287,24 @@ def _check_effects(parameters: Any, written: Container[str]) -> None:
                 raise ValueError(f"this setting has no effect {reason}{advice}")
 
 
+def list_intervals(parameters: Any) -> dict[str, int]:
+    """Return the settings that limit the duration of a run to `INTERVALS_MAX` times their nanoseconds."""
+    intervals = {}
+    for field in fields(parameters):
+        value = getattr(parameters, field.name)
+        interval_ns = value[0] if field.metadata["unit"] == "duration_range" else value
+        is_time = field.metadata["unit"] in ("duration", "duration_range", "rate")
+        if is_time and interval_ns > 0:
+            intervals[field.name] = interval_ns
+    return intervals
+
+
 def _check_intervals(parameters: Any, duration_ns: int | None) -> None:
     """Reject intervals so short, relative to the duration of the run, that it would never finish."""
     with collect_errors() as at:
-        for field in fields(parameters):
-            value = getattr(parameters, field.name)
-            interval_ns = value[0] if field.metadata["unit"] == "duration_range" else value
-            is_time = field.metadata["unit"] in ("duration", "duration_range", "rate")
-            if is_time and interval_ns > 0 and duration_ns and duration_ns // interval_ns > INTERVALS_MAX:
-                with at(field.name):
+        for name, interval_ns in list_intervals(parameters).items():
+            if duration_ns and duration_ns // interval_ns > INTERVALS_MAX:
+                with at(name):
                     run, interval = (
                         quantities.write_duration(duration_ns),
                         quantities.write_duration(interval_ns),

@@ -27,7 +27,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property, lru_cache
 from typing import Any
 
-from leadersim._cases.oracle import STEPS, STEPS_MAX, check_case
+from leadersim._cases.oracle import DEADLINE_FACTOR, STEPS, STEPS_MAX, check_case
 from leadersim._fuzz.evidence import RECOVERY
 from leadersim._fuzz.random_parameters import ParameterSampler, timeouts_of
 from leadersim._fuzz.scenarios.long_faults import (
@@ -39,6 +39,7 @@ from leadersim._fuzz.scenarios.long_faults import (
     TOTAL_OUTAGE,
     Then,
     choose_length,
+    find_longest_phase,
     list_long_cases,
     measure_longest_outage,
 )
@@ -247,9 +248,9 @@ class CaseGenerator:
         if then is Then.RECOVER_LATE:
             faults = self._list_endless_outage(context, start_ns)
             outage = self._header(number, end_ns) | cluster | {"faults": faults}
-            shortest_setting_ns = min(timeouts_of(self.spec, config.parameters, least_ns=1))
-            end_ns = max(end_ns, measure_longest_outage(outage, LONG_EVENTS, shortest_setting_ns, ignore))
+            end_ns = max(end_ns, measure_longest_outage(outage, LONG_EVENTS, ignore))
             within_ns = max(within_ns, LONGEST_OUTAGE_DEADLINE_NS)
+            within_ns = min(within_ns, find_longest_phase(outage) / DEADLINE_FACTOR)
         if then in (Then.FAIL_OVER, Then.RESTART):
             faults.append({"at": us(end_ns + gap_ns), "isolate": "leader"})
         if then is Then.RESTART:

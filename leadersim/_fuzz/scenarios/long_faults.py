@@ -20,8 +20,9 @@ from enum import Enum, auto
 from leadersim._cases.editing import Case
 from leadersim._cases.oracle import DEADLINE_FACTOR, first_finding, run_case, with_healing_at
 from leadersim._fuzz.scenarios.random_faults import Fragment
+from leadersim._run.loading import from_dict
 from protocols.api import SECOND, Assumptions
-from sim.scenario.components import INTERVALS_MAX
+from sim.scenario.components import INTERVALS_MAX, list_intervals
 from sim.syntax.quantities import duration, write_duration
 
 TIMEOUTS = 120
@@ -73,13 +74,22 @@ def choose_length(timeout_ns: int, events_per_ns: float) -> float:
     return LONG_EVENTS / events_per_ns
 
 
-def measure_longest_outage(case: Case, events: int, shortest_setting_ns: int, ignore: Collection[str]) -> int:
+def find_longest_phase(case: Case) -> int:
+    """Return how long an outage, a pause or a deadline in a case may be, in nanoseconds.
+
+    A scenario is invalid if it lasts for too many multiples of a setting: with one of 1 us, for over 1000 s.
+    """
+    intervals = list_intervals(from_dict(case).protocol.parameters)
+    shortest_ns = min(intervals.values(), default=SECOND)
+    return min(LONGEST_OUTAGE_NS, shortest_ns * INTERVALS_MAX // 4)
+
+
+def measure_longest_outage(case: Case, events: int, ignore: Collection[str]) -> int:
     """Return the time in nanoseconds at which to heal a case, so that its faults cost fewer than `events`.
 
     Nodes that back off cause few events, so the protocols that need a very long outage can also afford it.
     """
-    # A scenario is invalid if it lasts for too many multiples of a setting. Leave room for the deadline.
-    limit_ns = min(LONGEST_OUTAGE_NS, shortest_setting_ns * INTERVALS_MAX // 10)
+    limit_ns = find_longest_phase(case)
     endless = {key: value for key, value in case.items() if key not in ("liveness", "expect")}
     endless["duration"] = write_duration(limit_ns)
     attempt = run_case(endless, events, ignore=tuple(ignore))
@@ -99,7 +109,7 @@ def with_longer_outage(longest: Case, recovery_ns: int, deadline_ns: int) -> Cas
     extended deadline, `deadline_ns`. Only protocols that needed that extension pay for a longer run.
     """
     outage_ns = duration(longest["liveness"]["heal_at"])
-    longer_ns = DEADLINE_FACTOR * min(outage_ns, deadline_ns)
+    longer_ns = min(DEADLINE_FACTOR * outage_ns, DEADLINE_FACTOR * deadline_ns, find_longest_phase(longest))
     was_slow = recovery_ns > deadline_ns / DEADLINE_FACTOR
     if was_slow and longer_ns > outage_ns:
         return with_healing_at(longest, longer_ns)

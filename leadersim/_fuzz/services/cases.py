@@ -21,7 +21,6 @@ from typing import Any
 
 from leadersim._cases.editing import Case
 from leadersim._cases.oracle import DEADLINE_FACTOR, only_guarantees
-from leadersim._fuzz.random_parameters import timeouts_of
 from leadersim._fuzz.scenarios.generate import case_name
 from leadersim._fuzz.scenarios.long_faults import (
     CALM,
@@ -30,6 +29,7 @@ from leadersim._fuzz.scenarios.long_faults import (
     SERVERS_DOWN,
     TOTAL_OUTAGE,
     choose_length,
+    find_longest_phase,
     list_long_faults,
     measure_longest_outage,
 )
@@ -172,13 +172,12 @@ class ServiceCases:
         if self._spec.peers is None:
             faults.append({"at": start, **SERVERS_DOWN})
         earliest_ns = 2 * self.crash_ns
-        shortest_setting_ns = min(timeouts_of(self._spec, self._spec.parameters(), least_ns=1))
-        outage = self._case(faults, earliest_ns) | {
-            "stop_when": {"event": "restarted", "nth": OUTAGE_RESTARTS}
-        }
-        end_ns = measure_longest_outage(outage, OUTAGE_EVENTS, shortest_setting_ns, self.target.ignore)
+        stop = {"event": "restarted", "nth": OUTAGE_RESTARTS}
+        outage = self._case(faults, earliest_ns) | {"stop_when": stop}
+        end_ns = measure_longest_outage(outage, OUTAGE_EVENTS, self.target.ignore)
         # Nothing confirms the failure of a service, so it gets the extended deadline from the start.
         within_ns = DEADLINE_FACTOR * max(LONG_DEADLINE * self.lease_ns, LONGEST_OUTAGE_DEADLINE_NS)
+        within_ns = min(within_ns, find_longest_phase(outage))
         return self._case(faults, max(whole_seconds(end_ns), earliest_ns), min_within_ns=within_ns)
 
     def _depose_peer(self) -> list[Fragment]:

@@ -540,7 +540,8 @@ def _failure(ran: CaseRun, cause: Cause, number: int, source: Path | None) -> Fa
     else:
         findings += [each for each in ran.verdict.findings if "exception" in each.fields]
     findings += [each for each in ran.verdict.findings if each.code == "error-logged"]
-    scenario = ran.case | {"description": f"{cause.property} is violated: {violation.evidence}"}
+    description = f"A regression test for a bug in which {cause.property} is violated: {violation.evidence}"
+    scenario = ran.case | {"description": description}
     scenario.pop("preconditions", None)  # a fix may remove the request that the fault is aimed at
     struck, around = ran.struck(), []
     if struck is not None:

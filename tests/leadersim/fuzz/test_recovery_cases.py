@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 import pytest
@@ -9,8 +10,8 @@ import pytest
 import leadersim
 from leadersim._fuzz.evidence import measure_slowest_recovery
 from leadersim._fuzz.search import CaseOutcome, Family, FuzzTarget, run_family
-from leadersim.examples import lease
-from leadersim.protocol import SECOND
+from leadersim.examples import lease, raft
+from leadersim.protocol import SECOND, parameter
 from sim.syntax.quantities import duration
 from tests.mutants.short import BacksOffForEver, with_process
 from validation.corpus.alarms import PROTOCOLS
@@ -31,6 +32,12 @@ class AlsoTicks(BacksOffForEver):
         self.tick_timer.set(SECOND // 4)
 
 
+@dataclass(frozen=True)
+class TinySetting(raft.Parameters):
+    slack: int = parameter(1000, "duration", "One microsecond, which limits a scenario to 1000 s.")
+
+
+TINY_SETTING = replace(raft.SPEC, parameters=TinySetting)
 ALSO_TICKS = with_process(lease.SPEC, AlsoTicks)
 
 
@@ -82,6 +89,11 @@ def test_a_slow_recovery_is_tested_again_after_a_longer_outage() -> None:
 
     assert first.finding is None
     assert longer.finding is not None
+
+
+@pytest.mark.slow
+def test_a_tiny_setting_does_not_make_the_cases_invalid() -> None:
+    assert [outcome.finding for outcome in run_recovery_cases(f"{__name__}:TINY_SETTING")] == [None, None]
 
 
 def test_a_recovery_includes_neither_the_outage_nor_the_next_failover() -> None:
