@@ -45,8 +45,9 @@ _outside_calls: dict[object, list[tuple[ProtocolSpec, Observed]]] = {}
 def observe(spec: ProtocolSpec) -> Observed:
     """Return what a protocol shows without faults. It is run once in each call of a public function."""
     # A spec stays the same when its code is patched or edited, so one test must not reuse another's result.
+    cache = call_cache.get({} if spec.has_adapter else _outside_calls)
     # The results are kept in a list, because a spec need not be hashable.
-    earlier: list[tuple[ProtocolSpec, Observed]] = call_cache.get(_outside_calls).setdefault(observe, [])
+    earlier: list[tuple[ProtocolSpec, Observed]] = cache.setdefault(observe, [])
     for known, observed in reversed(earlier):
         if known is spec:
             return observed

@@ -117,18 +117,18 @@ def test_recovery_cases_raise_no_false_alarm(protocol: str) -> None:
 SERVICE = """
 import os, time, leadersim, redis
 def main():
-    client, until, wait = redis.Redis("redis", socket_timeout=2), 0, 1
+    client, until, wait = redis.Redis("redis", socket_timeout=2, retry=None), 0, 1
     leadersim.leading(until=lambda: until)
     while True:
         asked = time.monotonic()
         try:
-            if client.set("lock", 1, nx=True, ex=10):
-                until = asked + 9
+            if client.set("lock", 1, nx=True, ex=2):
+                until = asked + 1
             wait = 1
         except redis.RedisError:
             wait = min(2 * wait, float(os.environ["CAP"]))
         time.sleep(wait)
-SPEC = leadersim.service(main, {"redis": leadersim.servers.redis})
+SPEC = leadersim.service(main, {"redis": leadersim.servers.redis}, lease=3)
 """
 
 
@@ -143,8 +143,5 @@ def test_the_back_off_of_a_service_needs_a_cap_too(tmp_path: Path, monkeypatch: 
 
     assert failure.cause.property == "progress"
     assert duration(failure.scenario["liveness"]["heal_at"]) < 24 * 60 * MINUTE
-    monkeypatch.setenv("CAP", "300")
+    monkeypatch.setenv("CAP", "60")
     assert leadersim.run(failure.scenario)
-    # Two cases record the service, so the limit leaves room for only one of the recovery cases.
-    monkeypatch.setattr("leadersim._fuzz.result.CASES_MIN", 1)
-    assert leadersim.fuzz("backs_off:SPEC", cases=3)._findings[0].code == "recovery-not-tested"

@@ -99,15 +99,19 @@ def test_two_leaders_after_a_reset_fail_unless_they_are_ignored() -> None:
 def test_a_search_passes_once_it_has_tried_every_fault_at_every_request() -> None:
     """The lock has one command, which it sends while another copy leads and while none does.
 
-    Each gets four resets and, since the lock states a deadline, two pauses.
+    Each gets four resets and, since the lock states a deadline, two pauses. Up to ten recovery cases follow.
     """
-    short, whole = search("CORRECT", cases=2 + 11), search("CORRECT", cases=2 + 12)
+    short = search("CORRECT", cases=2 + 11)
+    without_recovery = search("CORRECT", cases=2 + 12 + 1)
+    whole = search("CORRECT", cases=2 + 12 + 10)
 
     assert whole.coverage is not None
     assert whole.coverage.requests == 2
     assert whole.coverage.planned == 12
     assert whole.status == "pass"
-    (reason,) = short.as_dict()["findings"]
+    assert without_recovery.status == "inconclusive"
+    assert without_recovery.as_dict()["findings"][0]["code"] == "recovery-not-tested"
+    reason = short.as_dict()["findings"][0]
     assert short.status == "inconclusive"
     assert reason["fields"] == {"tried": 11, "planned": 12}
 
