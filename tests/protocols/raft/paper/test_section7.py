@@ -59,6 +59,15 @@ def test_a_server_compacts_its_log_on_its_own() -> None:
     assert [log.snapshot_index for log in logs] == [2, 2, 2]
 
 
+def test_a_snapshot_restarts_the_election_timer_once_and_counts_as_contact() -> None:
+    raft, host = server(pre_vote=True)
+
+    effects = effects_of(raft, host, "n2", INSTALL)
+
+    assert effects.count(ELECTION_RESET) == 1
+    assert raft.election_timer.has_heard_leader()
+
+
 def test_compaction_can_be_switched_off() -> None:
     """`snapshot_entries` 0 means never."""
     raft, host = server(storage(*[1] * 50), snapshot_entries=0)
