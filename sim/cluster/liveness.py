@@ -46,7 +46,7 @@ class LivenessPhase:
     def run(self, end_faults: Callable[[], None]) -> Steps:
         """Wait for the time of healing, call `end_faults`, restart all nodes and check the recovery."""
         world, liveness = self._world, self._liveness
-        yield world.kernel.timeout(liveness.heal_at_ns)
+        yield world.kernel.timeout(liveness.heal_at_ns - world.now)  # a warm-up begins before 0
         end_faults()
         if liveness.settle_ns:
             for node in world.nodes.values():
