@@ -20,6 +20,7 @@ from math import inf
 from operator import attrgetter
 from typing import Literal, NamedTuple
 
+from analysis.confidence import rank
 from analysis.grouping import group_by
 from analysis.measures.distribution import Distribution, Observed, largest
 from analysis.measures.doubts import (
@@ -28,12 +29,13 @@ from analysis.measures.doubts import (
     Fix,
     combine_fixes,
     decide_recovery,
+    doubt_survival,
     explain_unmeasured,
     find_doubts,
     has_leader_survived,
     let_strike,
 )
-from analysis.measures.election_time import TIMES
+from analysis.measures.election_time import TIMES, TIMES_OF_REPLACEMENT
 from analysis.measures.facts import Facts
 from analysis.measures.metrics import (
     ANOMALY_PREFIX,
@@ -43,6 +45,7 @@ from analysis.measures.metrics import (
     OVERLAPS,
     Metrics,
 )
+from analysis.measures.unreplaced_leaders import measure_unreplaced_s
 from protocols.api import SECOND
 from sim.trace.expectation import HIGHER_IS_BETTER, PERCENTILES, VIOLATION_PREFIX, Condition
 from sim.trace.records import LOST_COMMIT, Harm, ReadsChecked, Violated
@@ -79,6 +82,12 @@ class Check(NamedTuple):
     seed: int | None = None  # of the worst run; None if no single run shows the outcome
     runs: int = 1  # how many runs have this outcome
     is_minimum: bool = False  # whether the worst run is the one with the lowest value
+    wait_s: float = 0  # how long clients waited for a leader that was not replaced
+
+    @property
+    def has_failed_by_waiting(self) -> bool:
+        """Whether it failed because of `wait_s`, and not because of a leader change."""
+        return self.outcome == "failed" and 0 < self.wait_s == self.observed
 
     @property
     def subject(self) -> tuple[str, str, Kind]:
@@ -325,12 +334,19 @@ def check_condition(metrics: Metrics, condition: Condition, kind: Kind = "expect
     )
     is_minimum = wants_more or name in HIGHER_IS_BETTER
     check = Check(condition.name, kind, "ok", condition.text, is_minimum=is_minimum)
+    if name in TIMES_OF_REPLACEMENT and condition.is_limit:
+        check = check._replace(wait_s=measure_unreplaced_s(metrics.facts))
+        is_longest = check.wait_s > (observed.value if observed else 0)
+        if is_longest and check.wait_s >= condition.value and not condition.holds(check.wait_s):
+            return _compare(check, condition, Observed(check.wait_s, censored=True), ())
     if observed is not None:
         return _compare(check, condition, observed, find_doubts(metrics, name, observed, condition.value))
-    # A leader that survives its fault meets `election_time: "< 1s"`, although no election was timed.
-    needed_no_election = name in ("election_time", "failover_time") and has_leader_survived(metrics)
-    if condition.allows_any or (needed_no_election and not condition.demands_presence):
+    if condition.allows_any:
         return check
+    # A leader that keeps serving through its fault meets `election_time: "< 1s"` without any election.
+    if name in TIMES_OF_REPLACEMENT and not condition.demands_presence and has_leader_survived(metrics):
+        doubt = doubt_survival(metrics.facts)
+        return _leave_unknown(check, doubt) if doubt else check
     return _leave_unknown(check, explain_unmeasured(metrics.facts, name))
 
 
@@ -398,6 +414,15 @@ def check_percentile(condition: Condition, of_runs: Sequence[Check], lines: Sequ
     needed = PERCENTILES[percentile][1]
     fields = {"name": condition.name, "expected": condition.text, "needed": needed}
     too_few = Doubt("too-few-runs", fields=fields, fix={"seeds": 2 * max(needed, len(of_runs))})
+    if _counts_from_the_best(condition) and len(of_runs) >= needed:
+        best_first = sorted(of_runs, key=_rank, reverse=True)
+        deciding = best_first[rank(len(of_runs), PERCENTILES[percentile][0]) - 1]
+        return deciding._replace(seed=None, runs=len(of_runs))
+    if any(run.has_failed_by_waiting for run in of_runs):
+        waits = _collect_waits(of_runs)
+        lines = [*lines, waits]
+        wait = waits.percentile(percentile) or waits.observations[-1]  # as in `largest`
+        check = check._replace(wait_s=wait.value)
     if not any(line.runs for line in lines) and (merged.outcome != "ok" or len(of_runs) >= needed):
         return merged._replace(seed=None)  # no run had anything to measure, so more runs would not help
     observed = largest(lines, percentile)
@@ -408,6 +433,26 @@ def check_percentile(condition: Condition, of_runs: Sequence[Check], lines: Sequ
             return _leave_unknown(check, too_few)
         return _compare(check, condition, Observed(known.value, censored=True), [too_few])
     return _compare(check, condition, observed, _doubt_percentile(condition, of_runs, lines, observed))
+
+
+def _counts_from_the_best(condition: Condition) -> bool:
+    """Return whether a percentile says how many runs must reach a minimum.
+
+    `availability.p99: ">= 99.9%"` means that 99 % of the runs reach 99.9 %. Counted from the lowest value,
+    as other percentiles are, it would test nearly the best run. The median is the same from both ends.
+    """
+    return (
+        condition.metric in HIGHER_IS_BETTER and condition.is_limit and condition.percentile in ("p90", "p99")
+    )
+
+
+def _collect_waits(of_runs: Sequence[Check]) -> Distribution:
+    """Return the waits for a leader that was not replaced, as a line beside those of the leader changes."""
+    waits = Distribution("waits", "seconds")
+    for number, run in enumerate(of_runs):
+        if run.wait_s:
+            waits.add(number, Observed(run.wait_s, censored=run.has_failed_by_waiting))
+    return waits
 
 
 def _doubt_percentile(
@@ -428,5 +473,8 @@ def _doubt_percentile(
         ]
         worst, merged = largest(worst_lines, condition.percentile) or extreme, merge_checks(unknown)
         yield Doubt(merged.reason, worst.value, merged.fix, merged.fields)
+    unseen = [check for check in of_runs if check.reason == "needs-workload"]
+    if unseen and condition.metric in TIMES:  # clients may have waited, which would be a line of its own
+        yield Doubt("needs-workload", fix=unseen[0].fix)
     if observed.censored:
         yield Doubt("expectation-undecided", fix=combine_fixes(check.fix for check in unknown))

@@ -16,6 +16,7 @@ from analysis.measures import linearizability
 from analysis.measures.assumptions import bounds
 from analysis.measures.columns import Row
 from analysis.measures.facts import Facts
+from analysis.measures.late_writes import has_cancelled_late_work, was_replaced_while_absent
 from analysis.measures.metrics import METRICS, Metrics, anomaly_metric, format_metric
 from analysis.measures.outage_reasons import OutageReason
 from analysis.render import Severity
@@ -95,6 +96,7 @@ def _find_all(metrics: Metrics) -> Iterator[Finding]:
     yield from _find_lost_commit(facts)
     yield from _find_repeated_terms(metrics)
     yield from _split_brain(metrics)
+    yield from _find_avoided_late_writes(metrics)
     yield from _find_exceeded_clock_bounds(facts)
     if facts.overload is None:  # an overload explains why a cluster does not recover
         yield from _recovery(metrics)
@@ -226,6 +228,17 @@ def _split_brain(metrics: Metrics) -> Iterator[Finding]:
         yield Finding("split-brain-at-end")
 
 
+def _find_avoided_late_writes(metrics: Metrics) -> Iterator[Finding]:
+    """Yield why a store that got no write from a former leader may still need fencing."""
+    facts = metrics.facts
+    if not facts.start.resources or metrics["stale_writes"] or metrics["rejected_writes"]:
+        return
+    if facts.start.fenced and was_replaced_while_absent(facts):
+        yield Finding("fencing-needed")
+    if not facts.start.fenced and has_cancelled_late_work(facts):
+        yield Finding("work-cancelled")
+
+
 def _find_exceeded_clock_bounds(facts: Facts) -> Iterator[Finding]:
     """Yield the protocol's limits on clocks that a run with split brain exceeded. No event shows those."""
     for held in bounds(facts.of(BoundMeasured)):
@@ -315,12 +328,31 @@ def _find_limits(facts: Facts) -> Iterator[Finding]:
     yield from map(model_limit, facts.end.deviations)
     for note in facts.end.notes:
         yield Finding("fault-effect", {"notice": note})
+    if not facts.has_workload and (served_ns := _measure_partitioned_service_ns(facts)):
+        yield Finding("client-assumed", {"duration": served_ns / SECOND})
     if facts.may_miss_outages and facts.has_workload:  # otherwise the figure is called "time with a leader"
         names = {fault.fault: fault.name for fault in facts.listed_faults}
         causes = [names[span.start.fault] for span in facts.unseen_faults]
         if facts.start.background_faults:
             causes.append("the scenario's lossy or slow network or machines")
         yield Finding("only-leadership-measured", {"causes": list(dict.fromkeys(causes))})
+
+
+def _measure_partitioned_service_ns(facts: Facts) -> int:
+    """Return for how long the only effective leaders were those that a network fault had impaired."""
+    timeline = facts.timeline
+
+    def is_partitioned(node: str, at_ns: int) -> bool:
+        impairment = timeline.impairments.latest(node, at_ns)
+        if impairment is None or impairment.fault is None or not impairment.lasts_until(at_ns + 1):
+            return False
+        return impairment.fault.category in ("partition", "degrade")
+
+    served_ns = 0
+    for moment, duration_ns in timeline.between(facts.availability.from_ns, timeline.to_ns):
+        if moment.effective and all(is_partitioned(leader.node, moment.at_ns) for leader in moment.effective):
+            served_ns += duration_ns
+    return served_ns
 
 
 def model_limit(deviation: MetDeviation) -> Finding:

@@ -26,9 +26,11 @@ import leadersim
 from leadersim import _pytest_results
 from leadersim._pytest_results import render_report
 from leadersim._run import replay_command
+from leadersim._run.current_test import warn_in_test
 
 if TYPE_CHECKING:
     from analysis.render import Answer
+    from sim.scenario import Scenario
 
 SNIFFED = 1 << 20
 """The number of characters that are searched for scenario keys. No valid scenario is longer."""
@@ -298,6 +300,8 @@ class ScenarioItem(pytest.Item):
     def runtest(self) -> None:
         """Run the scenario. The test fails unless the verdict is `ok`."""
         result = leadersim.run(self._scenario, seed=self._seed)
+        if _requested_seeds(self.config):
+            _warn_of_shared_timing(self._scenario)
         properties = {
             "verdict": result.verdict.status,
             "protocol": result.protocol,
@@ -366,6 +370,13 @@ class _Reporter:
         return render_report(result._answer())
 
 
+def _warn_of_shared_timing(scenario: Scenario) -> None:
+    """Give a test of one seed among many the warning that a sweep of them would have."""
+    from leadersim._run.loading import warn_of_shared_timing
+
+    warn_in_test(warn_of_shared_timing(scenario))
+
+
 def _record_findings(item: pytest.Item, answer: Answer, passes: bool) -> None:
     """Keep the findings for JUnit and, since a test that passes has no report, for `pytest -rP`."""
     item.user_properties.append(("findings", " ".join(finding.code for finding in answer.findings)))
@@ -428,6 +439,8 @@ def simulate(
         local_file = request.path.parent / scenario if isinstance(scenario, str | Path) else None
         source = local_file if local_file is not None and local_file.is_file() else scenario
         result = leadersim.run(source, seed=seed, protocol=protocol, trace=trace, **arguments)
+        if leadersim_seed is not None and result.scenario is not None:
+            _warn_of_shared_timing(result.scenario)
         outcome = f"{result.name} {result.protocol}, seed {result.seed}: {result.verdict.status}"
         request.node.add_report_section("call", "leadersim", f"{outcome}\nreplay: {result.replay}\n")
         if check and not result.verdict.ok:

@@ -26,6 +26,8 @@ if TYPE_CHECKING:
 FORGOTTEN = "This test ignores a search that did not pass. Write `assert leadersim.fuzz(...)`."
 EVIDENCE = "leadersim_evidence"
 """The name of the property in which a report carries the line of a passed search, also to a JUnit file."""
+WARNING = "leadersim_warning"
+"""Likewise for a warning. It is not one of Python's, since `-W error` would turn that into a failure."""
 
 
 @pytest.hookimpl(hookwrapper=True)
@@ -61,6 +63,8 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) ->
     if test:
         item.user_properties += [(EVIDENCE, line) for line in test.evidence]
         test.evidence.clear()
+        item.user_properties += [(WARNING, line) for line in dict.fromkeys(test.warnings)]
+        test.warnings.clear()
     report = (yield).get_result()
     if not (test and call.excinfo and report.failed and hasattr(report.longrepr, "addsection")):
         return
@@ -77,11 +81,16 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) ->
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
-    """Say what each search has survived, because the report of a test that passes is not shown."""
+    """Show the evidence and the warnings of the tests that passed, since pytest hides their reports."""
+    warned: dict[tuple[str, str], str] = {}  # the first test of each file that has a warning
     for report in terminalreporter.stats.get("passed", ()):
         for name, line in getattr(report, "user_properties", ()):
             if name == EVIDENCE:
                 terminalreporter.write_line(_defuse(f"leadersim: {report.nodeid}: {line}"))
+            elif name == WARNING:
+                warned.setdefault((report.fspath, line), report.nodeid)
+    for (_, line), nodeid in warned.items():
+        terminalreporter.write_line(_defuse(f"leadersim: warning: {nodeid}: {line}"), yellow=True)
 
 
 def _defuse(line: str) -> str:

@@ -12,6 +12,7 @@ import pytest
 from hypothesis import settings
 
 from leadersim._hosted import fork_server
+from leadersim._run.current_test import current_test
 
 ROOT = Path(__file__).parents[1]
 collect_ignore = ["data"]  # inputs of tests, whose scenarios the plugin would run once more
@@ -49,6 +50,13 @@ def pytest_collection_finish() -> None:
     """Exempt the imported modules and the collected tests from the garbage collections that follow runs."""
     gc.collect()
     gc.freeze()
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_runtest_call() -> None:
+    """Keep warnings about the timing of faults out of the summary, since these tests fix it on purpose."""
+    if test := current_test.get():
+        test.warnings.clear()
 
 
 class Golden:

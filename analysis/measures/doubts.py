@@ -16,12 +16,14 @@ from typing import NamedTuple
 from analysis.measures import linearizability
 from analysis.measures.availability import measure_downtime_ns
 from analysis.measures.distribution import Observed
-from analysis.measures.election_time import TIMES
+from analysis.measures.election_time import TIMES, TIMES_OF_REPLACEMENT
 from analysis.measures.facts import Facts
+from analysis.measures.late_writes import find_isolations, was_replaced_while_absent
 from analysis.measures.metrics import ANOMALY_PREFIX, METRICS, Metrics
 from analysis.measures.timeline import overlap_ns
 from protocols.api import SECOND
-from sim.trace.records import Crashed, Paused, ReadsChecked
+from protocols.common.tcp import ORPHAN_RETRY_LIMIT
+from sim.trace.records import ReadsChecked
 
 Fix = Mapping[str, str | int | list[str]]
 """Values for a scenario by their paths, as `--set` takes them. A number is of seconds, or else of `seeds`."""
@@ -59,13 +61,13 @@ def find_doubts(metrics: Metrics, name: str, observed: Observed, limit: float) -
         yield Doubt("expectation-undecided", fix=_lengthen(facts, limit))
     if name in _WORST_SERVICE:
         yield from _doubt_service(facts, name, observed.value, limit)
+    yield from _doubt_waits(facts, name, observed.value)
     if name in _COUNTS_OF_DOWNTIME:
         yield from _doubt_count(facts, observed.value)
     is_of_workload = harm in _HARMS_TO_A_STORE or is_anomaly
     is_of_exclusion = name in _COUNTS_OF_EXCLUSION and "exclusive_leadership" in facts.end.checked
-    if facts.timeline.paused_leaders and (
-        is_of_workload or is_of_exclusion or name.startswith("split_brain")
-    ):
+    is_of_split_brain = name in METRICS and METRICS[name].grows_in_split_brain
+    if facts.timeline.paused_leaders and (is_of_workload or is_of_exclusion or is_of_split_brain):
         yield Doubt("ended-too-early", fix=_let_old_leader_return(facts), fields={})
     if is_of_workload and observed.value and facts.ends_in_split_brain and not facts.start.has_fenced_store:
         so_far_s = (facts.duration_ns - facts.split_brain[-1].from_ns) / SECOND
@@ -97,6 +99,17 @@ def _doubt_service(facts: Facts, name: str, value: float, limit: float) -> Itera
         yield Doubt("needs-workload", _WORST_SERVICE[name], _add_requests(facts))
 
 
+def _doubt_waits(facts: Facts, name: str, value: float) -> Iterator[Doubt]:
+    """Yield how long clients may have waited unseen, in a fault such as latency that replaced no leader."""
+    if name not in TIMES_OF_REPLACEMENT or not facts.may_miss_outages:
+        return
+    for span in facts.unseen_faults:
+        changes = facts.leader_changes
+        if not any(span.from_ns <= change.to_ns and change.onset_ns <= span.to_ns for change in changes):
+            length_s = (span.to_ns - span.from_ns) / SECOND
+            yield Doubt("needs-workload", max(value, length_s), _add_requests(facts))
+
+
 def _doubt_count(facts: Facts, count: float) -> Iterator[Doubt]:
     """Yield what a count would be if it had kept its pace for the rest of the last outage."""
     counted_s, overrun_s = facts.availability.downtime_ns / SECOND, _measure_overrun_s(facts)
@@ -114,22 +127,9 @@ def _doubt_writes(metrics: Metrics, value: float) -> Iterator[Doubt]:
         return
     if not (metrics["accepted_writes"] or metrics["rejected_writes"]):
         yield Doubt("nothing-written", fields={})
-    if not (facts.stale_writes or facts.start.fenced) and _was_replaced_while_paused(facts):
+    if not (facts.stale_writes or facts.start.fenced) and was_replaced_while_absent(facts):
         work = {"workload.work": facts.start.longest_work} if facts.start.longest_work else {}
-        yield Doubt("spared-by-timing", fix={**work, "seeds": 20}, fields={})
-
-
-def _was_replaced_while_paused(facts: Facts) -> bool:
-    """Return whether a leader woke up with a successor, so that a write under way would have been stale."""
-    for pause in facts.timeline.interruptions:
-        if not isinstance(pause.start, Paused) or isinstance(pause.end, Crashed):
-            continue
-        own = (each for each in facts.leaderships if each.node == pause.node)
-        was_leading = any(old.from_ns <= pause.from_ns < old.to_ns for old in own)
-        end_ns = inf if pause.to_ns is None else pause.to_ns
-        if was_leading and any(pause.from_ns < new.from_ns < end_ns for new in facts.leaderships):
-            return True
-    return False
+        yield Doubt("spared-by-timing", fix={**work, **_shorten_isolations(facts), "seeds": 20}, fields={})
 
 
 def _doubt_clocks(facts: Facts, name: str, value: float) -> Iterator[Doubt]:
@@ -177,6 +177,13 @@ def has_leader_survived(metrics: Metrics) -> bool:
     return any((span.from_ns if span.is_in_timeline else span.to_ns) >= first_ns for span in struck)
 
 
+def doubt_survival(facts: Facts) -> Doubt | None:
+    """Return why a leader that kept its role through a fault may not have served its clients, or None."""
+    if facts.may_miss_outages and any(fault.hits for fault in facts.listed_faults):
+        return Doubt("needs-workload", fix=_add_requests(facts))
+    return None
+
+
 # What would decide a check --------------------------------------------------------------------------
 
 
@@ -198,6 +205,21 @@ def _let_old_leader_return(facts: Facts) -> Fix:
         f"faults.{fault}.for": max(1, ceil((end_ns - from_ns) / SECOND))
         for fault, from_ns in _find_lasting_faults(facts).items()
     }
+
+
+def _shorten_isolations(facts: Facts) -> Fix:
+    """Return what reconnects a replaced leader to its store while TCP is still retransmitting its writes."""
+    last_retransmission_ns = ORPHAN_RETRY_LIMIT // 2
+    fix = {}
+    for isolation in find_isolations(facts):
+        length_ns = isolation.replaced_ns + 2 * facts.start.client_timeout_ns - isolation.from_ns
+        if not length_ns < last_retransmission_ns < isolation.to_ns - isolation.from_ns:
+            continue
+        for span in facts.faults:
+            cuts_links = span.start.category == "partition" or bool(span.start.isolated)
+            if cuts_links and span.from_ns == isolation.from_ns:
+                fix[f"faults.{span.start.fault}.for"] = ceil(length_ns / SECOND)
+    return fix
 
 
 def _find_lasting_faults(facts: Facts) -> dict[int, int]:

@@ -148,3 +148,5 @@ TIMES = {
     "handover_time": Times("failover", planned=True),
 }
 """The metrics of leader changes. In a run each is the longest; its percentiles are over single changes."""
+TIMES_OF_REPLACEMENT = ("election_time", "failover_time")
+"""Those that count from a failure, and so also limit the wait for a leader that is not replaced."""

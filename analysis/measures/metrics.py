@@ -56,6 +56,7 @@ class Metric(MetricInfo):
     censored: bool = False  # whether the runs table has a column for its lower bound
     label: str = ""  # its name among the main results, or "" if it is not one
     keeps_value: bool = False  # whether a censored value is still reported as the value
+    grows_in_split_brain: bool = False  # whether a paused leader could add to it by resuming
 
 
 METRICS: dict[str, Metric] = {}
@@ -75,6 +76,7 @@ def metric(
     keeps_value: bool = False,
     harm: str = "",
     is_main: bool = True,
+    grows_in_split_brain: bool = False,
 ) -> Callable[[_Compute], _Compute]:
     """Return a decorator that registers a function of `Facts` as a metric.
 
@@ -88,6 +90,8 @@ def metric(
         harm: The metric that counts the harm which this one measures, so that an entry of `expect:` on this
             one replaces its check. A metric that names itself has the limit 0 in every run.
         is_main: Whether it is stable, is a column of `Sweep.runs`, and takes a percentile in `expect:`.
+        grows_in_split_brain: Whether a paused leader could add to it by resuming. That is implied if its
+            `harm` is "split_brain_incidents".
 
     Raises:
         ValueError: The unit is unknown, or a metric of that name already exists.
@@ -102,7 +106,15 @@ def metric(
         summary = " ".join(summary.split()).removesuffix(".")
         description = doc or summary[:1].lower() + summary[1:]
         METRICS[name] = Metric(
-            unit, description, compute, censored, label, keeps_value, harm=harm, is_main=is_main
+            unit,
+            description,
+            compute,
+            censored,
+            label,
+            keeps_value,
+            grows_in_split_brain=grows_in_split_brain or harm == "split_brain_incidents",
+            harm=harm,
+            is_main=is_main,
         )
         return compute
 
@@ -200,9 +212,12 @@ for _name, _leaders, _doc in (
     ("one_leader_share", "one", "there was an effective leader, or a released lock, and no split brain"),
     ("split_brain_share", "several", "there was split brain"),
 ):
-    metric(_name, unit="fraction", doc=f"fraction of the period of availability in which {_doc}")(
-        partial(_measure_leader_share, _leaders)
-    )
+    metric(
+        _name,
+        unit="fraction",
+        doc=f"fraction of the period of availability in which {_doc}",
+        grows_in_split_brain=_leaders == "several",
+    )(partial(_measure_leader_share, _leaders))
 
 
 @metric("not_recovered", unit="count")

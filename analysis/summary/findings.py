@@ -40,7 +40,7 @@ def of_single_runs(runs: Runs) -> list[Finding]:
         for finding in findings_in(run):
             by_subject.setdefault(subject_of(finding), []).append(finding)
     found = [_count_over_runs(alike, runs) for alike in by_subject.values()]
-    return [finding for finding in found if not _is_redundant(finding, found)]
+    return [finding for finding in found if not _is_redundant(finding, found, runs)]
 
 
 def _count_over_runs(alike: Sequence[Finding], runs: Runs) -> Finding:
@@ -68,10 +68,14 @@ def _among(runs: Runs, seeds: Collection[object], finding: Finding) -> Finding:
     return replace(finding, fields={**finding.fields, "runs": len(seeds), "total": runs.runs})
 
 
-def _is_redundant(finding: Finding, found: Sequence[Finding]) -> bool:
+def _is_redundant(finding: Finding, found: Sequence[Finding], runs: Runs) -> bool:
     """Return whether a finding adds nothing to what the rest of a summary shows."""
     if finding.code == "same-term":
         return any(other.metric == VIOLATION_PREFIX + "election_safety" for other in found)
+    if finding.code == "fencing-needed":
+        return bool(runs.runs_with("rejected_writes"))
+    if finding.code == "work-cancelled":
+        return bool(runs.runs_with("stale_writes"))
     if finding.code == "failover-impossible":  # only the most common reason is shown
         reasons = (other for other in found if other.code == finding.code)
         return finding is not max(reasons, key=lambda other: other.fields.get("runs", 1))

@@ -160,10 +160,11 @@ class Runs:
         return Distribution(label or metric, METRICS[metric].unit, by_seed, name=metric)
 
     def percentile(self, metric: str, name: str) -> Observed | None:
-        """Return the percentile that `expect:` checks, as `value` and `censored`, or None for too few runs.
+        """Return a percentile of a metric, as `value` and `censored`, or None for too few runs.
 
         For `election_time`, `failover_time` and `handover_time`, it is over single leader changes, and the
-        largest of any fault. For other metrics it is over the runs.
+        largest of any fault. For other metrics it is over the runs. It always counts from the lowest value,
+        and covers only the leader changes that took place, so `expect:` can be stricter.
 
         Args:
             metric: The name of a metric.

@@ -55,7 +55,6 @@ BLOCKS = (
     "disk",
     "nodes",
     "tie_break",
-    "warm_up",
     "workload",
     "liveness",
     "stop_when",
@@ -64,7 +63,7 @@ BLOCKS = (
     "initial",
     "machines",
 )
-"""The keys of a scenario that are removed as a whole."""
+"""The keys of a scenario that are removed as a whole. `warm_up` stays, as its default depends on the rest."""
 ENDINGS = ("crash", "isolate", "settle")
 """The keys of `liveness:` that are removed one at a time."""
 PLAIN: Mapping[str, Any] = {"clients": 1, "keys": 1}

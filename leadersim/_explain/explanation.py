@@ -38,6 +38,7 @@ from sim.engine.run_limits import EVENTS_MAX, work_s
 from sim.errors import UserError
 from sim.invariants import PROPERTIES
 from sim.scenario import Scenario
+from sim.scenario.model import write_warm_up
 from sim.syntax.trust import Trusted
 from sim.syntax.yaml_document import to_yaml
 from sim.trace.expectation import VIOLATION_PREFIX
@@ -90,6 +91,7 @@ def explain(
     """
     loaded = load(scenario, overrides, protocol, trusted=trusted)
     case = {**loaded.as_dict(), "seed": loaded.seed if seed is None else seed}
+    case.setdefault("warm_up", write_warm_up(loaded))
     origin = replay_command.origin(loaded)
     code = UserCode.of(case)
     placement = choose_placement(code, jobs, scheduler=None)

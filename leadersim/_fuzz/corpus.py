@@ -34,6 +34,7 @@ from sim.rng.streams import Stream
 from sim.scenario import Scenario
 from sim.scenario.components import ProtocolBlock
 from sim.scenario.loading import build, find, library, read_document
+from sim.scenario.model import VERSION, write_warm_up
 from sim.steps.file import COUNTEREXAMPLE, find_defaults, has_steps
 from sim.syntax.trust import Trust, Trusted, find_modules
 from sim.syntax.yaml_document import of_mapping, to_yaml
@@ -187,6 +188,8 @@ class Corpus:
             values = find_defaults(path) | values
             self._check_settings(load_steps(values, trusted=[self.protocol]).protocol)
             return values
+        if "warm_up" not in values:
+            values["warm_up"] = self._find_warm_up(values, document.values, path)
         scenario = self._validate(values, path)
         if not _blames_the_protocol(scenario):
             del values["workload"]
@@ -201,8 +204,16 @@ class Corpus:
             if is_users:
                 self.skip(path, "only `liveness.steady`, as a correct protocol may change its leader here")
         self._check_settings(scenario.protocol)
-        case = {"schema": 2, "name": scenario.name, "seed": scenario.seed, **scenario.as_dict()}
+        case = {"schema": VERSION, "name": scenario.name, "seed": scenario.seed, **scenario.as_dict()}
         return case | {"faults": case.get("faults", [])}
+
+    def _find_warm_up(self, values: Case, written: Case, path: Path) -> str:
+        """Return a file's default warm-up, which also depends on the keys that a test case leaves out."""
+        try:
+            scenario = self._validate(written | values, path)
+        except ScenarioError:  # those keys need not suit this protocol
+            scenario = self._validate(values, path)
+        return write_warm_up(scenario)
 
     def _validate(self, values: Case, path: Path) -> Scenario:
         """Return the scenario with these values, which may use only what their file is trusted with."""

@@ -40,6 +40,7 @@ from sim.cluster.topology import Topology
 from sim.errors import BusyLoop, ScenarioError, UserError
 from sim.scenario import Fault, Scenario
 from sim.scenario.loading import folder, library
+from sim.scenario.model import write_warm_up
 from sim.syntax.quantities import write_duration
 from sim.syntax.times import is_time_of_day, write_time_of_day
 from sim.syntax.trust import Trusted
@@ -170,6 +171,8 @@ class Playground:
             source = self.rows[setup["row"]] if setup.get("row") else self
             faults = [source._fault(fault) for fault in setup["faults"]]
             changes: dict[str, Any] = {"faults": faults, **({"protocol": protocol} if protocol else {})}
+            # Adding or removing a fault must not change what happens before it.
+            changes["warm_up"] = write_warm_up(source.own)
             if edited := setup.get("timeouts", {}).get(setup["protocol"]):
                 changes |= _override_timeouts(self._topology(setup["protocol"]), edited)
             if setup["fenced"] is not None:

@@ -1,7 +1,8 @@
-"""What the pytest plugin and `fuzz` know of the running test. Neither of them may import the other."""
+"""What the pytest plugin, `fuzz` and sweeps know of the running test. They may not import each other."""
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -18,6 +19,7 @@ class RunningTest:
         searches: The results of `fuzz` that did not pass.
         unread: Those of them that the test has not looked at.
         evidence: A line for each search that has passed, and that no report has yet.
+        warnings: What pytest's summary must say even if the test passes, and no report has yet.
     """
 
     nodeid: str
@@ -26,6 +28,13 @@ class RunningTest:
     searches: list[object] = field(default_factory=list)
     unread: set[object] = field(default_factory=set)
     evidence: list[str] = field(default_factory=list)
+    warnings: list[str] = field(default_factory=list)
 
 
 current_test: ContextVar[RunningTest | None] = ContextVar("current_test", default=None)
+
+
+def warn_in_test(warnings: Iterable[object]) -> None:
+    """Add warnings to pytest's summary, if a test is running."""
+    if test := current_test.get():
+        test.warnings.extend(map(str, warnings))

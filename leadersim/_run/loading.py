@@ -28,6 +28,7 @@ from protocols.api import (
     read_timeout_ns,
     timer_fields,
 )
+from sim.cluster.shared_timing import find_shared_timing
 from sim.errors import Problem, ScenarioError, UserError
 from sim.interface import is_command_line
 from sim.run import topology_of
@@ -38,6 +39,8 @@ from sim.syntax.quantities import write_duration
 from sim.syntax.trust import Trust, Trusted
 from sim.trace.wording import join_words
 from sim.workloads.client import ROUND_TRIPS_MAX, ClientParameters
+
+_LISTED_FAULTS = 2
 
 
 @checked
@@ -145,6 +148,14 @@ def notices_of(scenario: model.Scenario) -> tuple[Finding, ...]:
     if _hosts_user_code(scenario) and not is_command_line():
         found.append(Finding("saved-files"))
     return tuple(found)
+
+
+def warn_of_shared_timing(scenario: model.Scenario) -> tuple[Finding, ...]:
+    """Return a warning if the seeds may not vary the timing of some faults. A single run needs none."""
+    faults = [f"{fault} (try {advice})" for fault, advice in find_shared_timing(topology_of(scenario))]
+    if len(faults) > _LISTED_FAULTS + 1:
+        faults = [*faults[:_LISTED_FAULTS], f"{len(faults) - _LISTED_FAULTS} others"]
+    return (Finding("shared-timing", {"faults": faults}),) if faults else ()
 
 
 def _hosts_user_code(scenario: model.Scenario) -> bool:

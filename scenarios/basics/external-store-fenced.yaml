@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: external-store-fenced
 description: A leader is paused just before it writes to a store. The store uses the term as a fencing token and rejects the stale write.
 duration: 30s

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: external-store-unfenced
 description: A leader is paused between its leadership check and its write to a store. The store accepts the stale write.
 duration: 30s

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: five-nodes-and-a-store
 description: Five nodes elect a leader, which writes to a store. There are no faults; inject your own with leadersim play.
 duration: 60s

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: initial-election
 description: Five servers start together, with no faults. One is elected and remains the leader.
 duration: 15s

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: leader-crash
 description: The leader is killed, and later its successor is partitioned. The others must replace both.
 warm_up: auto

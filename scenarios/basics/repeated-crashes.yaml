@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: repeated-crashes
 description: The current leader is killed every 5 s and restarts 2 s later. The short outages of the elections add up.
 duration: 30s

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: slow-and-lossy-network
 title: The network is slow, and then loses packets
 description: >-

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: bully-partition
 description: In the Bully algorithm, each side of a partition has its own coordinator, by design.
 duration: 30s

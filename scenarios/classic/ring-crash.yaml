@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: ring-crash
 description: The leader of a ring election is killed. The ring skips it, and the largest remaining id is elected.
 duration: 20s

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: high-latency
 title: The leader crashes on a slow network
 description: >-

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: partitioned-with-drift
 title: The leader is cut off, and clocks drift
 description: >-

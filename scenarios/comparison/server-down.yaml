@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: server-down
 title: The leading server, or the only database, is down
 description: >-

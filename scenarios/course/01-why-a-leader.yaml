@@ -1,10 +1,11 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: 01-why-a-leader
 title: Why does a cluster need a leader?
 description: >-
   Three servers can update one record in a database: each reads it, changes it, and writes it back. Here the lock
   server s1 has made one of them the leader, which does all the work. Its lane in the timeline is the thick one.
+warm_up: 0s
 duration: 10s
 names: {r1: database}
 protocol: {name: lock-server, timeout: 3s}

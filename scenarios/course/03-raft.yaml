@@ -1,11 +1,12 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: 03-raft
 title: How does Raft elect a leader?
 description: >-
   Raft needs no outside service, because the nodes vote. A follower that hears no heartbeat from the leader for a
   random timeout, here 1 to 2 s, starts a new round, called a term, and asks for votes. Each node has one vote in a
   term, and a majority wins.
+warm_up: 0s
 duration: 16s
 protocol: {name: raft, nodes: 5, election_timeout: 1s..2s, heartbeat_interval: 100ms}
 network: {latency: 1ms..5ms}

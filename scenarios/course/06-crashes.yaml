@@ -1,10 +1,11 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: 06-crashes
 title: How many crashes can a cluster survive?
 description: >-
   Three nodes run Raft. The first leader has crashed and stays down for 12 s, and the other two nodes have elected a
   successor.
+warm_up: 0s
 duration: 24s
 protocol: {name: raft, nodes: 3, timeout: 1s}
 network: {latency: 1ms..5ms}

@@ -1,10 +1,11 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: 09-pause
 title: Can a timeout protect against a pause?
 description: >-
   A careful leader checks that its lease of 3 s is still valid, then prepares a write, and then sends it to the store.
   But a process can freeze at any moment, for a garbage collection or while its virtual machine is moved.
+warm_up: 0s
 duration: 16s
 protocol: {name: lease, timeout: 3s}
 network: {latency: 1ms..5ms}

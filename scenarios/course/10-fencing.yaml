@@ -1,10 +1,11 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: 10-fencing
 title: What does a fencing token change?
 description: >-
   A paused leader wakes up and writes (the red line), although it has been replaced. With fencing, each new leader
   gets a higher number, its token, and sends it along with every request.
+warm_up: 0s
 duration: 16s
 names: {s1: lease-db}
 protocol: {name: lease, timeout: 3s}

@@ -1,10 +1,11 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: 11-database-primary
 title: What does a pause do to a database?
 description: >-
   Clients send their updates to the primary, which holds a lease. It reads a row from shared storage, changes it, and
   writes it back. The clients rely on every update that it has acknowledged.
+warm_up: 0s
 duration: 16s
 names: {s1: lease-db, r1: storage}
 protocol: {name: lease, timeout: 3s}

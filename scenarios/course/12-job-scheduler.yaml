@@ -1,10 +1,11 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: 12-job-scheduler
 title: What does a pause do to a job scheduler?
 description: >-
   A job, such as sending an invoice, is due twice a second. Three schedulers share a lease, so that only one of them
   starts it. A new leader catches up on the jobs that nobody has started.
+warm_up: 0s
 duration: 16s
 names: {s1: lease-db, r1: executor}
 protocol: {name: lease, timeout: 3s}

@@ -1,10 +1,11 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: 13-distributed-lock
 title: What does a pause do to a distributed lock?
 description: >-
   A lock admits one node at a time to a critical section, in which it edits a file. A distributed lock must also
   expire, here after 3 s, or a crashed holder would block the others forever. So it is really a lease.
+warm_up: 0s
 duration: 16s
 names: {s1: lock-server, r1: file}
 protocol: {name: lock-server, timeout: 3s}

@@ -1,10 +1,11 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: 14-configuration
 title: What does a partition do to a configuration service?
 description: >-
   The leader numbers each configuration, saves it in a registry, and pushes it over TCP to the subscribers c1 to c3.
   Raft elects that leader, but the configurations do not go through its log.
+warm_up: 0s
 duration: 16s
 names: {r1: registry}
 protocol: {name: raft, nodes: 3, timeout: 1s}

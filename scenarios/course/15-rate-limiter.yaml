@@ -1,10 +1,11 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: 15-rate-limiter
 title: What does a partition do to a rate limiter?
 description: >-
   The leader lets five requests a second through to a backend, and refuses the rest. Raft elects it, but for speed it
   reads the backend's count only once, and then counts in its own memory. Two clients each send more than the limit.
+warm_up: 0s
 duration: 16s
 names: {r1: backend}
 protocol: {name: raft, nodes: 3, timeout: 1s}

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: etcd-client-crash
 description: The leader of an etcd election is killed. The next client in the queue takes over when the lease expires.
 duration: 25s

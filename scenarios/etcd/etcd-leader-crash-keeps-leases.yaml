@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: etcd-leader-crash-keeps-leases
 description: etcd's leader crashes repeatedly. The leading client is unaffected, because its lease survives etcd's elections.
 duration: 40s

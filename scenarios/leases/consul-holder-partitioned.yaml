@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: consul-holder-partitioned
 description: The machine of the lock's holder is cut off. Consul frees the lock before the holder finds out.
 duration: 2min

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: consul-leader-killed
 description: Consul's own leader is killed. The lock's holder gives up, because its three retries end before Consul has elected another one.
 duration: 90s

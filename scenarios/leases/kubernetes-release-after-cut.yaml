@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: kubernetes-release-after-cut
 description: With ReleaseOnCancel, a Kubernetes leader that fails to renew its Lease keeps acting while the release request hangs.
 duration: 50s

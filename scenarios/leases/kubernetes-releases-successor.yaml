@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: kubernetes-releases-successor
 description: With ReleaseOnCancel in client-go 0.34 to 0.37, a replaced leader releases the Lease of its successor, and two healthy replicas lead.
 duration: 45s

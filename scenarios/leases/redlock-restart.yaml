@@ -1,7 +1,8 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: redlock-restart
 description: A Redis node in the holder's majority restarts without its data. A second client acquires the lock.
+warm_up: 0s  # the first partition decides who gets the lock
 duration: 20s
 protocol: {name: redlock, ttl: 10s, node_timeout: 20ms}
 network: {latency: 1ms}

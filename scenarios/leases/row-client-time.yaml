@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: row-client-time
 description: Contenders compare the row's expiry time with their own wall clocks. One that is 10 s ahead takes over a valid lease.
 duration: 20s

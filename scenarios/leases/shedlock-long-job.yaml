@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: shedlock-long-job
 description: A job of 5 min is scheduled every minute, under a lock of 1 min that is never renewed. It runs on several nodes at once.
 duration: 30min

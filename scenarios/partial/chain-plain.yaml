@@ -1,7 +1,8 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: chain-plain
 description: In a cluster of three, the link between the leader and one follower fails. In plain Raft the follower deposes the leader, possibly several times.
+warm_up: 0s  # n1 must win the first election
 duration: 27s
 protocol: {name: raft, nodes: 3, election_timeout: 500ms..1s, heartbeat_interval: 100ms}
 network: {latency: 1ms..5ms}

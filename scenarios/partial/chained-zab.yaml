@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: chained-zab
 description: The link between the leader n3 and n1 fails; n2 reaches both. In Zab, n1 enters the LOOKING state, which only asks for votes and deposes no leader.
 duration: 30s

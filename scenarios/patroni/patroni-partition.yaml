@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: patroni-partition
 description: The primary and a client are partitioned from the rest. What it confirms until its demotion is lost.
 duration: 100s

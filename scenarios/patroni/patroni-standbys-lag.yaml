@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: patroni-standbys-lag
 description: The primary dies while both standbys lag by more than maximum_lag_on_failover, so neither is promoted.
 duration: 110s

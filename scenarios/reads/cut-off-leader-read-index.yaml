@@ -1,7 +1,8 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: cut-off-leader-read-index
 description: A partitioned leader answers no reads, because no majority confirms its leadership (ReadIndex).
+warm_up: 0s  # the same times as in cut-off-leader-unsafe-lease
 duration: 12s
 protocol:
   name: raft

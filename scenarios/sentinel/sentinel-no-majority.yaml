@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: sentinel-no-majority
 description: With two sentinels, one of them beside the master, a quorum of 1 does not help. A failover needs a majority of all sentinels.
 duration: 50s

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: sentinel-partition
 description: A client is cut off together with the master for 8 s. All that it writes for about 19 s is confirmed, and then lost.
 duration: 35s

@@ -1,7 +1,8 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: sentinel-restart-empty
 description: A master without persistence restarts before the sentinels notice. It is empty, and its replicas copy that.
+warm_up: 0s  # the writes of a warm-up would be lost too
 duration: 20s
 protocol: {name: redis-sentinel, down_after_milliseconds: 5s, persistence: none}
 workload: {name: database-primary, rate: 10/s, arrival: steady, clients: 1}

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: sentinel-wait
 description: A client is cut off together with the master. It sends WAIT after each write and loses nothing, because the old master confirms nothing.
 duration: 35s

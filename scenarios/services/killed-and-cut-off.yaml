@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: killed-and-cut-off
 description: The leader is killed, and later the current leader is isolated. Another node must take over, and the old leader must stop.
 duration: 120s

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: leader-crash-stop
 description: A short trial of one leader crash that ends as soon as the second leader is elected.
 duration: 2s

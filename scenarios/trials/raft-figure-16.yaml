@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: raft-figure-16
 description: The experiment of Figure 16 in the Raft paper, which measures how long five servers take to replace a crashed leader. Two of the four survivors lack a log entry.
 duration: 60s

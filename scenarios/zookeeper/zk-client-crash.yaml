@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: zk-client-crash
 description: The leader of a ZooKeeper election is killed. The ensemble expires its session, and the next client in the queue takes over.
 duration: 30s

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: zk-ensemble-leader-crash
 description: The ensemble's leader is killed. Followers see the connection reset at once, so tickTime does not matter.
 duration: 40s

@@ -1,7 +1,8 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: zk-herd
 description: Sixty contenders watch the same list of children, so one departure wakes them all (the herd effect).
+warm_up: 0s  # the messages of the start count too
 duration: 20s
 protocol: {name: zookeeper, nodes: 60, recipe: herd, session_timeout: 10s}
 network: {latency: 200us..1ms}

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+schema: 3
 name: zk-naive-create-crash
 description: An election from tutorials, in which a client leads as soon as it sees the znode deleted. The leader crashes, and both watchers lead.
 duration: 30s

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Set
 
-from protocols.api import EmptyStorage, ProtocolSpec
+from protocols.api import ProtocolSpec
 from protocols.common.tcp import ORPHAN_RETRY_LIMIT
 from sim.faults.base import Fault
 from sim.faults.disk_and_clock import DiskFault
@@ -73,15 +73,12 @@ def _late_writes(fault: Fault, targets: Set[str]) -> Iterator[str]:
 
 
 def _idle_disks(spec: ProtocolSpec, start: RunStarted, targets: Set[str]) -> Iterator[str]:
-    """Yield a clause if the contenders whose disks are slow have no writes, or only those of elections."""
+    """Yield a clause if the contenders whose disks are slow write only during elections."""
     hits_others = "store" in targets or ("server" in targets and start.servers != start.contenders)
     if hits_others or spec.is_hosted or spec.workload is not None:  # a program may write files
         return
-    if keeps_log(spec):
-        if start.resources or not start.clients:
-            yield (
-                "no client wrote to the log, so the slow disk delayed only elections and changes of "
-                "membership. The workload database-primary writes to it"
-            )
-    elif all(role.storage is EmptyStorage for role in spec.roles if role.name == "contender"):
-        yield f"the slow disk had no effect, because a contender of {spec.name} writes nothing to it"
+    if keeps_log(spec) and (start.resources or not start.clients):
+        yield (
+            "no client wrote to the log, so the slow disk delayed only elections and changes of "
+            "membership. The workload database-primary writes to it"
+        )

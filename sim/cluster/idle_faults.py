@@ -8,10 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence, Set
 
+from protocols.api import EmptyStorage
 from sim.engine.world import World
 from sim.faults.admin import DeleteLock
 from sim.faults.base import Fault
-from sim.faults.disk_and_clock import Drift
+from sim.faults.disk_and_clock import DiskFault, Drift
 from sim.faults.network import Bridge, Cut, Flap, LinkFault, Partition, Ring
 from sim.faults.process import Restart
 from sim.syntax.selectors import resolve_static
@@ -33,7 +34,7 @@ def find_idle_faults(world: World, faults: Sequence[Fault]) -> Iterator[tuple[in
 
 def _explain_idleness(world: World, fault: Fault, occurrences: Sequence[FaultStarted]) -> str:
     """Return why no occurrence of a fault had an effect, or "" if one may have had."""
-    hits, records = [record for record in occurrences if not record.missed], world.trace.events
+    hits = [record for record in occurrences if not record.missed]
     times_ns = {hit.at_ns for hit in hits}
     if isinstance(fault, Restart) and _has_started_nobody(world, fault, times_ns):
         return "It selected no node that was down; give the crash a `for` instead."
@@ -42,12 +43,21 @@ def _explain_idleness(world: World, fault: Fault, occurrences: Sequence[FaultSta
         if len(world.servers) < 3 and words & _EMPTY_WITH_FEW_SERVERS:
             return "Fewer than three servers have no minority; select `a follower` or `a server`."
         return ""
+    return _explain_idle_hits(world, fault, hits)
+
+
+def _explain_idle_hits(world: World, fault: Fault, hits: Sequence[FaultStarted]) -> str:
+    """Return why a fault had no effect although it found its targets, or "" if it may have had one."""
+    records = world.trace.events
+    times_ns = {hit.at_ns for hit in hits}
     targets = {node for hit in hits for node in hit.targets}
     match fault:
         case DeleteLock() if not any(type(r) is LockDeleted and r.fault == hits[0].fault for r in records):
             return "It deleted nothing: its targets owned no lock then, or the store could not be changed."
         case Drift() if fault.node and all(set(world.roles) <= set(hit.targets) for hit in hits):
             return "Clocks that all drift alike still agree; leave out `node` to get the worst case."
+        case DiskFault() if _never_write(world, targets):
+            return f"These nodes of {world.protocol.name} never write to their disks."
         case Ring() | Bridge() if not _is_any_link_cut(records, times_ns):
             return "There are too few servers for a partition of this shape."
         case Partition() | Cut() | Flap() if not _is_any_link_cut(records, times_ns):
@@ -57,6 +67,13 @@ def _explain_idleness(world: World, fault: Fault, occurrences: Sequence[FaultSta
         case Partition() | Cut() | Flap() | LinkFault() if _are_unconnected(world, targets):
             return "These nodes never talk to each other; `others` includes both contenders and servers."
     return ""
+
+
+def _never_write(world: World, nodes: Set[str]) -> bool:
+    """Return whether these are all nodes of the protocol that keep nothing on disk."""
+    if world.protocol.is_hosted or world.protocol.workload is not None:  # a program may write files
+        return False
+    return all(node in world.roles and world.roles[node].storage is EmptyStorage for node in nodes)
 
 
 def _is_any_link_cut(records: Sequence[Record], times_ns: Set[int]) -> bool:

@@ -170,6 +170,10 @@ class Isolate(Fault):
         end = "to" if self.direction == "in" else "from"
         return f"all links {end} {name_nodes(on.targets)} were cut"
 
+    def record(self, on: ActiveFault) -> FaultStarted:
+        """Return the trace event. A client needs both directions, so either one isolates a node from it."""
+        return replace(super().record(on), isolated=on.targets)
+
     def begin(self, on: ActiveFault) -> None:
         """Cut the links of each target in the given direction."""
         nodes, everyone = on.groups[0], tuple(on.world.nodes)
@@ -396,8 +400,17 @@ class LinkFault(Fault):
 
     def record(self, on: ActiveFault) -> FaultStarted:
         """Return the trace event, which is intermittent if some packets are lost, but not all."""
-        loss = self.properties.loss
-        return replace(super().record(on), intermittent=loss is not None and 0 < loss.fraction < 1)
+        lost = self.properties.loss.fraction if self.properties.loss else 0
+        loses_everything = lost == 1 and getattr(self.properties, "message", None) is None
+        isolated = self._find_ends_of_client_links(on) if loses_everything else ()
+        return replace(super().record(on), intermittent=0 < lost < 1, isolated=isolated)
+
+    def _find_ends_of_client_links(self, on: ActiveFault) -> Nodes:
+        """Return the nodes whose link to any client is affected, because the other end is `all`."""
+        sources, targets = on.groups
+        if self.selectors[1] == _ALL:
+            return sources
+        return targets if self.selectors[0] == _ALL else ()
 
     def begin(self, on: ActiveFault) -> None:
         """Override the properties of the links until the fault ends, together with those of other faults."""

@@ -22,7 +22,7 @@ from sim.scenario.common_settings import FULL_PATHS, derives_timers, expand_path
 from sim.scenario.components import find_protocol, list_keys
 from sim.scenario.expectations import key_by_metric
 from sim.scenario.hardware import Clocks, Disk
-from sim.scenario.model import DEFAULT_NAME, NAME_MAX, Scenario
+from sim.scenario.model import DEFAULT_NAME, NAME_MAX, Scenario, warms_up_by_default
 from sim.syntax import yaml_document as documents
 from sim.syntax.base import (
     Context,
@@ -102,6 +102,8 @@ def build(
     if _get_protocol_name(document) != own_protocol and ("expect",) not in changed:
         _drop_expect_of_example(context, own_protocol, changed)
     scenario = _validate(cls, context)
+    if "warm_up" not in scenario.model_fields_set and warms_up_by_default(scenario):
+        scenario = scenario.model_copy(update={"warm_up": "auto"})
     if ("protocol", "timeout") in changed:
         dropped = tuple(key for key in dropped if key not in own_timers)
     # An override may have set a dropped key again.

@@ -30,8 +30,10 @@ from sim.syntax.times import Start, Time, WarmUpLength
 from sim.syntax.yaml_document import to_yaml
 from sim.trace.expectation import MetricInfo
 
-VERSION = 2
+VERSION = 3
 """The version of the scenario format."""
+OLDEST_VERSION = 2
+"""The oldest version that is still read. It differs only in having no warm-up by default."""
 DEFAULT_NAME = "scenario"
 NAME_MAX = 100
 SEED_MAX = (1 << 64) - 1
@@ -167,8 +169,8 @@ class Scenario(Model):
     schema_version: int = Field(
         VERSION,
         alias="schema",
-        description="version of the file format",
-        json_schema_extra={"const": VERSION},
+        description="version of the file format; with 2, there is no warm-up by default",
+        json_schema_extra={"enum": [OLDEST_VERSION, VERSION]},
     )
     name: str = Field(
         DEFAULT_NAME,
@@ -182,10 +184,10 @@ class Scenario(Model):
         None, alias="start", description="time of day at which the run starts; allows times such as 14:01:20"
     )
     warm_up: WarmUpLength = Field(
-        "0s",
-        validate_default=True,
+        default_factory=int,  # the loader replaces it if `warms_up_by_default`
         description="time to elect a first leader before 0s, from which faults, duration and availability "
-        "count; auto suits it to the protocol's timeouts and the latency",
+        "count; auto suits it to the protocol, and varies it from seed to seed (default: auto in most "
+        "scenarios with faults, and otherwise 0s)",
     )
     duration_ns: PositiveDuration = Field(alias="duration", description="simulated duration of the run")
     seed: Annotated[int, Field(ge=0, lt=SEED_MAX + 1)] = Field(
@@ -256,8 +258,8 @@ class Scenario(Model):
             raise ValueError(
                 f"found version {value}, newer than {VERSION}: this file needs a newer leadersim"
             )
-        if value < VERSION:
-            raise ValueError(f"found version {value}, expected {VERSION}")
+        if value < OLDEST_VERSION:
+            raise ValueError(f"found version {value}, expected {OLDEST_VERSION} or {VERSION}")
         return value
 
     @field_validator("name", mode="before")
@@ -418,6 +420,27 @@ class Scenario(Model):
     def needs_trust(self) -> bool:
         """Whether it imports a module or reads a file outside its folder, which requires `--trust`."""
         return self._needs_trust
+
+
+def warms_up_by_default(scenario: Scenario) -> bool:
+    """Return whether a scenario gets `warm_up: auto` if it states no warm-up.
+
+    Faults are usually meant for a running cluster, at any point between two renewals. The exceptions are the
+    scenarios that are about the start, or whose events could pass unnoticed in a warm-up.
+    """
+    if scenario.schema_version == 2 or not scenario.faults:
+        return False
+    has_start_delays = "start" in scenario.nodes.model_fields_set
+    arranges_start = has_start_delays or scenario.initial is not None or scenario.start_ns is not None
+    waits_for_event = scenario.stop_when is not None or any(fault.when for fault in scenario.faults)
+    conditions = (*scenario.expect, *scenario.preconditions)
+    tests_startup = any(condition.metric == "startup_time" for condition in conditions)
+    return not (arranges_start or waits_for_event or tests_startup)
+
+
+def write_warm_up(scenario: Scenario) -> str:
+    """Return the warm-up as a file would state it. An edited copy needs it, or its default could change."""
+    return "auto" if scenario.warm_up == "auto" else write_duration(scenario.warm_up)
 
 
 def _make_paths_absolute(value: object, folder: Path, key: str = "") -> Any:

@@ -80,12 +80,14 @@ class State:
         self._has_lost_history = False  # whether a loss has cost commits, or the order of the terms
         self._has_lost_state = self._has_service_leader = False
         self._ready: set[tuple[str, int]] = set()  # the leaders that have been ready, and in which term
+        self._faults: list[FaultStarted] = []  # those in effect that may have cut links
         self._fence = -1  # the lowest term whose writes a fenced store accepts
 
     def apply(self, record: Record) -> bool:
         """Apply one record, and return whether its kind can change the state."""
         if type(record) in DISTURBANCES:
             self._disturb(record)
+            self._follow_faults(record)
             return True
         is_about_a_loss = self._follow_lost_state(record)
         match record:
@@ -135,6 +137,17 @@ class State:
     def is_hindered_by_loss(self) -> bool:
         """Whether lost state may be why nobody serves: a node has not rejoined, or history is gone."""
         return self._has_lost_history or bool(self._awaited)
+
+    def _follow_faults(self, record: Record) -> None:
+        if type(record) is FaultStarted:
+            may_cut_links = record.custom or record.category in ("partition", "degrade")
+            if may_cut_links and not (record.missed or record.at_once):
+                self._faults.append(record)
+        elif type(record) is FaultEnded:
+            for start in self._faults:
+                if (start.fault, start.targets) == (record.fault, record.targets):
+                    self._faults.remove(start)
+                    break
 
     def _disturb(self, record: Record) -> None:
         match record:
@@ -218,7 +231,7 @@ class State:
     def share_reaching(self, leaders: Collection[str]) -> float:
         """Return the fraction of the running clients that reach one of `leaders`.
 
-        Without a running client, it is 1 if one of them is connected to any other node, and otherwise 0.
+        Without a running client, one is assumed, so the fraction is 0 or 1.
         """
         if not leaders:
             return 0.0
@@ -226,11 +239,24 @@ class State:
             return 1.0
         if clients := self.running_clients:
             return sum(self.reaches_any(client, leaders) for client in clients) / len(clients)
-        nodes = *self.peers, *self.start.resources
-        for leader in leaders:
-            if self.reaches_any(leader, [node for node in nodes if node != leader]):
-                return 1.0
-        return 0.0
+        return float(any(map(self._is_reached_by_assumed_client, leaders)))
+
+    def _is_reached_by_assumed_client(self, leader: str) -> bool:
+        """Return whether a client would reach a leader.
+
+        `partition: [leader, others]` and `isolate: leader` cut the same links between the nodes, but only the
+        second would cut that of a client. So the built-in faults tell whom they isolate. Of other cuts, such
+        as those of a custom fault, we only know whether they have left the leader any link.
+        """
+        if self.reaches_resource(leader):  # the leader's own writes to a store need no client
+            return True
+        if any(leader in fault.isolated for fault in self._faults):
+            return False
+        is_known_fault = any(leader in fault.targets for fault in self._faults)
+        if is_known_fault and not any(fault.custom for fault in self._faults):
+            return True
+        others = [node for node in (*self.peers, *self.start.resources) if node != leader]
+        return self.reaches_any(leader, others)
 
     @property
     def running_clients(self) -> list[str]:

@@ -17,7 +17,7 @@ from protocols.api import Handler, Host, NodeId, Outcome, Reply, Request
 from sim.errors import CannotBeFenced
 from sim.rng.distributions import Constant, Distribution
 from sim.rng.sampling import Sampler
-from sim.trace.records import WritePending
+from sim.trace.records import WorkCancelled, WritePending
 from sim.workloads.connection_pool import ConnectionPool
 from sim.workloads.fencing import Claim, OwnerQuery, OwnerReply
 from sim.workloads.registry import RESOURCE
@@ -181,7 +181,16 @@ class Application:
         """Called when the node starts to believe that it leads. `term` is the protocol's own token."""
 
     def stop(self) -> None:
-        """Called when the node learns that it no longer leads. Abandons all unfinished work."""
+        """Called when the node learns that it no longer leads. Cancels the work that is not yet due.
+
+        Work that came due during a pause has passed its leadership check, and is finished. Otherwise it would
+        matter whether the node happens to handle its timers or its messages first when it resumes.
+        """
+        self._work.fire_due()
+        if (last_due_ns := self._work.last_due_ns) is not None:
+            node = self.node
+            remaining_ns = last_due_ns - self.host.now()
+            node.trace.add_observation(WorkCancelled(node.now, node.name, node.now + remaining_ns))
         self.calls.cancel_all()
         self._work.cancel_all()
 

@@ -83,6 +83,11 @@ def name_clients(parameters: ClientParameters) -> tuple[str, ...]:
     return tuple(f"c{number}" for number in range(1, parameters.clients + 1))
 
 
+def find_request_period(parameters: ClientParameters) -> int:
+    """Return the nanoseconds between two requests of one client, or 0 if they come at random."""
+    return parameters.rate * parameters.clients if parameters.arrival == "steady" else 0
+
+
 Draw = Callable[["Stream", int], tuple[object, ...]]
 """Returns the next command of a client, given its stream of choices and the value to use if it writes.
 

@@ -27,6 +27,7 @@ from sim.workloads.application import Application, Applications
 from sim.workloads.deliveries import Deliveries
 from sim.workloads.registry import BUILT_IN, RESOURCE, ExtraNode, WorkloadSpec
 from sim.workloads.resource import Action, AnomalyChecker, Resource, ResourceImage, StoreReply, StoreWrite
+from sim.workloads.timer_queue import Ticker
 
 if TYPE_CHECKING:
     from sim.engine.node import Node
@@ -77,7 +78,7 @@ class Publisher(Application):
     def __init__(self, node: Node, world: World, parameters: Parameters) -> None:
         super().__init__(node, world, parameters.fenced, parameters.retry, Constant(parameters.work))
         self._parameters = parameters
-        self._next = self.host.timer("next configuration", self._check)
+        self._next = Ticker(self.host, "next configuration", self._check, parameters.interval)
         self._newest = 0
         self._committing = False
 
@@ -93,14 +94,14 @@ class Publisher(Application):
     def _on_newest(self, reply: StoreReply) -> None:
         if reply.accepted:
             self._newest, self._committing = reply.result, False
-            self._check()
+            self._next.start_in_this_step()
 
     def _check(self) -> None:
         """Check leadership, then commit the next configuration when the work is done."""
         term = self.node.leads()
         if term is None:
             return
-        self._next.set(self._parameters.interval)
+        self._next.schedule_next()
         if not self._committing:
             self._newest, self._committing = self._newest + 1, True
             configuration = self._newest, self.host.id, term
@@ -263,6 +264,7 @@ SPEC = WorkloadSpec(
     check=check,
     clients=name_subscribers,
     attach=_attach,
+    period=lambda parameters: parameters.interval,
     longest_work=lambda parameters: parameters.interval * 9 // 10,  # the rest is for the commit
     anomalies=BUILT_IN["config-updates"],
     needs_constant_leader=True,

@@ -28,6 +28,7 @@ from sim.workloads.client import (
     ClientParameters,
     check_clients,
     create_clients,
+    find_request_period,
     name_clients,
 )
 from sim.workloads.lost_commits import LostCommits
@@ -305,6 +306,7 @@ SPEC = WorkloadSpec(
     clients=name_clients,
     resources=_name_resources,
     attach=_attach,
+    period=find_request_period,
     # Requests come at random, and may overlap.
     longest_work=lambda parameters: min(5 * parameters.rate, parameters.deadline // 2),
     anomalies=BUILT_IN["database-primary"],

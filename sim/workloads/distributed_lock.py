@@ -40,7 +40,7 @@ class Parameters:
         (100 * MS, 100 * MS),
         "duration_range",
         "Time spent in the critical section, drawn uniformly from this range. A holder that learns that it "
-        "has lost the lock leaves at once, without writing.",
+        "has lost the lock before this time is up leaves at once, without writing.",
         0,
     )
     gap: int = parameter(
@@ -113,7 +113,7 @@ class Holder(Application):
         self._next.set(0)
 
     def stop(self) -> None:
-        """Leave the critical section without writing."""
+        """Leave the critical section, without writing unless its time was already up."""
         self._next.cancel()
         super().stop()
         self._checker.leave(self.host.id, self._visit)
@@ -279,6 +279,7 @@ SPEC = WorkloadSpec(
     parameters=Parameters,
     check=check,
     attach=_attach,
+    period=lambda parameters: parameters.hold[1] + parameters.gap,
     anomalies=BUILT_IN["distributed-lock"],
     notices=list_notices,
     variant=name_variant,

@@ -17,6 +17,7 @@ from sim.rng.distributions import Constant
 from sim.workloads.application import Application, Applications
 from sim.workloads.registry import BUILT_IN, RESOURCE, ExtraNode, WorkloadSpec
 from sim.workloads.resource import AnomalyChecker, Resource, ResourceImage
+from sim.workloads.timer_queue import Ticker
 
 if TYPE_CHECKING:
     from sim.engine.node import Node
@@ -54,11 +55,11 @@ class Writer(Application):
     def __init__(self, node: Node, world: World, parameters: Parameters) -> None:
         super().__init__(node, world, parameters.fenced, work=Constant(parameters.work))
         self._rate = parameters.rate
-        self._next = self.host.timer("next write", self._check)
+        self._next = Ticker(self.host, "next write", self._check, parameters.rate)
 
     def start(self, term: int) -> None:
         """Schedule the first write immediately."""
-        self._next.set(0)
+        self._next.start()
 
     def stop(self) -> None:
         """Let a write in progress finish, because it has already passed the leadership check."""
@@ -67,7 +68,7 @@ class Writer(Application):
         """Check leadership, then write when the work is done."""
         term = self.node.leads()
         if term is not None:
-            self._next.set(self._rate)
+            self._next.schedule_next()
             self.work(lambda: self._write(term))
 
     def _write(self, term: int) -> None:
@@ -87,6 +88,7 @@ SPEC = WorkloadSpec(
     parameters=Parameters,
     check=check,
     attach=_attach,
+    period=lambda parameters: parameters.rate,
     longest_work=lambda parameters: parameters.rate * 999 // 1000,
     anomalies=BUILT_IN["external-store"],
 )

@@ -255,6 +255,7 @@ SPEC = WorkloadSpec(
     parameters=Parameters,
     check=check,
     attach=_attach,
+    period=lambda parameters: parameters.interval,
     longest_work=lambda parameters: parameters.interval * 999 // 1000,
     anomalies=BUILT_IN["job-scheduler"],
     needs_constant_leader=True,

@@ -18,7 +18,13 @@ from typing import TYPE_CHECKING
 from protocols.api import MS, NodeId, Request, parameter, record
 from sim.rng.distributions import Constant
 from sim.workloads.application import RETRY_BUDGET, Application, Applications
-from sim.workloads.client import ClientParameters, check_clients, create_clients, name_clients
+from sim.workloads.client import (
+    ClientParameters,
+    check_clients,
+    create_clients,
+    find_request_period,
+    name_clients,
+)
 from sim.workloads.deliveries import Deliveries
 from sim.workloads.registry import BUILT_IN, RESOURCE, ExtraNode, WorkloadSpec
 from sim.workloads.resource import Action, AnomalyChecker, Resource, ResourceImage, StoreReply, StoreWrite
@@ -259,6 +265,7 @@ SPEC = WorkloadSpec(
     check=check,
     clients=name_clients,
     attach=_attach,
+    period=lambda parameters: max(parameters.window, find_request_period(parameters)),
     longest_work=lambda parameters: min(5 * parameters.rate, parameters.window * 9 // 10),
     anomalies=BUILT_IN["rate-limiter"],
     needs_constant_leader=True,

@@ -94,6 +94,8 @@ class WorkloadSpec:
     """Returns a few words that results add to the name, if the name alone does not say what it does."""
     longest_work: Callable[[Any], int] | None = None
     """Returns a `work` in nanoseconds with which a leader is nearly always between a check and a write."""
+    period: Callable[[Any], int] = lambda parameters: 0
+    """Returns the nanoseconds after which its work repeats, or 0. `warm_up: auto` adds a random part."""
 
 
 def keeps_log(protocol: ProtocolSpec) -> bool:

@@ -1,4 +1,4 @@
-"""Many deadlines on one timer."""
+"""Timers for workloads: many deadlines on one timer, and a periodic one."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class TimerQueue(Generic[T]):
         self._is_needed = is_needed
         self._due: list[tuple[int, int, T]] = []  # a heap, ordered by local time and then by insertion
         self._sequence = 0
-        self._timer = host.timer(name, self._fire)
+        self._timer = host.timer(name, self.fire_due)
 
     def add(self, after_ns: int, item: T) -> None:
         """Schedule the callback for `item` after `after_ns` on the local clock."""
@@ -44,7 +44,13 @@ class TimerQueue(Generic[T]):
         self._due.clear()
         self._timer.cancel()
 
-    def _fire(self) -> None:
+    @property
+    def last_due_ns(self) -> int | None:
+        """The local time of the last deadline, or None if nothing is scheduled."""
+        return max((at_ns for at_ns, _, _ in self._due), default=None)
+
+    def fire_due(self) -> None:
+        """Call back for the items whose deadline has come."""
         due, now = self._due, self._host.now()
         while due:
             at, _, item = due[0]
@@ -56,3 +62,39 @@ class TimerQueue(Generic[T]):
             else:
                 heappop(due)
                 self._callback(item)
+
+
+class Ticker:
+    """A periodic timer that keeps its schedule after a delay, as Go's `time.Ticker` does.
+
+    If it counted from the end of a pause instead, that would align the writes of all seeds.
+    """
+
+    def __init__(self, host: Host, name: str, callback: Callable[[], None], interval_ns: int) -> None:
+        self._host = host
+        self._interval_ns = interval_ns
+        self._due_ns = 0  # of the latest tick, on the local clock
+        self._callback = callback
+        self._timer = host.timer(name, callback)
+
+    def start(self) -> None:
+        """Tick as soon as the current step has finished. Each tick must call `schedule_next` to go on."""
+        self._due_ns = self._host.now()
+        self._timer.set(0)
+
+    def start_in_this_step(self) -> None:
+        """Like `start`, but tick before returning."""
+        self._due_ns = self._host.now()
+        self._callback()
+
+    def cancel(self) -> None:
+        """Stop ticking."""
+        self._timer.cancel()
+
+    def schedule_next(self) -> None:
+        """Set the timer for the next tick, and skip those that have been missed."""
+        now_ns = self._host.now()
+        late_ns = max(0, now_ns - self._due_ns)
+        wait_ns = self._interval_ns - late_ns % self._interval_ns
+        self._due_ns = now_ns + wait_ns
+        self._timer.set(wait_ns)

@@ -71,6 +71,22 @@ def pytest_process(folder: Path, *arguments: str) -> subprocess.CompletedProcess
     )  # fmt: skip
 
 
+def test_the_summary_warns_once_of_seeds_that_share_a_timing(folder: Path) -> None:
+    (folder / "toy.yaml").write_text(GOOD.replace("name: raft", "name: lease, timeout: 600ms"))
+    (folder / "test_it.py").write_text(
+        "import pytest\n@pytest.mark.seeds('0..1')\ndef test_it(simulate): simulate('toy.yaml')\n"
+    )
+    (folder / "other.py").write_text(
+        "import leadersim\ndef test_it(): assert leadersim.sweep('toy.yaml', seeds=2, jobs=1)\n"
+    )
+
+    for file in ("toy.yaml", "test_it.py", "other.py"):
+        done = pytest_in(folder, file, "--seeds", "3")
+
+        assert done.returncode == 0, done.stdout
+        assert done.stdout.count("(try `at: 1s..1.2s`)") == 1
+
+
 def test_scenarios_become_an_item_per_seed(folder: Path) -> None:
     """`--seeds A..B`; ids are the file and the seed, for `-k seed5` and `file.yaml::seed5`."""
     (folder / "toy.yaml").write_text(GOOD)

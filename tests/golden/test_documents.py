@@ -138,7 +138,7 @@ def test_scenarios_are_valid(page: Path, shown: Shown, monkeypatch: pytest.Monke
     files = {content for _, content in FILE.findall(text)}
     scenario = {"duration": "1h", "protocol": {"name": "raft"}}
     for language, content in BLOCK.findall(text):
-        whole = "schema: 2\n" in content
+        whole = bool(re.search(r"^schema: \d", content, re.MULTILINE))
         if language != "yaml" or (content in files and not whole):
             continue
         keys = yaml.safe_load(content)

@@ -36,7 +36,7 @@ def test_the_page_does_what_it_says(scenario: str) -> None:
     """Every server restarts in its turn, clients count on, and a second run is the same."""
     result = run(scenario, trace="summary")
     crashes = [(r.at_ns // S, r.node, r.cause) for r in result.records if type(r) is Crashed]
-    starts = [(r.at_ns // S, r.node) for r in result.records if type(r) is Started and r.at_ns]
+    starts = [(r.at_ns // S, r.node) for r in result.records if type(r) is Started and r.at_ns > 0]
     begun, ended = (
         [(r.at_ns // S, r.action) for r in result.records if type(r) is kind]
         for kind in (FaultStarted, FaultEnded)
@@ -85,10 +85,10 @@ def test_a_fault_that_ends_before_its_process_cleans_up(scenario: str) -> None:
     shorter = run(scenario, overrides=["faults.0.for=500ms", "preconditions=[]"])
     shortened = run(scenario, overrides=["duration=5500ms", "preconditions=[]"])
 
-    assert [(r.at_ns, r.node) for r in shorter.records if type(r) is Started and r.at_ns] == [
+    assert [(r.at_ns, r.node) for r in shorter.records if type(r) is Started and r.at_ns > 0] == [
         (5 * S + S // 2, "n1")
     ]
-    assert [(r.at_ns, r.node) for r in shortened.records if type(r) is Started and r.at_ns] == [
+    assert [(r.at_ns, r.node) for r in shortened.records if type(r) is Started and r.at_ns > 0] == [
         (shortened.records[-1].at_ns, "n1")
     ]
 

@@ -18,6 +18,7 @@ from leadersim.errors import UserError
 SCENARIO: dict[str, Any] = {
     "name": "one-crash",
     "description": "The leader is killed once.",
+    "warm_up": "0s",
     "duration": "2s",
     "protocol": {"name": "raft", "nodes": 3},
     "faults": [{"at": "1s", "crash": "leader"}],

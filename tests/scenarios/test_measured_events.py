@@ -136,7 +136,7 @@ def test_a_waiting_partition_does_not_begin_after_its_heal(side: str) -> None:
         ("{at: 1.1s, crash: leader}, {at: 4s, restart: all}", ("fault-cut-short",)),
         ("{at: 1.1s, partition: [leader, others]}, {at: 30s, heal: all}", ()),
         ("{at: 1.1s, crash: leader}, {at: 1.1s, clock: {of: n1, step: 1ms}}", ()),
-        ("{at: 1.1s, crash: leader}, {every: 1h, first: 1.2s, isolate: leader}", ("fault-missed",)),
+        ("{at: 1.1s, crash: leader}, {rate: 9/s, until: 2s, from: 1.2s, isolate: leader}", ("fault-missed",)),
         ("{at: 1.1s, pause: leader, for: 1ms}, {at: 1.5s, pause: leader, for: 1ms}", ("fault-missed",)),
     ],
 )

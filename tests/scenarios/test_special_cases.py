@@ -14,7 +14,9 @@ CUT_OFF = {"partition": [["leader"], ["others"]]}
 
 def run(protocol: Any, duration: str, *faults: dict[str, Any], **keys: Any) -> leadersim.Result:
     """Run a scenario with seed 1."""
-    return leadersim.run({"duration": duration, "protocol": protocol, "faults": list(faults), **keys})
+    return leadersim.run(
+        {"warm_up": "0s", "duration": duration, "protocol": protocol, "faults": list(faults), **keys}
+    )
 
 
 def test_a_successor_that_no_client_uses_does_not_extend_the_run() -> None:

@@ -167,7 +167,9 @@ def test_a_limiter_that_counts_in_memory_gives_each_leader_a_whole_budget(
     workload = {"name": "rate-limiter", "limit": 10, "window": "1h", "reload_counts": reload_counts}
     faults = [{"at": at, "crash": "leader", "restart_after": "1s"} for at in ("3s", "6s")]
 
-    result = run({"duration": "9s", "protocol": "raft", "workload": workload, "faults": faults})
+    result = run(
+        {"warm_up": "0s", "duration": "9s", "protocol": "raft", "workload": workload, "faults": faults}
+    )
 
     assert result.metrics["accepted_writes"] == admitted
     assert bool(result.metrics["anomalies.admitted_over_limit"]) is not reload_counts

@@ -94,7 +94,8 @@ class Turns:
 def scenario(duration: str, rate: str | None = None, raft: Sequence[str] = (), **more: Any) -> dict[str, Any]:
     """Return five servers of Raft with latency and 1 % loss; `raft` names its switches that are on."""
     found: dict[str, Any] = {
-        "schema": 2,
+        "schema": 3,
+        "warm_up": "0s",
         "name": "benchmark",
         "description": "Five nodes of Raft for measuring the simulator.",
         "duration": duration,

@@ -1,4 +1,5 @@
-schema: 2
+schema: 3
+warm_up: 0s
 description: A partitioned Raft leader still reaches an external store, which rejects its old fencing token.
 duration: 15s
 protocol: {name: raft, nodes: 3, election_timeout: 2s..3s, heartbeat_interval: 200ms, check_quorum: false}

@@ -139,6 +139,7 @@ def simulate(version: str, name: str, seed: int) -> list[LeaseHistory]:
 
     trouble = {"stall": True} if experiment.fsync_s is None else {"fsync": f"{experiment.fsync_s}s"}
     scenario = {
+        "warm_up": "0s",
         "duration": f"{BEGINS_S + experiment.lasts_s + AFTERWARDS_S}s",
         "protocol": {"name": "pinned-clients", "preset": PRESETS[version], "nodes": len(MEMBERS) + 1},
         "network": {"latency": "200us"},

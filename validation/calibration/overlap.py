@@ -50,6 +50,7 @@ class Experiment:
         if self.clock_rate != 1:
             faults.append({"at": "3s..8s", "clock": {"of": "leader", "rate": f"{self.clock_rate - 1:.0%}"}})
         scenario = {
+            "warm_up": "0s",
             "duration": "52s",
             "protocol": {**self.protocol, "nodes": 2, "servers": 1},
             "network": {"latency": "200us"},

@@ -47,6 +47,7 @@ def scenario(group: measured.Group) -> dict[str, Any]:
     patience = {"attempt_timeout": "60s", "deadline": "60s"} if kind == "pause" else {}  # it stays with n1
     down_after_s = int(group.settings.get("down_after_milliseconds", 30_000)) / 1000
     return {
+        "warm_up": "0s",
         "duration": f"{15 + (float(length[:-1]) + 20 if length else down_after_s + 3)}s",
         "protocol": {"name": "redis-sentinel", **settings},
         "network": {"latency": "100us"},

@@ -84,7 +84,8 @@ ROWS = (
 def scenario(row: Row, fault: dict[str, str], duration_s: int = 120) -> dict[str, Any]:
     """Return a scenario in which the leader of the row's service suffers the fault."""
     return {
-        "schema": 2,
+        "schema": 3,
+        "warm_up": "0s",
         "name": "gallery",
         "description": "One fault hits the leader.",
         "duration": f"{duration_s}s",

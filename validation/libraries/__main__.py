@@ -56,7 +56,8 @@ def run_outcomes(protocol: str, fault: str, pre_vote: bool, seeds: int) -> list[
     """Return what follows a fault of the leader, under a workload that lets its log diverge."""
     scenario = leadersim.from_dict(
         {
-            "schema": 2,
+            "schema": 3,
+            "warm_up": "0s",
             "duration": "12s",
             "protocol": {"name": protocol, "nodes": 3, "pre_vote": pre_vote},
             "network": {"latency": "1ms..5ms"},

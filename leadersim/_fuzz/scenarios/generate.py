@@ -68,6 +68,7 @@ from protocols.testing import group_of
 from sim.faults.process import has_disk
 from sim.monitors.assumptions import find_common_assumptions, strictest_assumptions
 from sim.rng.streams import Seed, Stream
+from sim.scenario.model import VERSION
 from sim.steps.observation import find_longest_timer
 from sim.syntax.quantities import duration
 from sim.workloads.registry import keeps_log
@@ -413,10 +414,11 @@ class CaseGenerator:
         phases = {"heal_at": span, "within": within, **phases}
         liveness = {key: us(phase_ns) for key, phase_ns in phases.items() if phase_ns}
         return {
-            "schema": 2,
+            "schema": VERSION,
             "name": case_name(self.spec),
             "description": f"Test case {number} of leadersim fuzz {self.name}.",
             "seed": number,
+            "warm_up": "0s",
             "duration": us(sum(phases.values()) + 10_000),
             **({"liveness": liveness} if within else {}),
         }

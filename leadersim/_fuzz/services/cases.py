@@ -42,6 +42,7 @@ from protocols.api import MS, SECOND, Assumptions, ProtocolSpec
 from protocols.api.spec import Peers
 from sim.faults.triggers import REQUEST_SENT, begins_like
 from sim.rng.streams import Seed, Stream
+from sim.scenario.model import VERSION
 from sim.syntax.quantities import write_duration
 
 LATENCY_NS = 2 * MS
@@ -271,9 +272,10 @@ class ServiceCases:
             "within": max(patience * (2 * nodes * longest_ns + 20 * SECOND), min_within_ns),
         }
         return {
-            "schema": 2,
+            "schema": VERSION,
             "name": case_name(spec, is_shrunk=True),
             "seed": self.seed,
+            "warm_up": "0s",
             "duration": write_duration(sum(phases_ns.values()) + SECOND),
             "protocol": {"name": self.target.protocol, "nodes": nodes},
             "network": {"latency": write_duration(LATENCY_NS)},

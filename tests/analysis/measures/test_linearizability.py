@@ -198,6 +198,7 @@ def test_the_check_agrees_with_a_search_of_all_orders(history: list[Operation]) 
 # Runs --------------------------------------------------------------------------------------------
 
 CONCURRENT = """
+warm_up: 0s
 duration: 9s
 protocol:
   {name: raft, nodes: 3, tick: 100ms, pre_vote: true, check_quorum: true, voter_stickiness: true,

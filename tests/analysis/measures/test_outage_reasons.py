@@ -21,7 +21,7 @@ def run(
     protocol: dict[str, Any], workload: dict[str, Any] | None, *faults: dict[str, Any]
 ) -> leadersim.Result:
     """Return a run of 16 s in which the faults strike at 4 s."""
-    scenario = {"duration": "16s", "protocol": protocol, "network": {"latency": "1ms"}}
+    scenario = {"warm_up": "0s", "duration": "16s", "protocol": protocol, "network": {"latency": "1ms"}}
     if workload:
         scenario["workload"] = workload
     return leadersim.run(scenario | {"faults": [{"at": "4s", **fault} for fault in faults]})

@@ -80,7 +80,7 @@ def test_a_candidate_has_the_votes_of_its_side_until_it_follows(
     protocol: dict[str, object], in_the_minority: str
 ) -> None:
     faults = [{"at": "0s", "partition": [["n1", "n2"], ["others"]], "for": "2s"}]
-    scenario = {"duration": "10s", "protocol": protocol | {"nodes": 5}, "faults": faults}
+    scenario = {"warm_up": "0s", "duration": "10s", "protocol": protocol | {"nodes": 5}, "faults": faults}
     shown = whole(leadersim.run(scenario, trace="full"))
 
     assert set(tallies(shown, 2 * S)) == {in_the_minority, "3 of 5 votes"}

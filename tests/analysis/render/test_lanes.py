@@ -167,7 +167,9 @@ def test_a_missed_job_is_marked_when_it_was_due() -> None:
     """Nobody leads from 2 s on, which the checker finds out only at the end of the run."""
     jobs = {"name": "job-scheduler", "interval": "500ms"}
     faults = [{"at": "1.9s", "crash": "all"}]
-    drawn = build_drawing(run(SHORT | {"duration": "6s", "workload": jobs, "faults": faults}).metrics)
+    drawn = build_drawing(
+        run(SHORT | {"warm_up": "0s", "duration": "6s", "workload": jobs, "faults": faults}).metrics
+    )
 
     assert victims(drawn, "missed-job")[:2] == [("r1", 2_000_000), ("r1", 2_500_000)]
 

@@ -27,6 +27,7 @@ from sim.errors import UserError
 from tests.support.scenarios import scenario_file
 
 NO_QUORUM = """
+warm_up: 0s
 duration: 100s
 protocol: {name: etcd, nodes: 3, servers: 3, ttl: 15s}
 faults:
@@ -34,11 +35,13 @@ faults:
   - {at: 20s, isolate: s3, for: 45s}
 """
 RETURNING_MEMBER = """
+warm_up: 0s
 duration: 4min
 protocol: {name: etcd-cluster, preset: etcd-3.4, nodes: 3, heartbeat_interval: 3s, election_timeout: 15s}
 faults: [{at: 60s, isolate: a follower, for: 70s}]
 """
 LATE_RELEASE = """
+warm_up: 0s
 duration: 12s
 protocol: {name: lease, nodes: 2, hold_for: 5s}
 network: {latency: 1ms}
@@ -49,12 +52,14 @@ faults:
 """
 WAITER_DIES = """
 nodes: {start: {n2: 3s, n3: 4s}}  # the queue is n1, n2, n3
+warm_up: 0s
 duration: 20s
 protocol: {name: etcd, nodes: 3, ttl: 10s, deadline: request, ensure_leadership: always}
 network: {latency: 1ms}
 faults: [{at: 5s, crash: n2}]
 """
 LATE_TRANSFER = """
+warm_up: 0s
 duration: 4s
 protocol:
   {name: raft, nodes: 3, reads: lease, voter_stickiness: true, check_quorum: true, leadership_transfer: true}
@@ -65,6 +70,7 @@ faults:
   - {at: 2480ms, isolate: leader, for: 1s}
 """
 LATE_VOTES = """
+warm_up: 0s
 duration: 2s
 protocol: {name: raft, nodes: 3}
 network: {latency: 1ms}
@@ -227,7 +233,7 @@ def test_the_detection_is_told_although_the_replaced_leader_was_never_impaired()
 
 def own_lease() -> list[ChainStep]:
     """Return the chain of a crash of the leader, in the example of a user's own lease."""
-    scenario = {"duration": "30s", "faults": [{"at": "5s", "crash": "leader"}]}
+    scenario = {"warm_up": "0s", "duration": "30s", "faults": [{"at": "5s", "crash": "leader"}]}
     facts = Facts(run(scenario, protocol="leadersim.examples.lease:SPEC", trace="full"))
     return causal_chain(facts.run, facts.outages[-1])
 
@@ -418,6 +424,7 @@ def test_a_late_configuration_is_told_in_words_with_the_reason_for_its_delay() -
 def test_a_missed_job_is_told_when_it_was_due() -> None:
     chain = chain_of(
         """
+        warm_up: 0s
         duration: 20s
         protocol: raft
         workload: {name: job-scheduler, interval: 1s, catch_up: 2s}

@@ -44,7 +44,7 @@ def test_the_cluster_and_its_timers_are_the_users() -> None:
     explained = explanation.as_dict()
 
     assert {step["fields"].get("reason") for step in explained["chain"]} == {None, "higher_term"}
-    assert explained["minimal"] == {**leadersim.load(path).written, "seed": 1}
+    assert explained["minimal"] == {**leadersim.load(path).written, "seed": 1, "warm_up": "0s"}
     assert explanation.mitigations[0] == "protocol.pre_vote=true"
 
 
@@ -189,7 +189,12 @@ def test_fencing_is_advised_against_split_brain_unless_the_scenario_forbids_any_
 
 @pytest.mark.slow
 def test_a_setting_that_shortens_most_outages_is_shown_although_a_split_vote_can_defeat_it() -> None:
-    case = RAFT | {"duration": "1500ms", "faults": [CRASH | {"at": "1s"}], "network": {"latency": "5ms"}}
+    case = RAFT | {
+        "warm_up": "0s",
+        "duration": "1500ms",
+        "faults": [CRASH | {"at": "1s"}],
+        "network": {"latency": "5ms"},
+    }
     explanation = leadersim.explain(case)
     best = explanation.as_dict()["improvements"][0]
 

@@ -37,7 +37,7 @@ def test_evidence_is_what_a_run_recorded(
     fault: dict[str, str], keys: dict[str, Any], expected: Evidence
 ) -> None:
     scenario = leadersim.from_dict(
-        {"protocol": RAFT, "duration": "8s", "faults": [{"at": "1s", **fault}], **keys}
+        {"protocol": RAFT, "warm_up": "0s", "duration": "8s", "faults": [{"at": "1s", **fault}], **keys}
     )
     evidence = collect_evidence(simulate(scenario, 0).records)
 

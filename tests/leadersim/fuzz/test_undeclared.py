@@ -111,7 +111,7 @@ def test_a_search_that_could_not_see_two_leaders_is_inconclusive() -> None:
 def test_a_given_fault_must_hit_a_node(duration: str, status: str, tmp_path: Path) -> None:
     """No leader is elected within 150 ms."""
     (tmp_path / "crash.yaml").write_text(
-        f"protocol: raft\nduration: {duration}\nfaults: [{{at: 0s, crash: leader}}]"
+        f"protocol: raft\nwarm_up: 0s\nduration: {duration}\nfaults: [{{at: 0s, crash: leader}}]"
     )
     assert leadersim.fuzz("raft", start_with=tmp_path, cases=2).status == status
 

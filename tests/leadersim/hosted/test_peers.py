@@ -25,7 +25,13 @@ SLOW_VOTER = {"at": "0s", "clock": {"of": "n3", "rate": "-90%"}, "for": "3s"}
 
 def run(name: str, *faults: dict[str, Any], **settings: Any) -> leadersim.Result:
     protocol = {"name": f"{MODULE}:{name}", **settings}
-    scenario = {"duration": "5s", "protocol": protocol, "network": {"latency": "2ms"}, "expect": "safety"}
+    scenario = {
+        "warm_up": "0s",
+        "duration": "5s",
+        "protocol": protocol,
+        "network": {"latency": "2ms"},
+        "expect": "safety",
+    }
     return leadersim.run(scenario | {"faults": list(faults)})
 
 

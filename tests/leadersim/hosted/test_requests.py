@@ -22,7 +22,14 @@ SECOND_COUNT = {"event": "request_sent", "request": "INCR c*t", "nth": 2}
 def scenario(name: str, *faults: dict[str, Any], nodes: int = 2, **keys: Any) -> dict[str, Any]:
     """Return a short scenario for the service of that name in `planted.py`."""
     protocol = {"name": f"tests.leadersim.hosted.planted:{name}", "nodes": nodes}
-    return {"duration": "10s", "protocol": protocol, "faults": [*faults], "expect": "safety", **keys}
+    return {
+        "warm_up": "0s",
+        "duration": "10s",
+        "protocol": protocol,
+        "faults": [*faults],
+        "expect": "safety",
+        **keys,
+    }
 
 
 @pytest.mark.parametrize(("lose", "executed"), [("request", 2), ("reply", 3)])

@@ -43,7 +43,7 @@ def test_the_timers_of_kubespray_give_a_failover_of_five_to_ten_seconds() -> Non
     """The first of two followers to time out wins. The median of that minimum is at 1 - sqrt(1/2)."""
     protocol = {"name": "etcd-cluster", "heartbeat_interval": "250ms", "election_timeout": "5000ms"}
     faults = [{"at": "20s..25s", "crash": "leader"}]
-    scenario = from_dict({"duration": "26s", "protocol": protocol, "faults": faults})
+    scenario = from_dict({"warm_up": "0s", "duration": "26s", "protocol": protocol, "faults": faults})
     times = [measured(scenario, "failover_time", seed) for seed in range(60)]
 
     assert min(times) > 4.5
@@ -73,7 +73,12 @@ def test_a_leader_that_stops_does_not_choose_a_dead_successor() -> None:
     """In an idle cluster the dead member's log is as long as any. etcd chooses among connected members."""
     faults = [{"at": "4s", "crash": "a follower"}, {"at": "6s", "stop": "leader"}]
     scenario = from_dict(
-        {"duration": "8s", "protocol": {"name": "etcd-cluster", "nodes": 5}, "faults": faults}
+        {
+            "warm_up": "0s",
+            "duration": "8s",
+            "protocol": {"name": "etcd-cluster", "nodes": 5},
+            "faults": faults,
+        }
     )
 
     assert max(measured(scenario, "downtime", seed) for seed in range(12)) < 0.1
@@ -85,7 +90,13 @@ def test_heavy_packet_loss_blocks_the_streams_and_deposes_leaders() -> None:
     faults = [{"at": "10s", "degrade": {"loss": "20%"}, "for": "4min"}]
     workload = {"name": "database-primary", "rate": "5/s"}
     lossy = from_dict(
-        {"duration": "250s", "protocol": "etcd-cluster", "workload": workload, "faults": faults}
+        {
+            "warm_up": "0s",
+            "duration": "250s",
+            "protocol": "etcd-cluster",
+            "workload": workload,
+            "faults": faults,
+        }
     )
 
     lost = [sum(type(record) is Followed for record in run(lossy, seed=seed).records) for seed in range(3)]
@@ -97,7 +108,7 @@ def test_members_dial_again_after_a_reset_and_keep_their_leader() -> None:
     """A reader dials after 100 ms, which is far less than the election timeout."""
     faults = [{"at": at, "reset_connections": "leader"} for at in ("4s", "4200ms", "11s")]
 
-    records = run({"duration": "14s", "protocol": "etcd-cluster", "faults": faults}).records
+    records = run({"warm_up": "0s", "duration": "14s", "protocol": "etcd-cluster", "faults": faults}).records
 
     assert [record.noun for record in records if type(record) is FaultStarted] == ["connection reset"] * 3
     assert not any(type(record) is Followed for record in records)
@@ -110,7 +121,13 @@ def test_a_silent_stream_is_replaced_instead_of_waiting_for_its_back_off() -> No
         {"at": "3s", "isolate": "n2", "for": "30s"},
         {"at": "37s", "crash": "n3"},
     ]
-    keys = {"duration": "42s", "protocol": "etcd-cluster", "network": {"loss": "0.01%"}, "faults": faults}
+    keys = {
+        "warm_up": "0s",
+        "duration": "42s",
+        "protocol": "etcd-cluster",
+        "network": {"loss": "0.01%"},
+        "faults": faults,
+    }
 
     assert not any(type(record) is Followed for record in run(keys).records)
 

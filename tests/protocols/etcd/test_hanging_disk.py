@@ -48,6 +48,7 @@ def test_a_stalled_leader_renews_an_expired_lease_only_before_the_fix() -> None:
 def test_a_follower_whose_disk_hangs_starts_no_election() -> None:
     """It counts no ticks, so it misses no heartbeats. Without pre-vote, it would depose the leader."""
     scenario = {
+        "warm_up": "0s",
         "duration": "10s",
         "protocol": {"name": "etcd-cluster", "preset": "etcd-3.4"},
         "workload": {"name": "database-primary", "rate": "20/s"},

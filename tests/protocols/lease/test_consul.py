@@ -22,7 +22,7 @@ def changes(
     """Return the times in seconds at which successors began to lead, and at which holders stepped down."""
     protocol = {"name": "consul-lock", "nodes": 2, **settings}
     records = simulate(
-        from_dict({"duration": duration, "protocol": protocol, "faults": [*faults]}), seed
+        from_dict({"warm_up": "0s", "duration": duration, "protocol": protocol, "faults": [*faults]}), seed
     ).records
     led, followed = ([r.at_ns / 1e9 for r in records if type(r) is kind] for kind in (Led, Followed))
     return led[1:], followed

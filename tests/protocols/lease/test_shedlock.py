@@ -18,7 +18,12 @@ LONG_JOB = {"name": "shedlock", "lock_at_most_for": "90s"}
 
 def starts(*faults: dict[str, Any], **settings: Any) -> list[int]:
     """Return the seconds of the first five minutes at which a node began the job."""
-    values = {"duration": "299s", "protocol": {"name": "shedlock", **settings}, "faults": [*faults]}
+    values = {
+        "warm_up": "0s",
+        "duration": "299s",
+        "protocol": {"name": "shedlock", **settings},
+        "faults": [*faults],
+    }
     records = simulate(from_dict(values), 1).records
     return [round(r.at_ns / 1e9) for r in records if type(r) is Led and r.at_ns < 299e9]
 
@@ -92,7 +97,12 @@ def test_a_clock_that_is_ahead_takes_the_lock_only_with_client_time() -> None:
 
 def missed(*faults: dict[str, Any], workload: str | None = None, **settings: Any) -> float | None:
     """Return the missed jobs of ten minutes."""
-    values = {"duration": "10min", "protocol": {"name": "shedlock", **settings}, "faults": [*faults]}
+    values = {
+        "warm_up": "0s",
+        "duration": "10min",
+        "protocol": {"name": "shedlock", **settings},
+        "faults": [*faults],
+    }
     if workload is not None:
         values["workload"] = workload
     return leadersim.run(values).metrics["anomalies.jobs_missed"]

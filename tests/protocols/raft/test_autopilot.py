@@ -31,7 +31,12 @@ def records_of(
     *faults: dict[str, Any], seconds: int = 150, seed: int = 0, name: str = "consul-cluster", **settings: Any
 ) -> list[Record]:
     """Return the records of a run, from the first fault on."""
-    values = {"duration": f"{seconds}s", "protocol": {"name": name, **settings}, "faults": [*faults]}
+    values = {
+        "warm_up": "0s",
+        "duration": f"{seconds}s",
+        "protocol": {"name": name, **settings},
+        "faults": [*faults],
+    }
     return [record for record in simulate(from_dict(values), seed).records if record.at_ns >= FAULT_S * 1e9]
 
 

@@ -213,5 +213,7 @@ def test_a_confirmed_write_shows_that_the_deployment_has_recovered() -> None:
 @pytest.mark.slow
 def test_explain_recommends_wait_although_the_split_brain_remains() -> None:
     partition = {"at": "1s", "partition": [["n1", "c1"], ["others"]], "for": "2s"}
-    case = from_dict(scenario(partition, down_after_milliseconds="500ms") | {"duration": "4s"})
+    case = from_dict(
+        scenario(partition, down_after_milliseconds="500ms") | {"warm_up": "0s", "duration": "4s"}
+    )
     assert "protocol.wait_replicas=1" in leadersim.explain(case, jobs=1).mitigations

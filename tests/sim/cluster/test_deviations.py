@@ -216,7 +216,6 @@ def test_patroni_remembers_the_dcs_of_its_file(section: str, store: str) -> None
         (ETCD, fault(STALL), "no client wrote"),
         (ETCD, fault(STALL) + ", " + STORE, "no client wrote"),
         (ETCD, fault(STALL) + ", " + CLIENTS, ""),
-        ("kubernetes", fault(STALL), "writes nothing"),
         ("kubernetes", fault("disk: {of: all, stall: true}, for: 3s"), ""),
         ("kubernetes", fault("crash: leader") + ", nodes: {restart: kubelet}", "stayed down"),
         ("kubernetes", fault("crash: leader, restart_after: 1s") + ", nodes: {restart: kubelet}", ""),

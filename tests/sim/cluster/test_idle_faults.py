@@ -48,6 +48,8 @@ def test_these_partitions_depose_any_leader(protocol: object, sides: list[str]) 
     [
         (LEASE, [{"partition": ["leader", "followers"]}], True),
         (LEASE, [{"crash": "minority"}], True),
+        (LEASE, [{"disk": {"of": "leader", "stall": True}, "for": "1s"}], True),
+        (LEASE, [{"disk": {"of": "all", "stall": True}, "for": "1s"}], False),
         (LEASE, [{"partition": ["majority", "minority"]}], True),
         (RAFT, [{"partition": ["majority", "minority"]}], False),
         (LEASE, [{"bridge": "a follower"}], True),

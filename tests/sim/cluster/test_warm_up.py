@@ -5,13 +5,16 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
+from scipy.stats import kstest
 
 import leadersim
 from analysis.render.lanes.data import parts
 from protocols import registry
 from protocols.api import SECOND
+from sim.cluster.topology import Topology
 from sim.errors import ScenarioError
-from sim.trace.records import FaultStarted
+from sim.rng.streams import Seed
+from sim.trace.records import FaultEnded, FaultStarted
 
 MODELS = [name for name in registry.BUILT_IN if name != "patroni"]
 WORKLOADS = ["database-primary", "job-scheduler", "rate-limiter", "config-updates", "distributed-lock"]
@@ -109,3 +112,60 @@ def test_split_brain_in_the_warm_up_counts_also_in_a_saved_run(tmp_path: Path) -
 def test_other_values_are_refused(written: object) -> None:
     with pytest.raises(ScenarioError, match="expected auto or a duration"):
         run(warm_up=written)
+
+
+CRASH = {"duration": "5s", "protocol": SLOW_RAFT, "faults": [{"at": "1s", "crash": "leader"}]}
+
+
+@pytest.mark.parametrize(
+    ("keys", "expected"),
+    [
+        ({}, "auto"),
+        ({"schema": 3, "nodes": {"service_time": "1ms"}, "expect": "safety"}, "auto"),
+        ({"schema": 2}, 0),
+        ({"warm_up": "0s"}, 0),
+        ({"faults": []}, 0),
+        ({"initial": {"log_lengths": [1, 1, 1]}}, 0),
+        ({"nodes": {"start": "1s"}}, 0),
+        ({"start": "14:00"}, 0),
+        ({"faults": [{"when": {"event": "leader_elected"}, "crash": "leader"}]}, 0),
+        ({"stop_when": {"event": "leader_lost"}}, 0),
+        ({"expect": {"startup_time.p50": "< 5s"}}, 0),
+    ],
+    ids=str,
+)
+def test_the_default(keys: dict[str, object], expected: object) -> None:
+    scenario = leadersim.load(CRASH | keys)
+
+    assert scenario.warm_up == expected
+    assert leadersim.loads(scenario.to_yaml()).warm_up == expected
+
+
+@pytest.mark.slow
+def test_explain_keeps_the_default_when_it_removes_a_fault() -> None:
+    harmless = {"when": {"event": "leader_elected"}, "pause": "a follower", "for": "1ms"}
+    faults = [{"at": "1s", "crash": "leader"}, harmless]
+    scenario = {"duration": "2s", "protocol": "raft", "faults": faults, "expect": {"leader_changes": 0}}
+
+    minimal = leadersim.load(leadersim.explain(scenario, jobs=1).as_dict()["minimal"])
+
+    assert (len(minimal.faults), minimal.warm_up) == (1, 0)
+
+
+@pytest.mark.parametrize("period_s", [10, 37])
+def test_auto_favours_no_phase_of_renewals_or_jobs(period_s: int) -> None:
+    protocol = {"name": "lease", "ttl": "15s", "renew_interval": "10s"}
+    jobs = {"workload": {"name": "job-scheduler", "interval": "37s"}} if period_s == 37 else {}
+    warm_up = Topology(leadersim.load({**CRASH, "protocol": protocol, **jobs})).warm_up
+
+    phases = [warm_up.draw_ns(Seed(seed)) / SECOND / period_s % 1 for seed in range(2000)]
+
+    assert kstest(phases, "uniform").pvalue > 0.001
+
+
+def test_the_liveness_check_heals_at_its_stated_time() -> None:
+    result = run(
+        protocol="raft", faults=[{"at": "1s", "isolate": "n1"}], liveness={"heal_at": "2s", "within": "2s"}
+    )
+
+    assert [record.at_ns for record in result.records if type(record) is FaultEnded] == [2 * SECOND]

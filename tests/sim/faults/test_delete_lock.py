@@ -19,7 +19,9 @@ DELETE = {"at": "10s", "delete_lock": "leader"}
 
 
 def run(protocol: object, *faults: dict[str, Any], seed: int = 1, **keys: object) -> Result:
-    return leadersim.run({"duration": "25s", "protocol": protocol, "faults": [*faults], **keys}, seed=seed)
+    return leadersim.run(
+        {"warm_up": "0s", "duration": "25s", "protocol": protocol, "faults": [*faults], **keys}, seed=seed
+    )
 
 
 def list_records(result: Result, kind: type) -> list[Any]:

@@ -8,7 +8,11 @@ import leadersim
 from sim.faults import FAULTS, Fault
 from sim.trace.records import FaultStarted, get_start
 
-HEAD = "protocol: {name: raft, nodes: 5, membership: joint, leadership_transfer: true}\nduration: 20ms\n"
+HEAD = """\
+protocol: {name: raft, nodes: 5, membership: joint, leadership_transfer: true}
+warm_up: 0s
+duration: 20ms
+"""
 WORDS = {
     "crash: n5": ("process crash of n5", "n5 crashed"),
     "crash: leader": ("process crash of the leader", "a process crash hit no node"),
@@ -49,8 +53,9 @@ WORDS = {
 
 
 @pytest.mark.parametrize("entry", WORDS)
-def test_the_name_and_the_event(entry: str) -> None:
-    records = leadersim.run(leadersim.loads(f"{HEAD}faults: [{{every: 1h, first: 10ms, {entry}}}]")).records
+def test_the_name_and_the_event(entry: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(Fault, "waits_for_leader", False)
+    records = leadersim.run(leadersim.loads(f"{HEAD}faults: [{{at: 10ms, {entry}}}]")).records
 
     (started,) = (record for record in records if type(record) is FaultStarted)
 

@@ -132,7 +132,7 @@ def test_bad_protocols(written: str, expected: str) -> None:
 
 def test_other_versions_are_refused() -> None:
     """A file of a newer version gets a hint, not a list of unknown keys."""
-    assert "found version 3, newer than 2" in problems(SMALL.replace("schema: 2", "schema: 3"))[0]
+    assert "found version 4, newer than 3" in problems(SMALL.replace("schema: 2", "schema: 4"))[0]
     assert "found version 1, expected 2" in problems(SMALL.replace("schema: 2", "schema: 1"))[0]
 
 

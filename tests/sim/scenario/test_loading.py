@@ -252,7 +252,7 @@ def test_the_name_defaults_to_that_of_the_file(tmp_path: Path, file: str, name: 
     (tmp_path / file).write_text("duration: 1s\nprotocol: raft\n", encoding="utf-8")
     scenario = load(tmp_path / file)
 
-    assert scenario.schema_version == 2
+    assert scenario.schema_version == 3
     assert scenario.name == name
     assert from_dict(scenario.written).name == name
 

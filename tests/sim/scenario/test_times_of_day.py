@@ -132,7 +132,12 @@ def test_a_title_has_one_line() -> None:
 
 
 def test_a_saved_trace_has_the_users_words_and_the_same_digest(tmp_path: Path) -> None:
-    plain: dict[str, Any] = {"protocol": "raft", "duration": "2s", "faults": [{"at": "1s", "crash": "n1"}]}
+    plain: dict[str, Any] = {
+        "protocol": "raft",
+        "warm_up": "0s",
+        "duration": "2s",
+        "faults": [{"at": "1s", "crash": "n1"}],
+    }
     words = {"title": "INC-1", "description": "It broke.", "start": "00:01"}
     told = leadersim.run(plain | words | {"faults": [{"at": "00:01:01", "crash": "n1"}]})
     files.write_jsonl(tmp_path / "trace.jsonl", told.records)

@@ -67,6 +67,7 @@ from sim.trace.records import (
     TimerSet,
     Violated,
     WaitBegan,
+    WorkCancelled,
     WriteJudged,
     WritePending,
 )
@@ -100,6 +101,7 @@ SAMPLE: list[Record] = [
     WriteJudged(19, "r1", "n1", 1, True, 0),
     AnomalyDetected(19, "jobs_run_twice", "r1", "n1", 1, 2, "job 7"),
     WritePending(19, "r1", "n1", 2),
+    WorkCancelled(19, "n1", 21),
     AnomalyTotal(19, "jobs_run_twice", 2),
     BoundMeasured(19, "pause", None, 10**9, 5, "n1"),
     ReadsChecked(19, False, ""),
@@ -249,9 +251,9 @@ def test_a_corrupt_line_is_named(written: Path, corruption: str) -> None:
         (b'{"kind":"run_started"}\n', ":1: not a leadersim trace"),
         (
             b'{"format":"leadersim-trace","version":1}\n',
-            ":1: trace version 1; this leadersim reads version 9. Run the",
+            ":1: trace version 1; this leadersim reads version 10. Run the",
         ),
-        (b'{"format":"leadersim-trace"}\n', ":1: trace version None; this leadersim reads version 9"),
+        (b'{"format":"leadersim-trace"}\n', ":1: trace version None; this leadersim reads version 10"),
     ],
 )
 def test_a_file_that_is_no_trace_or_newer_is_refused(tmp_path: Path, content: bytes, message: str) -> None:

@@ -23,6 +23,7 @@ def scenario(
     """Return a cluster on a LAN whose clients write ten times a second."""
     return from_dict(
         {
+            "warm_up": "0s",
             "duration": duration,
             "protocol": {"name": "patroni", **protocol},
             "network": {"latency": {"uniform": ["100us", "500us"]}},

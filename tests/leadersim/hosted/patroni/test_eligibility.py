@@ -22,6 +22,7 @@ def incident(*faults: dict[str, Any], **settings: Any) -> Result:
     later = dict.fromkeys(MEMBERS[1 : settings.get("nodes", 3)], "4s")
     return run(
         {
+            "warm_up": "0s",
             "duration": "70s",
             "protocol": {"name": "patroni", **SHORT, **settings},
             "nodes": {"start": {"n1": "0s", **later}},

@@ -1,0 +1,108 @@
+"""Find the faults that may hit every seed at the same point between two renewals, heartbeats or writes.
+
+A lease of 15 s that is renewed every 5 s is replaced 10 to 15 s after a crash. If all seeds crash just before
+a renewal, they all report 10 s, and a hundred of them say no more than one. A random warm-up prevents that,
+but only until something happens at a fixed time:
+
+    warm-up: random   10 s: handover   15 s, 20 s, ... 40 s: the new leader renews   40 s: crash
+
+The rule looks only at the scenario, so that it also works where each seed is a test of its own.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from protocols.api import SECOND, timeout_fields
+from sim.cluster.topology import Topology
+from sim.cluster.warm_up import find_periods
+from sim.faults.base import Fault, TimeRange
+from sim.scenario import Scenario
+
+
+class SharedTiming(NamedTuple):
+    """A fault whose timing the seeds may not vary."""
+
+    fault: str  # its name in results
+    advice: str  # what would vary it, such as "`at: 40s..45s`"
+
+
+def find_shared_timing(topology: Topology) -> Iterator[SharedTiming]:
+    """Yield each fault at a fixed time, except for the first one after a random start.
+
+    An earlier fault at a random time does not count, since it cannot align the seeds.
+    """
+    scenario = topology.scenario
+    periods = find_periods(scenario, topology.timer_ns)
+    cycle_ns = _round(max(periods.renewal_ns, periods.workload_ns))
+    # Random election timeouts shift the leader's heartbeats, but not a schedule of jobs.
+    has_random_election = _has_random_timeouts(topology) and periods.workload_ns <= periods.timeout_ns
+    has_random_start = scenario.warm_up == "auto" or has_random_election
+
+    fixed: dict[str, Fault] = {}
+    for name, fault in zip(topology.start_record.faults, scenario.faults, strict=True):
+        is_part_of_start = fault.at == 0 and scenario.warm_up == 0
+        if _has_fixed_time(fault, cycle_ns) and not is_part_of_start:
+            fixed[name] = fault
+    first_ns = min((fault.first_time[1] for fault in fixed.values()), default=0)
+
+    for name, fault in fixed.items():
+        is_first = fault.at is not None and fault.first_time[1] == first_ns
+        is_varied = is_first and has_random_start
+        if not is_varied and not _is_repair(fault):
+            yield SharedTiming(name, _advise(scenario, fault, cycle_ns))
+
+
+def _has_fixed_time(fault: Fault, cycle_ns: int) -> bool:
+    """Return whether the start of a fault varies by less than one cycle."""
+    if isinstance(fault.at, TimeRange):
+        return fault.at.latest - fault.at.earliest < cycle_ns
+    if fault.at is not None:
+        return True
+    # A fault with `when` and no delay is meant to hit one particular moment.
+    has_schedule = fault.every is not None or bool(fault.delay)
+    return has_schedule and (fault.jitter or 0) < _choose_jitter_ns(fault, cycle_ns)
+
+
+def _has_random_timeouts(topology: Topology) -> bool:
+    """Return whether the protocol draws all its timeouts from ranges, as Raft does."""
+    parameters = topology.parameters
+    timeouts = [getattr(parameters, field.name) for field in timeout_fields(parameters)]
+    are_ranges = [isinstance(timeout, tuple) and timeout[0] < timeout[1] for timeout in timeouts if timeout]
+    return bool(are_ranges) and all(are_ranges)
+
+
+def _is_repair(fault: Fault) -> bool:
+    return fault.category in ("heal", "restart")
+
+
+def _advise(scenario: Scenario, fault: Fault, cycle_ns: int) -> str:
+    """Return the setting that varies a fault over one cycle, and what else must change to make room."""
+    if fault.at is None:
+        return f"`jitter: {_write_seconds(_choose_jitter_ns(fault, cycle_ns))}`"
+    earliest_ns = fault.at.earliest if isinstance(fault.at, TimeRange) else fault.at
+    latest_ns = earliest_ns + cycle_ns
+    advice = f"`at: {_write_seconds(earliest_ns)}..{_write_seconds(latest_ns)}`"
+    if latest_ns >= scenario.duration_ns:
+        advice += f" with `duration: {_write_seconds(scenario.duration_ns + cycle_ns)}`"
+    repairs_ns = [other.first_time[1] for other in scenario.faults if _is_repair(other)]
+    if scenario.liveness is not None:
+        repairs_ns.append(scenario.liveness.heal_at_ns)
+    if any(earliest_ns < repair_ns <= latest_ns for repair_ns in repairs_ns):
+        advice += ", and heal or restart only after that range"
+    return advice
+
+
+def _write_seconds(duration_ns: int) -> str:
+    return f"{duration_ns / SECOND:.9f}".rstrip("0").rstrip(".") + "s"
+
+
+def _choose_jitter_ns(fault: Fault, cycle_ns: int) -> int:
+    """Return one cycle, or the period of a fault that recurs more often than that."""
+    return min(cycle_ns, fault.every or cycle_ns)
+
+
+def _round(duration_ns: int) -> int:
+    """Round to two significant digits, so that a third of 4 s is suggested as 1.3 s."""
+    return round(float(f"{duration_ns:.2g}"))

@@ -1,0 +1,71 @@
+"""A longer timeout, a longer fault or a removed safeguard never turns a failure into a pass."""
+
+from __future__ import annotations
+
+import pytest
+
+import leadersim
+
+PROTOCOLS = {"raft": {"pre_vote": True, "check_quorum": True}, "lease": {}, "zookeeper": {}}
+FAULTS: dict[str, dict[str, object]] = {
+    "crash": {"crash": "leader"},
+    "pause": {"pause": "leader"},
+    "isolate": {"isolate": "leader"},
+    "partition": {"partition": ["leader", "others"]},
+    "deaf": {"cut": {"from": "others", "to": "leader"}},
+    "slow": {"latency": "1500ms"},
+    "servers": {"pause": "servers"},
+}
+WORKLOADS = {
+    "none": {},
+    "store": {"workload": {"name": "external-store", "rate": "2/s", "fenced": True}},
+    "clients": {"workload": {"name": "database-primary", "rate": "3/s", "fenced": True}},
+}
+EXPECT = {
+    "election_time": "< 1s",
+    "failover_time": "< 1s",
+    "downtime": "< 1s",
+    "longest_outage": "< 1s",
+    "availability": ">= 95%",
+    "leader_changes": 0,
+    "outages": 0,
+}
+
+
+def list_expectations(result: leadersim.Result, outcome: str) -> set[str]:
+    checks = result.verdict.checks
+    return {check.name for check in checks if check.kind == "expect" and check.outcome == outcome}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("workload", WORKLOADS)
+@pytest.mark.parametrize("fault", FAULTS)
+@pytest.mark.parametrize("protocol", PROTOCOLS)
+def test_a_worse_system_does_not_pass(protocol: str, fault: str, workload: str) -> None:
+    scenario = {
+        "warm_up": "auto",
+        "duration": "20s",
+        "protocol": {"name": protocol, "nodes": 3, "timeout": "2s", **PROTOCOLS[protocol]},
+        "network": {"latency": "2ms"},
+        "faults": [{"at": "3s", "for": "7s", **FAULTS[fault]}],
+        "expect": EXPECT,
+        **WORKLOADS[workload],
+    }
+    more_patient = ["timeout=20s"]
+    harsher = ["faults.0.for=30s", "faults.1={at: 15s, crash: leader, for: 1s}"]
+    if protocol == "raft":
+        more_patient.append("protocol.check_quorum=false")
+    if workload != "none":
+        harsher.append("workload.fenced=false")
+    failed = list_expectations(leadersim.run(scenario), "failed")
+
+    for change in (*more_patient, *harsher):
+        worse = leadersim.run(scenario, overrides=[change])
+        if any(check.outcome != "ok" for check in worse.verdict.checks if check.kind != "expect"):
+            continue  # it would not pass with any expectation
+        excused = set()
+        if change in more_patient:  # patience may really avoid the election, or keep the clients served
+            were_served = "downtime" in list_expectations(worse, "ok")
+            excused = set(EXPECT) if were_served else {"leader_changes"}
+
+        assert failed & list_expectations(worse, "ok") <= excused, change
