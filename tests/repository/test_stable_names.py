@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import click
+import pytest
 
 import leadersim
 from analysis.measures.metrics import list_headlines
@@ -18,7 +19,8 @@ from sim.faults import FAULTS
 from tests.conftest import Golden
 
 
-def test_stable_names_have_not_changed(golden: Golden) -> None:
+def test_stable_names_have_not_changed(golden: Golden, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("protocols.registry._registered", {})  # earlier tests may have registered mutants
     names = {*list_scenario_keys(), *list_commands(), *list_metrics(), *list_python_names()}
 
     golden.check(Path(__file__).with_name("stable_names.txt"), "".join(f"{name}\n" for name in sorted(names)))
