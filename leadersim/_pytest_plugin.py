@@ -430,7 +430,7 @@ def simulate(
         scenario: Any,
         *,
         seed: int | None = leadersim_seed,
-        protocol: str | None = None,
+        protocol: str | leadersim.protocol.ProtocolSpec | None = None,
         trace: Any = "digest",
         check: bool = True,
         **arguments: Any,

@@ -2,8 +2,8 @@
 
 There is a class for every built-in protocol and workload, named after it: `Raft`, `EtcdCluster`,
 `ExternalStore` and so on. The other classes are the blocks of a scenario file, and the faults are in
-`leadersim.faults`. Their arguments are the keys of the file, with the same values. A mapping can take the
-place of any of these objects.
+`leadersim.faults`. Their arguments are the keys of the file. They take the same values, and also the
+computed ones that `leadersim.Scenario` describes. A mapping can take the place of any of these objects.
 
 Example:
     >>> from leadersim import Scenario
@@ -14,13 +14,14 @@ Example:
 """
 
 # Editors and type checkers read config.pyi and faults.pyi, which tools/stubs.py generates from the JSON
-# Schema. Nothing depends on them at run time.
+# Schema. At run time they provide only the signatures and docstrings of the constructors.
 
 from __future__ import annotations
 
 from typing import Any, ClassVar
 
 from analysis.measures.metrics import METRICS
+from leadersim._signatures import add_signatures
 from protocols import registry as protocols
 from sim.errors import UserError
 from sim.faults.triggers import Trigger
@@ -94,3 +95,5 @@ globals().update({component.__name__: component for component in _COMPONENTS})
 
 __all__ = ["Clocks", "Disk", "Expect", "Initial", "Liveness", "MustTolerate", "Network", "Nodes", "Trigger"]
 __all__ += [component.__name__ for component in _COMPONENTS]
+
+add_signatures([Scenario, *(globals()[name] for name in __all__)], __file__)

@@ -21,6 +21,8 @@ Example:
 
 from __future__ import annotations
 
+from leadersim._signatures import add_signatures
+from sim.faults import FAULTS
 from sim.faults.admin import Campaign, DeleteLock, Members, Transfer
 from sim.faults.base import ActiveFault, Fault
 from sim.faults.disk_and_clock import ClockFault, DiskFault, Drift
@@ -76,3 +78,5 @@ __all__ = [
     "Transfer",
     "Wipe",
 ]
+
+add_signatures(FAULTS.values(), __file__)

@@ -348,6 +348,14 @@ class RecordingHost:
         """
         return partial(self.note, kind)
 
+    def measure(self, name: str, value: float) -> None:
+        """Ignore a measurement, since it has no effect on other processes.
+
+        Args:
+            name: What is measured, such as "timeout".
+            value: A finite number.
+        """
+
     def narrate(self, sentence: str, /, **values: object) -> None:
         """Ignore a step for `explain`, so that no test of a protocol depends on its wording.
 

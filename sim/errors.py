@@ -12,6 +12,7 @@ from sim.interface import Given
 
 OUT_OF_MEMORY = "out of memory; use a shorter duration, fewer nodes or lower event rates"
 """The message that the user sees for a MemoryError."""
+_ARGUMENT_MAX = 120
 _IS_WHEEL = __name__.startswith("leadersim.")
 OURS = ("leadersim",) if _IS_WHEEL else ("leadersim", "analysis", "sim", "protocols")
 """The top-level packages of leadersim. The wheel has only one, so a `sim` beside it is the user's."""
@@ -41,7 +42,7 @@ class UserError(LeadersimError):
             for frame, line in walk_tb(self.__traceback__)
             if is_user_code(frame)
         ]
-        return [*lines, f"{type(self).__name__}: {self}"]
+        return [*lines, f"{type(self).__name__}: {self}", *getattr(self, "__notes__", ())]
 
 
 class TraceError(UserError):
@@ -113,6 +114,8 @@ class Problem:
     def __str__(self) -> str:
         has_no_lines = isinstance(self.file, Given) or self.file == "<mapping>" or self.file.endswith("()")
         where = self.file if has_no_lines else f"{self.file}:{self.line}:{self.column}"
+        if isinstance(self.file, Given) and len(where) > _ARGUMENT_MAX:  # such as a distribution's histogram
+            where = where[:_ARGUMENT_MAX] + "..."
         return escape(f"{where}: {self.path}: {self.message}" if self.path else f"{where}: {self.message}")
 
 

@@ -138,4 +138,8 @@ def results_of(summary: Summary) -> Row:
             row[f"{name}_min"] = spread.lowest
             for column, observed in ((name, spread.typical), (f"{name}_max", spread.highest)):
                 row[column + AT_LEAST if observed.censored else column] = observed.value
+            # The interval of a mean is only the range of the runs if there are too few of them.
+            has_confidence = name == "election_time" or _get_interval(summary.mean(name)) is not None
+            if spread.interval is not None and has_confidence:
+                row[f"{name}_low"], row[f"{name}_high"] = spread.interval
     return row

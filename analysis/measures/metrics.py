@@ -663,6 +663,20 @@ class Metrics(Mapping[str, Value]):
             self._observed[name] = value if value is None or isinstance(value, Observed) else Observed(value)
         return self._observed[name]
 
+    def __repr__(self) -> str:
+        """Return the main metrics that the run measured, one per line."""
+        lines = []
+        for name, declared in METRICS.items():
+            observed = self.observe(name) if declared.is_main else None
+            if observed is not None:
+                bound = "> " if observed.censored else ""
+                unit = " s" if declared.unit == "seconds" else ""
+                lines.append(f"{name:24} {bound}{observed.value:.9g}{unit}")
+        return "\n".join(lines)
+
+    def _ipython_key_completions_(self) -> list[str]:
+        return list(self)
+
     def __iter__(self) -> Iterator[str]:
         yield from METRICS
         yield from sorted({VIOLATION_PREFIX + violation.property for violation in self.facts.of(Violated)})

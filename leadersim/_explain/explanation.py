@@ -33,6 +33,7 @@ from leadersim._run.single import run
 from leadersim._sweep.placement import Placement, call_in_new_process, choose_placement
 from leadersim._sweep.pools import pool_for
 from leadersim._sweep.user_code import UserCode
+from protocols.api import ProtocolSpec
 from sim.attempt import EXCEPTION, attempt_twice, not_deterministic
 from sim.engine.run_limits import EVENTS_MAX, work_s
 from sim.errors import UserError
@@ -56,7 +57,7 @@ def explain(
     scenario: Source,
     *,
     seed: int | None = None,
-    protocol: str | None = None,
+    protocol: str | ProtocolSpec | None = None,
     overrides: Overrides = (),
     trusted: Trusted = True,
     jobs: int | None = 1,
@@ -70,7 +71,7 @@ def explain(
     Args:
         scenario: A `Scenario`, the path of a file, the name of a shipped scenario, or a mapping.
         seed: The seed of the run to explain. The default is the scenario's own.
-        protocol: The name of a protocol to use instead of the scenario's.
+        protocol: The name or the spec of a protocol to use instead of the scenario's.
         overrides: Values to change, such as `{"nodes": 7}`.
         trusted: As for `load`.
         jobs: The number of processes, or None for the default of `sweep`. With more than 1, your own

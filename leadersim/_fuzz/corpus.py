@@ -25,7 +25,6 @@ from leadersim._fuzz.scenarios.generate import case_name, is_shrunk
 from leadersim._run.current_test import current_test
 from leadersim._run.replay_command import quoted
 from leadersim._steps.replay import load_steps, replay
-from leadersim._sweep.user_code import leaves
 from protocols import registry
 from sim.errors import ScenarioError, UserError
 from sim.faults.registry import fault_type
@@ -36,8 +35,9 @@ from sim.scenario.components import ProtocolBlock
 from sim.scenario.loading import build, find, library, read_document
 from sim.scenario.model import VERSION, write_warm_up
 from sim.steps.file import COUNTEREXAMPLE, find_defaults, has_steps
+from sim.syntax.python_values import leaves, of_mapping
 from sim.syntax.trust import Trust, Trusted, find_modules
-from sim.syntax.yaml_document import of_mapping, to_yaml
+from sim.syntax.yaml_document import to_yaml
 from sim.untrusted.file_kinds import FileKind, kind_of
 from sim.untrusted.files import entries, write_text
 from sim.workloads.registry import keeps_log

@@ -16,13 +16,14 @@ from typing import Any
 
 from analysis.measures.metrics import METRICS
 from analysis.render import Finding
-from leadersim._arguments import Overrides, Source, checked, settings
+from leadersim._arguments import Overrides, Source, checked, settings, write_with_units
 from leadersim._run.replay_command import shortest
 from leadersim._run.rules import as_settings, finding_of, rules_broken_by
 from leadersim.config import Scenario
 from protocols.api import (
     SECOND,
     BrokenRule,
+    ProtocolSpec,
     Remark,
     find_main_timer,
     read_timeout_ns,
@@ -35,6 +36,7 @@ from sim.run import topology_of
 from sim.scenario import model
 from sim.scenario.loading import build, find, parse_path, read_document
 from sim.syntax import yaml_document
+from sim.syntax.python_values import name_protocol, of_mapping
 from sim.syntax.quantities import write_duration
 from sim.syntax.trust import Trust, Trusted
 from sim.trace.wording import join_words
@@ -45,7 +47,11 @@ _LISTED_FAULTS = 2
 
 @checked
 def load(
-    scenario: Source, overrides: Overrides = (), protocol: str | None = None, *, trusted: Trusted = True
+    scenario: Source,
+    overrides: Overrides = (),
+    protocol: str | ProtocolSpec | None = None,
+    *,
+    trusted: Trusted = True,
 ) -> Scenario:
     """Read and validate a scenario, or make a changed copy of one.
 
@@ -55,9 +61,10 @@ def load(
             directory.
         overrides: Values to change, by their path: `{"protocol.nodes": 7}`. Text is read as YAML, like the
             value of `--set`. A list of the arguments of `--set`, `["protocol.nodes=7"]`, is accepted too.
-            `timeout`, `nodes`, `latency`, `jitter`, `loss` and `drift` need no path.
-        protocol: A protocol to use instead of the file's. Parameters that it does not have are left out and
-            listed in `Scenario.dropped`.
+            `timeout`, `nodes`, `latency`, `jitter`, `loss` and `drift` need no path. Computed values are
+            accepted as in `Scenario`, so `{"timeout": 0.15}` means 150 ms.
+        protocol: The name or the spec of a protocol to use instead of the file's. Parameters that it does not
+            have are left out and listed in `Scenario.dropped`.
         trusted: Pass False for a file from an untrusted source. The scenario may then not import modules or
             read files outside its directory. A list such as `["mine:SPEC"]` allows only those exceptions.
 
@@ -67,7 +74,7 @@ def load(
     Raises:
         ScenarioError: The file is unreadable or invalid. The error has one `Problem` for each mistake, in
             the order of the file.
-        UserError: An argument is invalid.
+        UserError: An argument is invalid, or another spec has replaced the one that `scenario` was made from.
 
     Example:
         >>> import leadersim
@@ -75,9 +82,13 @@ def load(
         7
     """
     changes = settings(overrides)
+    if protocol is not None:
+        protocol = name_protocol(protocol)
     if isinstance(scenario, Mapping):
         return from_dict(scenario, overrides=changes, protocol=protocol, trusted=trusted)
     if isinstance(scenario, model.Scenario):
+        if protocol is None and not _replaces_protocol(changes):
+            scenario._check_spec_is_current()
         is_unchanged = not changes and protocol is None and trusted is True
         if isinstance(scenario, Scenario) and is_unchanged and _is_current(scenario):
             return scenario
@@ -86,13 +97,17 @@ def load(
             earlier = scenario._file.overrides
             # Here `timeout` has replaced the timers of earlier overrides, which one command would keep.
             if not earlier or ("protocol", "timeout") not in map(parse_path, changes):
-                changed._file = scenario._file._replace(overrides=(*earlier, *changes))
+                changed._file = scenario._file._replace(overrides=(*earlier, *map(write_with_units, changes)))
         return changed
     path = scenario if os.path.isfile(scenario) else _only_file(scenario)
     trust = Trust(Path(path).parent, trusted)
     loaded = build(Scenario, read_document(path, trust), trust, changes, protocol, METRICS)
-    loaded._file = model.File(str(scenario), protocol, tuple(changes))
+    loaded._file = model.File(str(scenario), protocol, tuple(map(write_with_units, changes)))
     return loaded
+
+
+def _replaces_protocol(overrides: Iterable[str]) -> bool:
+    return any(parse_path(override) in (("protocol",), ("protocol", "name")) for override in overrides)
 
 
 def _is_current(scenario: Scenario) -> bool:
@@ -233,7 +248,7 @@ def loads(
     text: str,
     name: str = "<string>",
     overrides: Overrides = (),
-    protocol: str | None = None,
+    protocol: str | ProtocolSpec | None = None,
     *,
     trusted: Trusted = True,
 ) -> Scenario:
@@ -259,7 +274,7 @@ def loads(
         2000000000
     """
     document = yaml_document.parse(text, name)
-    return build(Scenario, document, Trust(None, trusted), settings(overrides), protocol, METRICS)
+    return _build(document, overrides, protocol, trusted)
 
 
 @checked
@@ -267,7 +282,7 @@ def from_dict(
     values: Mapping[str, Any],
     name: str = "<mapping>",
     overrides: Overrides = (),
-    protocol: str | None = None,
+    protocol: str | ProtocolSpec | None = None,
     *,
     trusted: Trusted = True,
 ) -> Scenario:
@@ -292,8 +307,19 @@ def from_dict(
         >>> leadersim.from_dict({"duration": "2s", "protocol": "raft"}).protocol.name
         'raft'
     """
-    document = yaml_document.of_mapping(values, name)
-    return build(Scenario, document, Trust(None, trusted), settings(overrides), protocol, METRICS)
+    document = of_mapping(values, name)
+    return _build(document, overrides, protocol, trusted)
+
+
+def _build(
+    document: yaml_document.Document,
+    overrides: Overrides,
+    protocol: str | ProtocolSpec | None,
+    trusted: Trusted,
+) -> Scenario:
+    """Validate a document that has no file of its own."""
+    name = None if protocol is None else name_protocol(protocol)
+    return build(Scenario, document, Trust(None, trusted), settings(overrides), name, METRICS)
 
 
 def load_variant(values: Mapping[str, object]) -> Scenario:
@@ -302,7 +328,7 @@ def load_variant(values: Mapping[str, object]) -> Scenario:
     That can leave a restart without its crash, or two faults that overlap. In a user's file these are likely
     to be mistakes, but the simulation handles both.
     """
-    document = yaml_document.of_mapping(values, "<mapping>")
+    document = of_mapping(values, "<mapping>")
     return build(Scenario, document, Trust(None, True), (), None, METRICS, allows_conflicts=True)
 
 

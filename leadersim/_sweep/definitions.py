@@ -46,10 +46,20 @@ def unpack(packed: bytes) -> None:
             registry.register(value, name)
 
 
+def pack_value(value: object) -> bytes:
+    """Return a value, such as a lambda, with all that it uses, for `pickle.loads` in another process."""
+    return _Packer().pack(value)
+
+
 def describe(names: Iterable[str]) -> tuple[bytes, set[str]]:
     """Return bytes that change if the definitions are edited, and the names of the modules that they use."""
+    return describe_value(_look_up(names))
+
+
+def describe_value(value: object) -> tuple[bytes, set[str]]:
+    """Return what `describe` does, for a value that has no name."""
     describer = _Describer()
-    return describer.pack(_look_up(names)), describer.modules
+    return describer.pack(value), describer.modules
 
 
 def _look_up(names: Iterable[str]) -> dict[str, object]:

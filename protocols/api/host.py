@@ -162,6 +162,19 @@ class Host(Protocol):
             kind: A key of `NOTES`.
         """
 
+    def measure(self, name: str, value: float) -> None:
+        """Record a value of your own, such as an adaptive timeout, for `Result.measurements`.
+
+        The time and the node are recorded with it. Measuring changes neither the run nor its digest.
+
+        Args:
+            name: What is measured, such as "timeout".
+            value: A finite number, in a unit of your choice.
+
+        Raises:
+            ValueError: The name is not text, or the value is not a finite number.
+        """
+
     def narrate(self, sentence: str, /, **values: object) -> None:
         """Record a step that this process takes now, and why, for `leadersim explain` to tell.
 

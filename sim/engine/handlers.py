@@ -139,4 +139,7 @@ def on_class(source: str, message: type) -> None:
 
 def unknown_note(kind: str) -> ValueError:
     """Return the error for a note that is not in `NOTES`, and to which nothing would ever listen."""
-    return ValueError(f"unknown kind of note {kind!r}; expected one of {', '.join(NOTES)}")
+    return ValueError(
+        f"unknown kind of note {kind!r}; to record a value of your own, call host.measure({kind!r}, value). "
+        f"The kinds of notes are {', '.join(NOTES)}"
+    )

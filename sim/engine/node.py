@@ -21,6 +21,8 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable, Mapping
 from functools import partial
+from math import isfinite
+from numbers import Real
 from typing import TYPE_CHECKING, Any
 
 from protocols.api import NOTES, Handler, Process, RestartPolicy, Storage
@@ -51,6 +53,7 @@ from sim.trace.records import (
     Followed,
     LeadershipChecked,
     Led,
+    Measured,
     MessageOutcome,
     Paused,
     Resumed,
@@ -674,6 +677,13 @@ class NodeHost:
         if kind not in NOTES:
             raise unknown_note(kind)
         return bind_listeners(self.id, kind, self._listeners[kind])
+
+    def measure(self, name: str, value: float) -> None:
+        """Record a value of the protocol's own."""
+        is_finite_number = isinstance(value, Real) and isfinite(value)
+        if not isinstance(name, str) or not is_finite_number:
+            raise ValueError(f"measure({name!r}, {value!r}): expected a name and a finite number")
+        self._node.trace.add_observation(Measured(self._node.now, self.id, name, float(value)))
 
     def narrate(self, sentence: str, /, **values: object) -> None:
         """Record a wait, and call the listeners to all steps. There are none unless the trace is full."""

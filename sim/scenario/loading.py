@@ -36,6 +36,7 @@ from sim.syntax.base import (
 )
 from sim.syntax.corrections import Mistake, WrongKey
 from sim.syntax.links import Network
+from sim.syntax.python_values import FloatOverride
 from sim.syntax.quantities import describe, split_range
 from sim.syntax.trust import Trust
 from sim.syntax.vocabulary import find_meant, find_synonyms
@@ -109,6 +110,7 @@ def build(
     # An override may have set a dropped key again.
     scenario._dropped = tuple(key for key in dropped if key not in scenario._as_written()["protocol"])
     scenario._notices = tuple(context.notices)
+    vars(scenario)["_spec_id"] = id(context.protocol)  # a private attribute would take part in comparisons
     scenario._source = document.name
     scenario._needs_trust = trust.used
     scenario._data_files = tuple(trust.files.items())
@@ -335,6 +337,8 @@ def _override(document: Document, argument: str) -> None:
     parsed = written.strip() if is_condition else parse_value(written, value, path)
     if value.problems:
         raise ScenarioError(value.problems)
+    if isinstance(argument, FloatOverride):
+        parsed = argument.value
     try:
         document.values = _replace_at(document.values, path, parsed)
     except ValidationError as error:

@@ -11,6 +11,7 @@ from pydantic.json_schema import GenerateJsonSchema
 from pydantic_core import core_schema
 
 from protocols.api import find_main_timer, read_timeout_ns
+from sim.errors import UserError
 from sim.faults import Fault, FaultField, check_occurrences, conflicts
 from sim.faults.triggers import Trigger
 from sim.scenario import validation
@@ -24,6 +25,7 @@ from sim.scenario.notices import list_network_notices, list_timer_notices, list_
 from sim.syntax.base import SHARED, Context, Duration, Model, PositiveDuration, RateBound, validation_error
 from sim.syntax.corrections import WrongKey
 from sim.syntax.links import Network
+from sim.syntax.python_values import find_passed_spec
 from sim.syntax.quantities import write_duration
 from sim.syntax.selectors import TriggerTargets
 from sim.syntax.times import Start, Time, WarmUpLength
@@ -119,6 +121,15 @@ class Scenario(Model):
     Load one with `leadersim.load`, or pass the keys of a scenario file to this class. Their values are those
     of the file, or the objects of `leadersim.config` and `leadersim.faults`. An invalid one raises
     `ScenarioError`. Attributes are named after the keys, and those that end in `_ns` are in nanoseconds.
+
+    You can also pass computed values, here and in the arguments `overrides` and `vary`:
+
+    - A float has the unit of the result tables: seconds (up to a day), a fraction such as 0.05 for 5%, or
+      events per second. An integer other than 0 still needs a unit, since 150 could mean milliseconds.
+    - A timedelta of Python, numpy or pandas is a duration.
+    - A frozen scipy distribution, or `{"empirical": samples}`, is a distribution of seconds, for example for
+      a latency. It is approximated by a histogram with an edge at each percentile, and more in the tail.
+    - A `ProtocolSpec` stands for its name, under which it is registered.
 
     Attributes:
         schema_version: The version of the format.
@@ -410,6 +421,15 @@ class Scenario(Model):
     def source(self) -> str:
         """The path of the file as it was given, or a placeholder such as `<mapping>`."""
         return self._source
+
+    def _check_spec_is_current(self) -> None:
+        """Raise UserError if the scenario was made from a spec whose name now belongs to another one."""
+        passed = find_passed_spec(vars(self).get("_spec_id", 0))
+        if passed is not None and passed is not self.protocol.spec:
+            raise UserError(
+                f"this scenario was created with an earlier spec named {passed.name!r}, which has since been "
+                "replaced; create the scenario again, or give the two specs different names"
+            )
 
     @property
     def is_fenced(self) -> bool:

@@ -280,6 +280,9 @@ class StepHost:
         """Return a function that reports events of one kind."""
         return partial(self.note, kind)
 
+    def measure(self, name: str, value: float) -> None:
+        """Ignore a measurement, because step search has no table of results."""
+
     def narrate(self, sentence: str, /, **values: object) -> None:
         """Ignore a step for `explain`. The diagram of a step file shows every message instead."""
 

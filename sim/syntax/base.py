@@ -34,11 +34,12 @@ from sim.errors import Problem, ScenarioError
 from sim.syntax import quantities
 from sim.syntax.corrections import BadKey, Corrector, Mistake, Reason, WrongKey
 from sim.syntax.corrections import ErrorAt as ErrorAt
+from sim.syntax.python_values import add_units, list_floats, of_mapping, replace_floats
 from sim.syntax.quantities import SHARED as SHARED
 from sim.syntax.quantities import describe
 from sim.syntax.trust import Trust
 from sim.syntax.vocabulary import find_meant, find_synonyms
-from sim.syntax.yaml_document import Document, of_mapping
+from sim.syntax.yaml_document import Document
 from sim.trace.expectation import MetricInfo
 
 T = TypeVar("T")
@@ -221,16 +222,27 @@ def read_arguments(
 def validate_document(context: Context, validate: Callable[[object], T]) -> T | list[Mistake]:
     """Return `validate(values)` for the document of a context, or else all its mistakes.
 
-    The document is corrected and validated again for as long as some error knows what was meant.
+    The document is corrected and validated again for as long as some error knows what was meant. It is also
+    validated again once the floats from Python have their units, so that the result holds only text.
     """
-    corrector, errors = Corrector(context.document), list[ErrorAt]()
+    document = context.document
+    corrector = Corrector(document)
+    errors: list[ErrorAt] = []
     initial = replace(context, notices=[*context.notices], left_out=[*context.left_out])
     for remaining in reversed(range(_VALIDATIONS_MAX)):
         errors.clear()
+        floats = list_floats(document.values)
         with _collect_into(errors):
-            valid = validate(context.document.values)
-            return corrector.list_mistakes(()) or valid
-        if not remaining or not corrector.correct(errors):
+            valid = validate(document.values)
+            if not floats:
+                return corrector.list_mistakes(()) or valid
+        if not remaining:
+            break
+        if any(number.with_unit for number in floats):
+            document.values = add_units(document.values)
+        elif not errors:  # the floats that are left are plain numbers, such as ratios
+            document.values = replace_floats(document.values, float)
+        elif not corrector.correct(errors):
             break
         for declared in fields(Context):  # forget what the validators have recorded
             value = getattr(initial, declared.name)

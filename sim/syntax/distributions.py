@@ -40,6 +40,7 @@ DURATIONS = (quantities.duration, quantities.positive_duration)
 """The quantities that a histogram can have."""
 VALUES_MAX = 4_000_000
 """A scenario that has read more than this many values from CSV files may not read another column."""
+_RANGE_WITH_DASH = re.compile(r"([0-9.]+ ?[a-z%]*)(?<!e) ?- ?([0-9.]+ ?[a-z%]+)")  # but not 1e-05s
 
 
 def read(value: object, unit: Quantity[int], context: Context, default_metric: str = "") -> Distribution:
@@ -100,7 +101,7 @@ def check_guessed_range(value: object) -> None:
     """Reject `1-5ms` and `{min: 1ms, max: 5ms}`, and suggest the range that they mean."""
     if isinstance(value, Mapping) and value.keys() == {"min", "max"}:
         raise suggest_value("found min and max", value, f"{value['min']}..{value['max']}")
-    if isinstance(value, str) and (ends := re.fullmatch(r"([0-9.]+ ?[a-z%]*) ?- ?([0-9.]+ ?[a-z%]+)", value)):
+    if isinstance(value, str) and (ends := _RANGE_WITH_DASH.fullmatch(value)):
         raise suggest_value(f"found {describe(value)}", value, f"{ends[1]}..{ends[2]}")
 
 

@@ -10,9 +10,7 @@ overflow the parser's stack.
 
 from __future__ import annotations
 
-import json
 import math
-import os
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
@@ -20,7 +18,7 @@ from typing import NamedTuple
 
 import yaml
 
-from sim.errors import Problem, ScenarioError, UserError
+from sim.errors import Problem, ScenarioError
 
 SIZE_MAX = 1 << 20
 DEPTH_MAX = 20
@@ -34,7 +32,7 @@ _UNPRINTABLE = re.compile(
 _LINE_BREAK = re.compile("\r\n|[\n\r\x85\u2028\u2029]")
 _UNQUOTED_CONDITION = re.compile(r"(?:(?<=[:, ] )|(?<=\[))>=? ?[0-9][0-9.]*(?: ?[a-zA-Z%/][\w/.]*)?")
 _REPAIRS_MAX = 10
-_TOO_DEEP = f"found nesting deeper than the limit of {DEPTH_MAX}"
+TOO_DEEP = f"found nesting deeper than the limit of {DEPTH_MAX}"
 
 
 class Place(NamedTuple):
@@ -126,6 +124,12 @@ def parse_value(text: str, document: Document, path: Path = ()) -> object:
     return parse_value("\n".join(lines), document, path)
 
 
+def find_unprintable(text: str) -> str:
+    """Return the error message for the first character that a scenario may not contain, or ""."""
+    match = _UNPRINTABLE.search(text)
+    return _describe_character(match) if match else ""
+
+
 def _describe_character(match: re.Match[str]) -> str:
     return f"found the character U+{ord(match[0]):04X}, expected printable text"
 
@@ -139,54 +143,6 @@ def decode(data: bytes, name: str) -> str:
     except UnicodeDecodeError as error:
         message = f"found the byte 0x{data[error.start]:02x}, which is not UTF-8; expected text in UTF-8"
         raise _make_error(name, data[: error.start].decode("utf-8"), message) from None
-
-
-def of_mapping(values: Mapping[str, object], name: str) -> Document:
-    """Return a document for a Python mapping. All its positions are line 1, column 1."""
-    document = Document(name, {})
-    frozen = _freeze(values, (), document)
-    assert isinstance(frozen, dict)
-    document.values = frozen
-    return document
-
-
-def _freeze(value: object, path: Path, document: Document) -> object:
-    """Return a deep copy with string keys and with tuples for lists, and report unprintable text."""
-    if len(path) > DEPTH_MAX:
-        raise ScenarioError([Problem(document.name, 1, 1, ".".join(map(str, path)), _TOO_DEEP)])
-    value = _convert_python_value(value)
-    if isinstance(value, Mapping):
-        return {str(key): _freeze(item, (*path, str(key)), document) for key, item in value.items()}
-    if isinstance(value, list | tuple):
-        return tuple(_freeze(item, (*path, index), document) for index, item in enumerate(value))
-    if isinstance(value, str) and (match := _UNPRINTABLE.search(value)):
-        document.refused.add(path)
-        document.problems.append(
-            Problem(document.name, 1, 1, ".".join(map(str, path)), _describe_character(match))
-        )
-    return value
-
-
-def _convert_python_value(value: object) -> object:
-    """Convert a block such as `Crash(...)`, a path, or a numpy value. Return others unchanged."""
-    if type(value) in (str, int, dict, tuple):  # nearly all values
-        return value
-    for method in ("_as_written", "tolist"):
-        if hasattr(type(value), method):
-            return getattr(value, method)()
-    return os.fspath(value) if isinstance(value, os.PathLike) else value
-
-
-def inline(value: object) -> str:
-    """Return a value as one line of YAML, in its subset JSON. Raise UserError if a file cannot have it."""
-    try:
-        return json.dumps(
-            of_mapping({"": value}, "<mapping>").values[""], ensure_ascii=False, allow_nan=False
-        )
-    except (TypeError, ValueError):
-        raise UserError(
-            f"found {value!r:.60}, expected a value of a scenario file, such as '5s' or 3"
-        ) from None
 
 
 def _make_error(name: str, before: str, message: str, path: str = "") -> ScenarioError:
@@ -203,7 +159,7 @@ def _describe_syntax_error(error: yaml.MarkedYAMLError, text: str, name: str, pa
         line, column = len(lines) - 1, len(lines[-1])
     message = f"not YAML: {error.problem or error.context}"
     if "maximum nesting depth" in message:  # newer libyaml has its own limit and may reach it first
-        message = _TOO_DEEP
+        message = TOO_DEEP
     if lines[line][column : column + 1] == "\t":
         message = "found a tab, expected spaces for indentation"
     return Problem(name, line + 1, column + 1, path, message)
@@ -327,7 +283,7 @@ class _Builder:
         if isinstance(event, yaml.ScalarEvent):
             return self._build_scalar(event, path)
         if len(path) >= DEPTH_MAX:
-            self._refuse(event, path, _TOO_DEEP)
+            self._refuse(event, path, TOO_DEEP)
             raise ScenarioError(self._document.problems)
         return (
             self._build_mapping(path)
@@ -342,9 +298,9 @@ class _Builder:
             self._refuse(event, path, f"found the tag {event.tag}; put text that begins with ! in quotes")
 
     def _build_scalar(self, event: yaml.ScalarEvent, path: Path) -> object:
-        if unprintable := _UNPRINTABLE.search(event.value):  # written as an escape, such as "\x1b"
+        if problem := find_unprintable(event.value):  # written as an escape, such as "\x1b"
             self._document.refused.add(path)
-            self._refuse(event, path, _describe_character(unprintable))
+            self._refuse(event, path, problem)
             return None
         if not event.implicit[0]:  # it is quoted or tagged
             return str(event.value)

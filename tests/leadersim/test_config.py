@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import inspect
 import pickle
 import re
 import shlex
 from collections.abc import Callable
+from datetime import timedelta
 from pathlib import Path
+from types import ModuleType
 from typing import Any
 
 import numpy as np
@@ -205,13 +208,35 @@ def test_a_constructor_names_the_mistake(
         cls(*args, **keys)
 
 
+@pytest.mark.parametrize("module", [leadersim.config, leadersim.faults])
+def test_each_constructor_shows_its_arguments_and_what_they_mean(module: ModuleType) -> None:
+    """This is what `?` and Tab read."""
+    for name in set(module.__all__) - {"ActiveFault", "Duration", "Fault", "PositiveDuration", "Targets"}:
+        cls = getattr(module, name)
+        arguments = inspect.signature(cls).parameters
+
+        assert arguments
+        assert all(f" {argument}: " in inspect.getdoc(cls.__init__) for argument in arguments), name  # type: ignore[operator]
+
+
+def test_a_signature_has_the_types_that_the_constructor_takes() -> None:
+    """pydantic replaces the signature when a class is first used, and would show nanoseconds."""
+    Pause("leader", at=1.0, for_=timedelta(seconds=2))
+    arguments = inspect.signature(Pause).parameters
+
+    assert arguments["pause"].kind is inspect.Parameter.POSITIONAL_OR_KEYWORD
+    assert arguments["for_"].default is inspect.Parameter.empty
+    assert arguments["every"].annotation == "str | float | timedelta | None"
+    assert {"nodes", "election_timeout", "pre_vote"} <= inspect.signature(Raft).parameters.keys()
+
+
 def rejected_by_type_checkers() -> None:
     """Never called. mypy reports an ignore comment that is not needed, so each line must be an error."""
     Raft(node=3)  # type: ignore[call-arg]
-    Crash("leader", at=10)  # type: ignore[arg-type]
+    Crash("leader", at=["10s"])  # type: ignore[arg-type]
     Pause("leader", at="1s")  # type: ignore[call-arg]
     Trigger(event="elected")  # type: ignore[arg-type]
-    Scenario(duration=30, protocol=Raft())  # type: ignore[arg-type]
+    Scenario(duration="30s", protocol=Raft)  # type: ignore[arg-type]
 
 
 @pytest.mark.slow

@@ -135,3 +135,14 @@ def test_a_frozen_holder_is_a_second_leader_only_when_it_wakes_up() -> None:
 def test_there_is_no_split_brain_without_a_pause(name: str) -> None:
     """A lease holder stops in time; an old leader of Raft commits nothing."""
     assert {result.metrics["split_brain_time"] for result in results(name)} == {0}
+
+
+@pytest.mark.parametrize(("shortest", "longest"), [(0.150, 0.151), (0.025, 0.050), (0.012, 0.024)])
+def test_the_scenario_of_figure_16_passes_with_the_papers_timeouts(shortest: float, longest: float) -> None:
+    settings = {
+        "protocol.election_timeout": (shortest, longest),
+        "protocol.heartbeat_interval": shortest / 2,
+        "faults.3.jitter": shortest / 2,
+    }
+
+    assert leadersim.sweep("raft-figure-16", overrides=settings, seeds=5, jobs=1).status == "pass"

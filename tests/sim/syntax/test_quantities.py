@@ -68,6 +68,13 @@ def test_duration_refuses_other_notations(written: str) -> None:
         quantities.duration(written)
 
 
+def test_a_printed_float_is_rounded() -> None:
+    assert quantities.duration(f"{1 / 6}s") == 166_666_667
+    assert quantities.duration(f"{1 / 6000}s") == 166_667  # it has 20 decimals
+    assert quantities.duration(f"{1 / 60_000}s") == 16_667  # it has an exponent
+    assert quantities.rate_error(f"{10 / 3}%") == 33_333_333
+
+
 def test_signed_duration_has_a_sign() -> None:
     """A clock can be stepped in both directions."""
     assert [quantities.signed_duration(text) for text in ("-5s", "+5s", "5s")] == [

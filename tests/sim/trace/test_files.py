@@ -39,6 +39,7 @@ from sim.trace.records import (
     LinksHealed,
     LockDeleted,
     Logged,
+    Measured,
     MembersChanged,
     Message,
     Narrated,
@@ -113,6 +114,7 @@ SAMPLE: list[Record] = [
     Crashed(21, "n1", "crash", False),
     NodeAssessed(21, "n1", True, False, False), NodeAssessed(21, "n2", False, True, False),
     ElectionAssessed(21, "no quorum", "One of two."), ElectionAssessed(21, None, ""),
+    Measured(21, "n1", "timeout", 0.15),
     WaitBegan(21, "n1", "waited {lasts_ns}", 3), LastContact(21, "n1", 14), ClientFailed(21, "c1", 5, 21),
     DeliveryOverdue(21, "r1", 5, 21), Overloaded(21, "n1", 5),
     Exited(21, "n2", "lease lost", -1),
@@ -251,9 +253,9 @@ def test_a_corrupt_line_is_named(written: Path, corruption: str) -> None:
         (b'{"kind":"run_started"}\n', ":1: not a leadersim trace"),
         (
             b'{"format":"leadersim-trace","version":1}\n',
-            ":1: trace version 1; this leadersim reads version 10. Run the",
+            ":1: trace version 1; this leadersim reads version 11. Run the",
         ),
-        (b'{"format":"leadersim-trace"}\n', ":1: trace version None; this leadersim reads version 10"),
+        (b'{"format":"leadersim-trace"}\n', ":1: trace version None; this leadersim reads version 11"),
     ],
 )
 def test_a_file_that_is_no_trace_or_newer_is_refused(tmp_path: Path, content: bytes, message: str) -> None:

@@ -1,0 +1,93 @@
+"""The functions in the argument `measure` of a sweep. Each runs in the process that simulated the run."""
+
+from __future__ import annotations
+
+import pickle
+from collections.abc import Callable, Collection, Mapping
+from hashlib import blake2b
+from numbers import Real
+
+from analysis.measures.columns import Row, column_name
+from analysis.result import Result
+from analysis.sweep_files import columns
+from leadersim._sweep import definitions
+from leadersim._sweep.user_code import is_user_module
+from sim.errors import UserError, one_line
+from sim.syntax.quantities import describe
+
+Measure = Callable[[Result], float | None]
+
+
+class Measures:
+    """The user's functions of a run. Lambdas and the functions of a notebook reach the workers by value.
+
+    Attributes:
+        functions: The functions, by the name of their column.
+        fingerprints: A hash of each function. They must not change before a sweep is resumed.
+        imports: The user's modules that they need, in the form `module:Attribute` that `UserCode` looks for.
+
+    Raises:
+        UserError: A function uses something that cannot be pickled.
+    """
+
+    def __init__(self, functions: Mapping[str, Measure]) -> None:
+        self.functions = dict(functions)
+        self.fingerprints: dict[str, str] = {}
+        modules: set[str] = set()
+        for name, function in functions.items():
+            try:
+                description, used = definitions.describe_value(function)
+            except Exception as error:  # pickling may raise anything
+                raise UserError(
+                    f"the measure {name} uses a value that cannot be sent to worker processes "
+                    f"({one_line(error)}); create that value inside the function"
+                ) from None
+            self.fingerprints[name] = blake2b(description, digest_size=8).hexdigest()
+            modules |= used
+        self.imports = [f"{module}:__name__" for module in sorted(modules) if is_user_module(module)]
+
+    def __getstate__(self) -> bytes:
+        return definitions.pack_value(vars(self))
+
+    def __setstate__(self, packed: bytes) -> None:
+        vars(self).update(pickle.loads(packed))
+
+    def check_names(self, leading: Collection[str]) -> None:
+        """Raise UserError if a name is taken by a column of `Sweep.runs`, which begins with `leading`."""
+        taken = {*leading, *map(column_name, columns("runs"))}
+        for name in self.functions:
+            if name in taken:
+                raise UserError(
+                    f"the table of runs already has a column {name}; give the measure another name"
+                )
+
+    def apply(self, result: Result) -> list[Row]:
+        """Return the rows of the table `measures` for one run.
+
+        Raises:
+            UserError: A function raised an exception, or returned no number. This stops the sweep, because a
+                mistake in the analysis must not become the verdict of a run.
+        """
+        rows = []
+        for name, function in self.functions.items():
+            try:
+                value = _read_number(function(result))
+            except Exception as error:
+                run = f"{result.name} with {result.protocol}, seed {result.seed}"
+                raise UserError(
+                    f"the measure {name} failed on {run}: {type(error).__name__}: {error}"
+                ) from error
+            rows.append({"seed": result.seed, "name": name, "value": value})
+        return rows
+
+
+def _read_number(value: object) -> float | None:
+    """Return the value of a measure as a float, or None if it is missing."""
+    import numpy as np
+    import pandas as pd
+
+    if value is None or value is pd.NA:  # such as the maximum of an empty integer column
+        return None
+    if not isinstance(value, Real | np.bool_):
+        raise TypeError(f"it returned {describe(value)}, expected a number or None")
+    return float(value)

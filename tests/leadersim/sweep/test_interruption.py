@@ -1,0 +1,52 @@
+"""The exception that ends a sweep early has the runs that were collected."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+import leadersim
+from analysis.summary.summary import Summary
+from leadersim._sweep import api, planning
+from leadersim.errors import SweepLost, UserError
+
+ARGUMENTS: dict[str, Any] = {"seeds": 1, "jobs": 1, "vary": {"nodes": [3, 5, 7]}}
+
+
+@pytest.mark.parametrize("kind", [KeyboardInterrupt, SweepLost, UserError])
+def test_the_finished_runs_are_kept_and_do_not_pass(
+    kind: type[BaseException], monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    def stop_after_two(*arguments: Any) -> Iterator[planning.Batch]:
+        batches = planning.run_sweep(*arguments)
+        yield next(batches)
+        yield next(batches)
+        batches.close()
+        raise kind("stopped")
+
+    with monkeypatch.context() as patch:
+        patch.setattr(api, "run_sweep", stop_after_two)
+        with pytest.raises(kind, match=r"2 of 3 runs .* sys\.last_value\.sweep") as raised:
+            leadersim.sweep("leader-crash-stop", out=tmp_path, **ARGUMENTS)
+    partial = vars(raised.value)["sweep"]
+    complete = leadersim.sweep("leader-crash-stop", out=tmp_path, resume=True, **ARGUMENTS)
+
+    assert (partial.status, complete.status) == ("inconclusive", "pass")
+    assert partial.runs["digest"].tolist() == complete.runs["digest"].tolist()[:2]
+
+
+def test_an_interrupt_never_leaves_half_a_run(monkeypatch: pytest.MonkeyPatch) -> None:
+    def add_only_runs(summary: Summary, rows: Any) -> None:
+        monkeypatch.undo()
+        summary.add({"runs": rows["runs"]})
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(Summary, "add", add_only_runs)
+    with pytest.raises(KeyboardInterrupt) as raised:
+        leadersim.sweep("leader-crash-stop", **ARGUMENTS)
+    partial = vars(raised.value)["sweep"]
+
+    assert (len(partial.runs), len(partial.leader_changes)) == (1, 1)

@@ -1,0 +1,170 @@
+"""A protocol records values of its own, and a sweep applies the user's functions to each run."""
+
+from __future__ import annotations
+
+import importlib
+import math
+import os
+import threading
+from collections.abc import Callable
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import pandas as pd
+import pytest
+
+import leadersim
+from analysis import sweep_files
+from leadersim._sweep import planning
+from leadersim._sweep.placement import Placement
+from leadersim.errors import TraceError, UserError
+from leadersim.examples import raft
+from leadersim.protocol import ProtocolSpec
+from protocols import registry
+
+BASE = {"duration": "500ms", "protocol": "raft"}
+
+
+@pytest.fixture(autouse=True)
+def own_registry(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(registry, "_registered", {})
+
+
+def measuring(*values: Any) -> ProtocolSpec:
+    """Return a Raft whose nodes record these values when they start."""
+
+    class Server(raft.Server):
+        def start(self) -> None:
+            super().start()
+            for value in values:
+                self.host.measure("timeout", value)
+
+    return replace(raft.SPEC, name="mine", roles=(replace(raft.SPEC.roles[0], create=Server),))
+
+
+def sweep(measure: Any, **arguments: Any) -> leadersim.Sweep:
+    return leadersim.sweep(BASE, **{"seeds": 2, "jobs": 1, "measure": measure, **arguments})
+
+
+@pytest.mark.parametrize("trace", ["off", "digest", "full"])
+def test_measurements_are_kept_and_saved_but_do_not_change_the_digest(trace: Any, tmp_path: Path) -> None:
+    overrides = {"nodes": 2, "nodes.start": {"n1": "0s", "n2": "100ms"}}
+    result = leadersim.run(BASE, protocol=measuring(np.int64(3)), overrides=overrides, trace=trace)
+    result.write(tmp_path)
+    saved = leadersim.read(tmp_path)
+    assert isinstance(saved, leadersim.Result)
+
+    assert result.measurements.values.tolist() == [[0.0, "n1", "timeout", 3.0], [0.1, "n2", "timeout", 3.0]]
+    assert saved.measurements.equals(result.measurements)
+    assert result.digest == leadersim.run(BASE, protocol=measuring(), overrides=overrides, trace=trace).digest
+
+
+@pytest.mark.parametrize("value", [math.nan, math.inf, "3", None])
+def test_a_measurement_must_be_a_finite_number(value: object) -> None:
+    with pytest.raises(ValueError, match="a finite number"):
+        leadersim.run(BASE, protocol=measuring(value))
+
+
+def test_each_function_becomes_a_column_of_the_right_run(tmp_path: Path) -> None:
+    measure = {
+        "code": lambda result: 10 * result.seed + len(result.measurements),
+        "odd": lambda result: np.True_ if result.seed else None,
+        "missing": lambda result: pd.NA,
+    }
+    result = sweep(measure, protocols=[measuring(1.0)], vary={"nodes": [3, 5]}, out=tmp_path / "out")
+    result.save(tmp_path / "copy")
+
+    for each in (result, leadersim.read(tmp_path / "out"), leadersim.read(tmp_path / "copy")):
+        assert isinstance(each, leadersim.Sweep)
+        assert each.runs["code"].tolist() == [3, 13, 5, 15]
+        assert each.runs["odd"].fillna(-1).tolist() == [-1, 1, -1, 1]
+        assert each.runs["missing"].isna().all()
+        assert set(each.runs[list(measure)].dtypes) == {np.dtype(float)}
+
+
+@pytest.mark.slow
+def test_a_lambda_reaches_the_workers() -> None:
+    offset = 100
+    measure = {"shifted": lambda result: result.seed + offset, "process": lambda result: os.getpid()}
+    runs = sweep(measure, protocols=["leadersim.examples.raft:SPEC"], jobs=2).runs
+
+    assert runs["shifted"].tolist() == [100, 101]
+    assert os.getpid() not in runs["process"].tolist()
+
+
+def test_a_function_from_a_users_module_runs_in_the_caller_like_other_user_code(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Workers would import the file, and so miss a patch that the first seeds had."""
+    (tmp_path / f"{tmp_path.name}.py").write_text("def count(result):\n    return 1\n")
+    monkeypatch.syspath_prepend(tmp_path)
+    count = importlib.import_module(tmp_path.name).count
+
+    def place(function: Callable[..., Any]) -> Placement:
+        return planning.plan(BASE, seeds=1, measure={"count": function}).choose_placement(None, None)
+
+    assert place(count) is Placement.CALLER
+    assert (
+        place(eval("lambda result: np.mean([1])", {"np": np, "__name__": "__main__"})) is Placement.ANYWHERE
+    )
+
+
+@pytest.mark.parametrize(
+    ("function", "complaint"),
+    [
+        (lambda result: 1 / (1 - result.seed), "seed 1: ZeroDivisionError"),
+        (lambda result: "3", "seed 0: .* it returned '3'"),
+        (lambda result: result.leaderships["start"], "seed 0: .* Series"),
+        (lambda result: len(result.messages), "seed 0: .* trace level"),
+    ],
+)
+def test_a_mistake_in_a_function_is_an_error_and_no_verdict(function: Any, complaint: str) -> None:
+    with pytest.raises(UserError, match=f"the measure mine failed on .*{complaint}"):
+        sweep({"mine": function})
+
+
+LOCK = threading.Lock()
+
+
+@pytest.mark.parametrize(
+    ("measure", "complaint"),
+    [
+        ({"downtime": len}, "already has a column downtime"),
+        ({"latency_p99": len}, "already has a column latency_p99"),
+        ({"timeout": len}, "already has a column timeout"),
+        ({"seed": len}, "already has a column seed"),
+        ({"two words": len}, "a Python identifier"),
+        ({"mine": 3}, "expected a function"),
+        (len, "expected functions by the name"),
+        ({f"m{number}": len for number in range(101)}, "more than the limit of 100"),
+        ({"mine": lambda result: LOCK.locked()}, "cannot be sent to worker processes"),
+    ],
+)
+def test_invalid_measures_are_refused_before_any_run(measure: Any, complaint: str, tmp_path: Path) -> None:
+    with pytest.raises(UserError, match=complaint):
+        sweep(measure, vary={"timeout": [0.1, 0.2]}, out=tmp_path / "out")
+
+    assert not (tmp_path / "out").exists()
+
+
+def test_a_sweep_is_resumed_only_with_the_same_functions(tmp_path: Path) -> None:
+    def scale(factor: int) -> dict[str, Callable[[leadersim.Result], int]]:
+        return {"mine": lambda result: factor * result.seed}
+
+    sweep(scale(2), out=tmp_path)
+
+    assert sweep(scale(2), out=tmp_path, resume=True).runs["mine"].tolist() == [0, 2]
+    for changed in (scale(3), None):
+        with pytest.raises(UserError, match="the measure mine was added, removed or changed"):
+            sweep(changed, out=tmp_path, resume=True)
+
+
+def test_a_saved_measure_cannot_replace_a_metric(tmp_path: Path) -> None:
+    sweep(None, seeds=1).save(tmp_path)
+    row = {"seed": 0, "name": "downtime", "value": 0.0}
+    sweep_files.write(tmp_path, "measures", sweep_files.Span(0, 0, 1), {}, [row])
+
+    with pytest.raises(TraceError, match="damaged"):
+        leadersim.read(tmp_path).runs  # type: ignore[union-attr]  # noqa: B018
