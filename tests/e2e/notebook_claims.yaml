@@ -45,11 +45,10 @@
   split the vote: phases.failed_rounds_time["150ms..155ms"] > 0.15
   its slowest election took more than 2 s: times["max"]["150ms..155ms"] > 2
   over 90% of its time on detecting: (phases.detection_time / times["mean"])["500ms..1s"] > 0.9
-  5 ms of randomness gives a long tail, and with 50 ms no election took more than 513 ms: >-
-    paper.runs.groupby(timeout).election_time.max().gt(0.513).tolist() == [True, False]
-  The median for 5 ms is 0.16 s here: >-
-    round((narrow := paper.runs.groupby(timeout).get_group("150ms..155ms").election_time.dropna()).median(), 2) == 0.16
-  About half of the elections need a second round: 0.4 < narrow.gt(0.2).mean() < 0.6
+  for more than a second in most runs: by_range.median().iloc[0] > 1
+  5 ms is enough to prevent most of that: by_range.quantile(0.9).iloc[1] < 1
+  within about 10% of the paper's: (medians.simulated / medians.paper - 1).abs().lt(0.125).all()
+  the fastest elections with 1 ms of randomness are faster here: 1000 * by_range.quantile(0.1).iloc[0] < 0.8 * paper.iloc[0, 0]
 
 4-split-brain:
   for 2.9 s after it was replaced: all(round(each.metrics["stale_leader_time"], 1) == 2.9 for each in (log, store))
@@ -60,12 +59,13 @@
   harmless only because the lease survives it: pauses.runs.query("faults_0_for == 2").leader_changes.eq(0).all()
   A 4 s pause is sometimes enough: 0 < stale.loc[4, False] < 1
   With fencing there are no stale writes: stale[True].eq(0).all()
-  writes once more when it wakes: >-
+  writes once more when it resumes: >-
     incident.metrics["stale_writes"] == 1 and incident.leaderships.start[1] < incident.anomalies.time[0]
     and abs(incident.anomalies.time[0] - incident.leaderships.end[0]) < 0.1
-  Within the bound of 1% there is no overlap: >-
-    (overlap := clocks.configurations.set_index("drift").split_brain_time_max)[0.01] == 0 and overlap.iloc[1:].gt(0).all()
-  for about 2.5 s at a drift of 25%: abs(overlap[0.25] - 2.5) < 0.1
+  in every cell below the line, and in none on it or above it: >-
+    cells.split_brain_runs.gt(0).eq(cells.drift > cells.protocol_rate_bound).all()
+  to within 10 ms in every cell: >-
+    (cells.split_brain_time - predict_overlap(cells.drift, cells.protocol_rate_bound)).abs().lt(0.01).all()
 
 5-choosing-timeouts:
   The shortest timeout is the fastest at 1 ms and 15 ms: >-
@@ -85,9 +85,15 @@
   violates the invariant `election_safety`: after_split.violations[0].property == "election_safety"
   both lead in term 1: sorted(after_mute.leaderships[["node", "term"]].values.tolist()) == [["n1", 1], ["n2", 1]]
   Only the version with votes never had two leaders in one term: unsafe.index[unsafe.sum(axis=1) == 0].tolist() == ["voted"]
-  The crash alone would have revealed neither bug: unsafe.crash.eq(0).all()
+  a crash alone revealed neither of the two bugs: unsafe.crash.eq(0).all()
   for up to 48 ms when the one-way link heals: >-
-    round(overlap.mute["voted"], 3) == 0.048 and leadersim.run(mute, protocol="voted").split_brain.start.min() >= 2
+    round(overlap.mute["voted"], 3) == 0.048 and leadersim.run(mute, protocol=VOTED).split_brain.start.min() >= 2
+  in half the time of the fixed timeout: 0.4 < means.after_crash["2 deviations"] / means.after_crash["fixed timeout"] < 0.6
+  depose a healthy leader about once per run: round(means.needless_elections["2 deviations"]) == 1
+  With 32 deviations that never happened, but the failover is then slower: >-
+    means.needless_elections["32 deviations"] == 0 and means.after_crash.idxmax() == "32 deviations"
+  no setting that we tried is better than the fixed timeout in both respects: >-
+    study.runs.after_crash.notna().all() and not means.loc[:, "after_crash":].le(means.iloc[0, 1:]).all(axis=1)[1:].any()
 
 7-a-year:
   The short freeze is downtime, but the leader keeps its lease: once.loc["short-freeze"].round().tolist() == [0, 10, 0, 0]
@@ -102,21 +108,5 @@
     (totals[settings[1]] / totals["as it is"])[figures[1:]].round(1).tolist() == [1.5, 0, 0]
   Fencing leaves the split brain as it is, but prevents all stale writes: >-
     (totals[settings[2]] / totals["as it is"])[figures[1:]].round(1).tolist() == [1, 1, 0]
-
-8-your-own-service:
-  Both write for 18 s: round(result.metrics["split_brain_time"]) == 18 and result.metrics["stale_writes"] > 0
-  redis-py raises `LockNotOwnedError`: >-
-    any("LockNotOwnedError" in each.fields["message"] for each in result.summary.findings if each.code == "program-exited")
-  no split brain in this partition, and there are no stale writes: >-
-    means.loc["careful_service:SPEC", ["split_brain_time", "stale_writes"]].eq(0).all()
-  about 2 s without a leader: round(means.downtime["careful_service:SPEC"]) == 2
-
-9-lost-writes:
-  promote a replica after 6 s: round(result.leaderships.start[1] - 10) == 6
-  for about 10 s after the partition has healed: 9 < result.leaderships.end[0] - 18 < 11
-  188 confirmed writes, those of almost 19 s: result.metrics["lost_writes"] == 188 and 18.5 < result.metrics["lost_write_period"] < 19
-  Asking the sentinels halves the loss: 0.4 < means.lost_writes["ask-sentinels"] / means.lost_writes["plain"] < 0.6
-  limits it to the writes of about 3 s: round(means.lost_writes["min-replicas"] / 10) == 3
-  Only `WAIT` loses nothing here: means.query("lost_writes == 0").index.tolist() == ["wait"]
-  Both of these turn lost writes into downtime: means.query("downtime > 1").index.tolist() == ["min-replicas", "wait"]
-  no write confirmed for the 8 s of the partition: round(means.downtime["wait"]) == 8
+  The outage lasts about 35 s: abs(common.metrics["downtime"] - 35) < 2
+  The other two repairs do not matter: common.leaderships.start.iloc[-1] < 10 + 2 * 20

@@ -15,6 +15,7 @@ from nbclient import NotebookClient
 
 ROOT = Path(__file__).parents[2]
 NOTEBOOKS = sorted((ROOT / "notebooks").glob("*.ipynb"))
+_WIDGET = "application/vnd.jupyter.widget-view+json"
 _SETUP = """
 import os, sys
 sys.path.append({root!r})
@@ -42,7 +43,9 @@ def execute(
     """Run a notebook in an empty folder. Return its new JSON, and whether each expression then holds."""
     notebook, make_cell = nbformat.read(path, as_version=4), nbformat.v4.new_code_cell
     cells, checks = notebook.cells, [make_cell(f"print(bool({claim}))") for claim in claims]
-    client = NotebookClient(notebook, km=kernel, timeout=900, record_timing=False, coalesce_streams=True)
+    client = NotebookClient(
+        notebook, km=kernel, timeout=900, record_timing=False, coalesce_streams=True, store_widget_state=False
+    )
     with TemporaryDirectory() as folder:
         setup = make_cell(_SETUP.format(root=str(ROOT), folder=folder))
         notebook.cells = [setup, *cells, *checks]
@@ -54,6 +57,8 @@ def execute(
     notebook.cells = cells
     notebook.metadata.language_info = {"name": "python"}  # without the version
     for count, cell in enumerate((cell for cell in cells if cell.cell_type == "code"), start=1):
+        # A widget works only while its kernel runs, and has a random identifier.
+        cell.outputs = [output for output in cell.outputs if _WIDGET not in output.get("data", ())]
         for part in (cell, *cell.outputs):
             if "execution_count" in part:
                 part.execution_count = count

@@ -46,6 +46,13 @@ def test_a_column_of_the_results_can_be_varied_again(
     assert sweep(vary={path: column}).runs["digest"].tolist() == first["digest"].tolist()
 
 
+def test_a_ratio_and_a_percentage_from_one_array_give_equal_columns() -> None:
+    noisy = [0.1 + 0.2]
+    runs = sweep(protocols=["lease"], vary={"drift": noisy, "protocol.rate_bound": noisy}).runs
+
+    assert runs[["drift", "protocol_rate_bound"]].to_numpy().tolist() == [[0.3, 0.3]]
+
+
 def test_the_label_of_a_protocol_has_units() -> None:
     blocks = [{"name": "raft", "timeout": 0.1}, {"name": "raft", "timeout": 0.2}]
 
