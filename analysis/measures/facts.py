@@ -234,6 +234,15 @@ class Facts:
         return [write for write in self.of(WriteJudged) if write.is_stale]
 
     @cached_property
+    def rejected_writes(self) -> list[WriteJudged]:
+        """The writes that a store rejected because of their fencing token."""
+        rejected = [write for write in self.of(WriteJudged) if not write.accepted]
+        # A leader that is locked out goes on writing for as long as the run is extended.
+        return [
+            write for write in rejected if not write.is_locked_out or write.at_ns <= self.start.duration_ns
+        ]
+
+    @cached_property
     def cut_short_ns(self) -> dict[int, int]:
         """How long faults waited for a leader, by index, if a repair then made them over a tenth shorter."""
         repairs_ns = {span.from_ns for span in self.faults if span.is_repair}

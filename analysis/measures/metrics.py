@@ -36,7 +36,6 @@ from sim.trace.records import (
     Led,
     ReadsChecked,
     Violated,
-    WriteJudged,
     WritePending,
 )
 from sim.trace.run_data import Run
@@ -282,9 +281,7 @@ def stale_writes(facts: Facts) -> Value:
 @metric("rejected_writes", unit="count")
 def rejected_writes(facts: Facts) -> Value:
     """Writes that stores rejected because of an old fencing token."""
-    # A leader that is locked out goes on writing for as long as the run is extended.
-    counted = (w for w in facts.of(WriteJudged) if not w.is_locked_out or w.at_ns <= facts.start.duration_ns)
-    rejected = sum(not write.accepted for write in counted)
+    rejected = len(facts.rejected_writes)
     return rejected if rejected or facts.start.resources else None
 
 
