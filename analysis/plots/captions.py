@@ -14,7 +14,7 @@ from analysis.formatting import (
 from analysis.measures.columns import AT_LEAST
 from analysis.measures.election_time import TIMES
 from analysis.plots.style import truncate
-from analysis.summary.varied import cells
+from analysis.summary.varied import cells, setting_column
 from analysis.sweep import Sweep, Variants, is_sweep, read_sweep, report_missing_runs
 from analysis.tables.per_run import Source, items
 
@@ -38,7 +38,10 @@ class Captions:
         self._faults = [row for summary in summaries for row in summary.rows("faults")]
         self._paths: dict[str, str] = {}
         self._texts: dict[tuple[str, str], str] = {}
+        self._units: dict[str, str] = {}
         for summary in summaries:
+            for path, number in summary.numbers.items():
+                self._units[setting_column(path)] = number.unit
             columns = cells(summary.varied, summary.numbers).items()
             for (column, cell), (path, text) in zip(columns, summary.varied.items(), strict=True):
                 self._paths[column], self._texts[column, str(cell)] = path, text
@@ -50,6 +53,10 @@ class Captions:
     def value(self, column: str, cell: object) -> str:
         """Return a value of a column as the user wrote it, such as "5%" for 0.05."""
         return self._texts.get((column, str(cell)), str(cell))
+
+    def unit(self, column: str) -> str:
+        """Return the unit of a varied setting, such as "seconds", or "" if it has none or is unknown."""
+        return self._units.get(column, "")
 
     def label(self, columns: Sequence[str], values: Sequence[object]) -> str:
         """Return the label of a group, such as "raft, loss=5%", or "all" if it has no columns."""

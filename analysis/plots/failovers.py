@@ -7,7 +7,6 @@ from collections.abc import Mapping, Sequence
 import numpy as np
 import pandas as pd
 from matplotlib.axes import Axes
-from matplotlib.ticker import PercentFormatter
 
 from analysis.formatting import (
     format_duration,
@@ -19,17 +18,19 @@ from analysis.measures.election_time import TIMES
 from analysis.plots.captions import Captions
 from analysis.plots.style import (
     QUIET,
-    SERIES,
     annotate_row,
     apply_style,
     axes_or_new,
     bar,
     footnote,
+    grey,
     label_rows,
     legend_below,
     line_style,
+    measure_rows_em,
     placeholder,
     rows_of,
+    series_color,
     start_of,
     swatch,
 )
@@ -49,7 +50,10 @@ LOG_RATIO = 30
 def failover_cdf(
     source: Source, metric: str = "failover_time", by: By = None, ax: Axes | None = None
 ) -> Axes:
-    """Plot the empirical cumulative distribution of failover times, in seconds.
+    """Plot the empirical cumulative distribution of failover times.
+
+    The x coordinate is in seconds, and the y coordinate is a fraction from 0 to 1. The x axis is logarithmic
+    if the longest time is over 30 times the shortest median.
 
     A failover that had not ended with its run is never drawn as completed, so the curve stays below 100%. The
     legend counts those, and gives the median and the maximum as the `Summary` does.
@@ -120,9 +124,10 @@ def cdf(
 
     The `notes` are added to the legend.
     """
-    ax = axes_or_new(ax, 3.0 + 0.3 * (len(curves) + len(notes)))
+    ax = axes_or_new(ax, 23 + 2.3 * (len(curves) + len(notes)))
     if not curves:
         return placeholder(ax, "\n".join([f"no {quantity} was measured", *notes]))
+    earlier_lines = len(ax.get_lines())  # the user's own, which the legend leaves out
     ended = [[value for value, censored in row.observations if not censored] for row in curves.values()]
     longest = max((values[-1] for values in ended if values), default=0)
     is_log = any(0 < values[len(values) // 2] * LOG_RATIO < longest for values in ended if values)
@@ -144,31 +149,30 @@ def cdf(
     for note in notes:
         ax.plot([], [], " ", label=note)
     ax.set_ylim(-0.03, 1.03)
-    ax.yaxis.set_major_formatter(PercentFormatter(1))
+    ax.yaxis.set_major_formatter("{x:.0%}")
     ax.set(xscale="log" if is_log else "linear", xlim=(left, right), xlabel=f"{quantity} (s)")
     ax.set_ylabel("cumulative fraction")
     ax.xaxis.set_major_formatter("{x:g}")
     if not longest:
         ax.set_xticks([])
-    legend_below(ax, ax.get_lines())
+    legend_below(ax, ax.get_lines()[earlier_lines:])
     return ax
 
 
 # Failover phases ---------------------------------------------------------------------------------
 
-_PHASES = dict(
-    zip(phase_breakdown.PHASES, [(QUIET, "////"), *((color, "") for color in SERIES[:7])], strict=True)
-)
-"""The fill and hatch of each phase. The first is hatched because it is not part of the election."""
 MAX_FAILOVERS = 30
 
 
 @apply_style
 def failover_phases(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
-    """Plot the phases of failovers as stacked bars, in seconds since the fault.
+    """Plot the phases of failovers as stacked bars.
 
-    The phases are the columns of the `failover_phases` table. Only
-    finished phases are drawn. The text beside a bar counts the failovers that had not ended with their run.
+    The x coordinate is in seconds since the start of the failure. The bars are at y = 0, 1, 2 and so on, from
+    the top.
+
+    The phases are the columns of the `failover_phases` table. Only finished phases are drawn. The text beside
+    a bar counts the failovers that had not ended with their run.
 
     Args:
         source: A `Result`, a `Sweep`, a path for `read`, or a list of these.
@@ -205,20 +209,31 @@ def failover_phases(source: Source, by: By = None, ax: Axes | None = None) -> Ax
         table, keys = table.head(MAX_FAILOVERS), ["cause"]
         table = table.assign(cause=[_cause_and_time(row, start_of(loaded)) for row in rows_of(table)])
     groups = list(group_rows(table, keys))
-    ax = axes_or_new(ax, 1.5 + 0.42 * len(groups) + 0.2 * len(notes))
+    names = [captions.label(keys, key) for key, _ in groups]
+    ax = axes_or_new(ax, 10 + measure_rows_em(names, gap_em=1.8) + 1.5 * len(notes))
+    styles = _choose_phase_styles()
     drawn = set()
     for y, (_, rows) in enumerate(groups):
         left, elected = 0.0, rows[rows["new_leader"].notna()]
-        for phase in _PHASES:
+        for phase, style in styles.items():
             if (mean := elected[f"{phase}_time"].mean()) > 0:
-                bar(ax, y, left, mean, _PHASES[phase])
+                bar(ax, y, left, mean, style)
                 left += mean
                 drawn.add(phase)
         annotate_row(ax, y, _phases_remark(left, len(elected), rows["not_recovered"].sum()))
-    label_rows(ax, [captions.label(keys, key) for key, _ in groups])
-    ax.set(xlim=(0, None), xlabel="time since the onset (s)")
-    legend_below(ax, [swatch(name.replace("_", " "), *_PHASES[name]) for name in _PHASES if name in drawn], 3)
+    label_rows(ax, names)
+    ax.set(xlim=(0, None), xlabel="time since the start of the failure (s)")
+    legend_below(ax, [swatch(name.replace("_", " "), *styles[name]) for name in styles if name in drawn])
     return footnote(ax, notes)
+
+
+def _choose_phase_styles() -> dict[str, tuple[str, str]]:
+    """Return the fill and hatch of each phase. The first is hatched, since it is not part of the election."""
+    first, *others = phase_breakdown.PHASES
+    styles = {first: (grey(QUIET), "////")}
+    for number, phase in enumerate(others):
+        styles[phase] = (series_color(number), "")
+    return styles
 
 
 def _cause_and_time(row: Row, time_of_day_ns: int | None) -> str:
@@ -233,7 +248,7 @@ def _phases_remark(total_s: float, count: int, not_recovered: int) -> str:
     """Return the text beside a bar of `failover_phases`."""
     total = f"{format_duration(total_s * 1e9)} (n = {count:,})"
     if count and not_recovered:
-        return f"finished phases {total}, {not_recovered:,} not recovered"
+        return f"finished phases:\n{total}\n{not_recovered:,} not recovered"
     if not_recovered:
         return f"{not_recovered:,} not recovered"
     return total if count else ""

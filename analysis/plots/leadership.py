@@ -1,14 +1,30 @@
-"""The plot of one run: the state of each node over time."""
+"""The timeline plot of one run: its faults, the state of each node, and what happened to the service."""
 
 from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from operator import attrgetter
 
 from matplotlib.artist import Artist
 from matplotlib.axes import Axes
 from matplotlib.container import Container
 from matplotlib.lines import Line2D
+from matplotlib.ticker import MultipleLocator
 
-from analysis.formatting import format_count
+from analysis.formatting import (
+    format_count,
+    format_instant,
+    format_time_of_day,
+    format_time_share,
+    round_steps,
+)
+from analysis.grouping import group_by
+from analysis.measures.distribution import Observed, format_observed
+from analysis.measures.facts import Facts
+from analysis.measures.metrics import Metrics
 from analysis.measures.state_history import nodes_of
+from analysis.plots.labelled_bars import Bar, draw_row
 from analysis.plots.style import (
     ANOMALY,
     FAINT,
@@ -16,47 +32,61 @@ from analysis.plots.style import (
     INK,
     QUIET,
     SOFT,
+    annotate_row,
     apply_style,
     axes_or_new,
-    draw_faults,
+    em,
     footnote,
+    grey,
     label_rows,
     legend_below,
+    measure_rows_em,
+    set_title,
     swatch,
-    time_axis,
-    title,
+    tint,
+    truncate,
 )
 from analysis.render.lanes import LaneSegment, first_anomalies, outages, parts, roles, strikes
-from analysis.render.lanes.data import Period
 from analysis.tables.per_run import Source, sweeps
+from protocols.api import SECOND
 from sim.errors import UserError
+from sim.trace.records import WriteJudged
 
 CONDITIONS: dict[str, str] = {"partitioned": "////", "paused": "||||", "down": "xxx"}
 """The hatch pattern for each node condition."""
 _ROLES = {
     # The name in the legend, and the height of the bar.
-    "leads": ("leader", 0.7), "serves": ("leader of the servers", 0.3), "follows": ("follower", 0.14),
-    "campaigns": ("candidate", 0.14), "none": ("", 0.3),
-}  # fmt: skip
-
-
-def _color(part: LaneSegment) -> str:
-    if part.role == "campaigns":
-        return INK
-    if part.leadership < 0:
-        return QUIET
-    return HUES[part.leadership % len(HUES)]
+    "leads": ("leader", 0.7),
+    "serves": ("leader of the servers", 0.3),
+    "follows": ("follower", 0.14),
+    "campaigns": ("candidate", 0.14),
+    "none": ("", 0.3),
+}
+_GREEN = "#2e9e4f"
+_MAX_CLOCK_TICKS = 6
 
 
 @apply_style
 def lanes(source: Source, ax: Axes | None = None) -> Axes:
-    """Plot the state of each node over one run, with time in seconds on the x axis.
+    """Plot the timeline of one run: its faults, who led when, and the outages and split brain that followed.
 
-    If the scenario has a `start`, the axis is labelled with times of day.
+    The x coordinate is in seconds since the start of the run, as in the tables of a `Result`. That is also
+    true if the scenario has a `start`, although the axis is then labelled with times of day. The rows are at
+    y = 0, 1, 2 and so on, from the top:
 
-    Each leadership has its own colour: the leader's bar is thick, and its followers' bars are thin. Hatching
-    marks a node that is partitioned, paused or down, and faults are grey bands. The top row shows the
-    outages, split brain and stale writes, and the first lost write, other anomaly or violation of each kind.
+    - Each kind of fault has a row, which names the nodes that it hit.
+    - Each node has a row. A leader's bar is thick, and its followers' bars are thin and have the same colour.
+      Hatching marks a node that is partitioned, paused or down.
+    - "leader changes" has the `election_time` of each row of `Result.leader_changes`.
+    - "service" has the `length` of each row of `Result.outages`.
+    - "split brain" has the `length` of each row of `Result.split_brain`. A red band continues it behind
+      the nodes.
+    - If there were stale or rejected writes, a further row marks each of them. Lost writes, other anomalies
+      and violations get a row that marks the first occurrence.
+
+    A duration with ">" had not ended when the run did. Even the shortest incident is visible as a line, but
+    its label is shortened or left out if there is no room. Zoom in with `ax.set_xlim` to see more labels. The
+    colours have fixed meanings, so they do not follow the colour cycle.
 
     Args:
         source: A `Result`, a `Sweep`, a path for `read`, or a list of these. Of several runs of one
@@ -73,59 +103,229 @@ def lanes(source: Source, ax: Axes | None = None) -> Axes:
         >>> from leadersim import examples, plots
         >>> ax = plots.lanes(examples.split_brain())
         >>> [label.get_text() for label in ax.get_yticklabels()]
-        ['cluster', 'n1', 'n2', 'n3']
+        ['partition', 'n1', 'n2', 'n3', 'leader changes', 'service', 'split brain', 'stale writes']
     """
     found = sweeps(source)
     if [len(sweep.summaries) for sweep in found] != [1]:
         raise UserError("lanes shows one run: pass a single run, or the runs of one configuration")
     run = found[0].result()
-    rows, facts = ["cluster", *nodes_of(run.records)], run.metrics.facts
-    ax = axes_or_new(ax, 1.9 + 0.3 * len(rows))
-    legend: dict[str, Artist | Container | None] = dict.fromkeys(("leader", "follower", "candidate"))
+    facts = run.metrics.facts
+    segments = [part for part in parts(run.records) if part.condition != "not started"]
+    faults = list(_build_fault_rows(facts))
+    by_node = group_by(segments, attrgetter("node"))
+    nodes = [_Row(node, [], segments=by_node.get(node, ())) for node in nodes_of(run.records)]
+    rows = [*faults, *nodes, *_build_result_rows(run.metrics)]
+    names = [row.name for row in rows]
 
-    def span(row: float, interval: Period, height: float, fill: str, hatch: str = "") -> None:
-        from_ns = max(0, interval.from_ns)  # what happened in the warm-up is drawn at the left edge
-        width_ns: float = interval.to_ns - from_ns
-        if row < 1:  # a short outage must stay visible in a long run
-            width_ns = max(width_ns, facts.duration_ns / 400)
-        left, width = from_ns / 1e9, width_ns / 1e9
-        ax.barh(row, width, height, left, color=fill, hatch=hatch, edgecolor="white", linewidth=0, zorder=2)
+    ax = axes_or_new(ax, 10 + measure_rows_em(names, gap_em=1))
+    for y, row in enumerate(rows):
+        _draw(ax, y, row)
+    label_rows(ax, names)
+    ax.grid(False)
+    ax.spines[["left", "top", "right"]].set_visible(False)
+    ax.tick_params(axis="y", which="both", left=False, right=False)
+    _draw_time_axis(ax, facts)
+    _draw_behind_nodes(ax, faults, len(nodes), facts)
 
-    # Leaders and followers have several colours, and their entries in the legend show them all.
-    samples: dict[str, dict[str, Line2D]] = {}
-    for part in (part for part in parts(run.records) if part.condition != "not started"):
-        (name, height), hatch = _ROLES[part.role], CONDITIONS.get(part.condition, "")
-        color = _color(part)
-        span(rows.index(part.node), part, height, color, hatch)
-        name = "not leading" if part.role == "follows" and part.leadership < 0 else name
-        by_color = samples.setdefault(name, {})
-        by_color[color] = Line2D([], [], color=color, linewidth=12 * height, solid_capstyle="butt")
-        legend[name] = Container([by_color[each] for each in (*HUES, INK, QUIET) if each in by_color])
-        legend[part.condition] = swatch("", QUIET, hatch)
-    for outage in outages(facts):
-        hatch = "" if outage.recovered else "\\\\\\"
-        span(-0.17, outage, 0.3, SOFT, hatch)
-        legend[outage.what] = swatch("", SOFT, hatch)
-    for incident in facts.split_brain:
-        span(0.17, incident, 0.3, INK)
-        legend["split brain"] = swatch("", INK)
-    anomalies = first_anomalies(run.records)
-    for name, marker, times_ns in (
-        ("stale write", "|", [record.at_ns for record in facts.stale_writes]),
-        ("lost writes", ">", [mark.at_ns for mark in anomalies if mark.code == "lost-write"]),
-        ("anomaly or violation", "x", [mark.at_ns for mark in anomalies if mark.code != "lost-write"]),
-    ):
-        if times_s := [max(0, at_ns) / 1e9 for at_ns in times_ns]:
-            (legend[name],) = ax.plot(times_s, [0.17] * len(times_s), marker, color=ANOMALY, markersize=5)
-    legend["fault"] = swatch("", FAINT) if strikes(run.records) else None
-    handles = {name: handle for name, handle in legend.items() if name and handle}
-    for name, handle in handles.items():
-        handle.set_label(name)
-    label_rows(ax, rows)
-    legend_below(
-        ax, list(handles.values()), 4, f"{'; '.join(roles(run.records))}. Each leadership has its own colour."
+    start = facts.start
+    set_title(
+        ax, f"{truncate(start.title or start.scenario, 60)}, {truncate(start.protocol)}, seed {start.seed}"
     )
-    ax.set_title(title(run.records), pad=7 + draw_faults(ax, run.records))
-    time_axis(ax, facts.duration_ns / 1e9, facts.start.time_of_day_ns)
-    total = found[0].summary.runs
-    return footnote(ax, [f"Only the worst of {format_count(total, 'run')} is shown."] if total > 1 else [])
+    legend_below(ax, _build_legend(segments, facts))
+    notes = [f"{'; '.join(roles(run.records))}. Each leadership has its own colour."]
+    if (total := found[0].summary.runs) > 1:
+        notes.append(f"Only the worst of {format_count(total, 'run')} is shown.")
+    return footnote(ax, notes)
+
+
+# What the rows show ------------------------------------------------------------------------------
+
+
+@dataclass(frozen=True)
+class _Row:
+    """One row of the plot."""
+
+    name: str
+    bars: Sequence[Bar]
+    total: str = ""  # written to the right of the row
+    marks_s: Sequence[float] = ()  # the times of single events, such as writes
+    segments: Sequence[LaneSegment] = ()  # the states of a node
+    is_unsafe: bool = False
+
+
+def _seconds(at_ns: int) -> float:
+    """Return a position on the time axis. What happened in the warm-up is drawn at its left edge."""
+    return max(0, at_ns) / SECOND
+
+
+def _label(noun: str, duration_ns: int, has_ended: bool) -> list[str]:
+    """Return a long and a short label, such as "outage 2.1 s" and "2.1 s"."""
+    duration = format_observed(Observed(duration_ns / SECOND, censored=not has_ended))
+    return [f"{noun} {duration}", duration]
+
+
+def _build_fault_rows(facts: Facts) -> Iterator[_Row]:
+    by_name = group_by(strikes(facts.run.records), lambda fault: fault.description or fault.noun)
+    for name, faults in by_name.items():
+        bars = []
+        for fault in faults:
+            nodes = truncate(", ".join(fault.nodes), 40)
+            bars.append(Bar(_seconds(fault.from_ns), _seconds(fault.to_ns), grey(0.22), [nodes]))
+        yield _Row(truncate(name, 60), bars)
+
+
+def _build_result_rows(metrics: Metrics) -> Iterator[_Row]:
+    facts = metrics.facts
+    yield _build_change_row(facts)
+    yield _build_service_row(metrics)
+    yield _build_split_brain_row(facts)
+    if facts.stale_writes:
+        yield _build_write_row("stale write", facts.stale_writes, is_unsafe=True)
+    if facts.rejected_writes:
+        yield _build_write_row("rejected write", facts.rejected_writes, is_unsafe=False)
+    for mark in first_anomalies(facts.run.records):
+        at_s = _seconds(mark.at_ns)
+        label = f"first at {format_instant(mark.at_ns, facts.start.time_of_day_ns)}"
+        name = mark.title if mark.code else f"{mark.title} violated"
+        yield _Row(name, [Bar(at_s, at_s, "", [label])], marks_s=[at_s], is_unsafe=True)
+
+
+def _build_change_row(facts: Facts) -> _Row:
+    changes = facts.leader_changes
+    bars = []
+    for change in changes:
+        duration_ns = round(change.election.value * SECOND)
+        noun = "handover" if change.planned else "election"
+        labels = _label(noun, duration_ns, has_ended=not change.election.censored)
+        to_s = _seconds(change.onset_ns + duration_ns)
+        bars.append(Bar(_seconds(change.onset_ns), to_s, tint(HUES[0], 0.3), labels))
+    return _Row("leader changes", bars, format_count(len(changes), "change") if changes else "none")
+
+
+def _build_service_row(metrics: Metrics) -> _Row:
+    facts = metrics.facts
+    end_s = _seconds(facts.duration_ns)
+    availability = metrics["availability"]
+    total = "" if availability is None else f"{format_time_share(availability)} available"
+    if facts.first_leader_ns is None:
+        (band,) = outages(facts)
+        return _Row("service", [Bar(0, end_s, grey(SOFT), [band.what])], total)
+
+    # Without a warm-up, the time before the first leader counts neither as available nor as an outage.
+    from_s = _seconds(facts.first_leader_ns)
+    bars = [
+        Bar(0, from_s, grey(FAINT), ["starting"], is_background=True),
+        Bar(from_s, end_s, tint(_GREEN, 0.22), ["available"], is_background=True),
+    ]
+    for outage in facts.outages:
+        noun = "partial outage" if outage.is_partial else "outage"
+        color = grey(QUIET if outage.is_partial else SOFT)
+        labels = _label(noun, outage.duration_ns, outage.recovered)
+        bars.append(Bar(_seconds(outage.from_ns), _seconds(outage.to_ns), color, labels))
+    return _Row("service", bars, total)
+
+
+def _build_split_brain_row(facts: Facts) -> _Row:
+    incidents = facts.split_brain
+    if not incidents:
+        return _Row("split brain", [], "none")
+    bars = []
+    for incident in incidents:
+        labels = _label("split brain for", incident.duration_ns, incident.recovered)
+        bars.append(Bar(_seconds(incident.from_ns), _seconds(incident.to_ns), ANOMALY, labels))
+    return _Row("split brain", bars, format_count(len(incidents), "incident"), is_unsafe=True)
+
+
+def _build_write_row(noun: str, writes: Sequence[WriteJudged], is_unsafe: bool) -> _Row:
+    """Return a row with a mark for each write, and a label for the writes of each leadership."""
+    bars = []
+    for (node, _), own in group_by(writes, attrgetter("node", "term")).items():
+        labels = [f"{format_count(len(own), noun)} from {node}", f"{len(own):,} from {node}"]
+        bars.append(Bar(_seconds(own[0].at_ns), _seconds(own[-1].at_ns), "", labels))
+    times_s = [_seconds(write.at_ns) for write in writes]
+    return _Row(f"{noun}s", bars, format_count(len(writes), "write"), marks_s=times_s, is_unsafe=is_unsafe)
+
+
+# Drawing -----------------------------------------------------------------------------------------
+
+
+def _draw(ax: Axes, y: int, row: _Row) -> None:
+    for part in row.segments:
+        _, height = _ROLES[part.role]
+        width_s = _seconds(part.to_ns - part.from_ns)
+        hatch = CONDITIONS.get(part.condition, "")
+        ax.barh(y, width_s, height, _seconds(part.from_ns), color=_color(part), hatch=hatch, ec="white", lw=0)
+    color = ANOMALY if row.is_unsafe else grey(INK)
+    draw_row(ax, y, row.bars, color)
+    if row.marks_s:
+        ax.vlines(row.marks_s, y - 0.35, y + 0.35, color=color, linewidth=1.2, label=row.name)
+    if row.total:
+        annotate_row(ax, y, row.total)
+
+
+def _color(part: LaneSegment) -> str:
+    if part.role == "campaigns":
+        return grey(INK)
+    if part.leadership < 0:
+        return grey(QUIET)
+    return HUES[part.leadership % len(HUES)]
+
+
+def _draw_behind_nodes(ax: Axes, faults: Sequence[_Row], nodes: int, facts: Facts) -> None:
+    """Shade the rows of the nodes, and mark the start of each fault and the split brain in them."""
+    top = len(faults) - 0.5
+    ax.axhspan(top, top + nodes, color=grey(FAINT / 3), linewidth=0, zorder=0)
+    for y, row in enumerate(faults):
+        starts_s = [bar.from_s for bar in row.bars]
+        ax.vlines(starts_s, y, top + nodes, color=grey(QUIET), linewidth=0.6, zorder=0.2)
+    for incident in facts.split_brain:
+        period_s = [_seconds(incident.from_ns), _seconds(incident.to_ns)]
+        ax.fill_between(period_s, top, top + nodes, fc=tint(ANOMALY, 0.3), ec=ANOMALY, lw=0.8, zorder=0.4)
+
+
+def _draw_time_axis(ax: Axes, facts: Facts) -> None:
+    """Set up the x axis, whose data are seconds since the start. A run with a `start` gets times of day."""
+    ax.set(xlim=(0, _seconds(facts.duration_ns) or 1), xlabel="time (s)")
+    time_of_day_ns = facts.start.time_of_day_ns
+    if time_of_day_ns is None:
+        return
+    step_ns = next(
+        step for step in round_steps(on_clock=True) if step * _MAX_CLOCK_TICKS >= facts.duration_ns
+    )
+    ax.xaxis.set_major_locator(MultipleLocator(step_ns / SECOND, offset=-time_of_day_ns % step_ns / SECOND))
+    ax.xaxis.set_major_formatter(
+        lambda at_s, _: format_time_of_day(time_of_day_ns + at_s * SECOND, decimals=0)
+    )
+    ax.set_xlabel("time of day")
+
+
+def _build_legend(segments: Sequence[LaneSegment], facts: Facts) -> list[Artist | Container]:
+    """Return the entries for the states of the nodes, and for bars that may be too short for a label."""
+    by_role = group_by(segments, _name_role)
+    handles: list[Artist | Container] = []
+    for name in ("leader", "follower", "candidate", "not leading", "leader of the servers"):
+        if own := by_role.get(name):
+            # Leaders and followers have several colours, and their entries show them all.
+            _, height = _ROLES[own[0].role]
+            lines = [
+                Line2D([], [], color=color, linewidth=em(1.2 * height), solid_capstyle="butt")
+                for color in dict.fromkeys(map(_color, sorted(own, key=attrgetter("leadership"))))
+            ]
+            handles.append(Container(lines, label=name))
+    for condition, hatch in CONDITIONS.items():
+        if any(part.condition == condition for part in segments):
+            handles.append(swatch(condition, grey(QUIET), hatch))
+    if any(not outage.is_partial for outage in facts.outages):
+        handles.append(swatch("outage", grey(SOFT)))
+    if any(outage.is_partial for outage in facts.outages):
+        handles.append(swatch("partial outage", grey(QUIET)))
+    if facts.split_brain:
+        handles.append(swatch("split brain", ANOMALY))
+    return handles
+
+
+def _name_role(part: LaneSegment) -> str:
+    if part.role == "follows" and part.leadership < 0:
+        return "not leading"
+    name, _ = _ROLES[part.role]
+    return name

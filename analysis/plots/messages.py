@@ -6,16 +6,18 @@ from matplotlib.axes import Axes
 
 from analysis.plots.captions import Captions
 from analysis.plots.style import (
-    SERIES,
     SOFT,
     annotate_row,
     apply_style,
     axes_or_new,
     bar,
     footnote,
+    grey,
     label_rows,
     legend_below,
+    measure_rows_em,
     placeholder,
+    series_color,
     swatch,
 )
 from analysis.tables import per_run
@@ -30,6 +32,8 @@ MAX_MESSAGE_TYPES = 8
 @apply_style
 def message_cost(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
     """Plot the mean number of messages per simulated second, with a bar for each group of runs.
+
+    The x coordinate is in messages per second. The bars are at y = 0, 1, 2 and so on, from the top.
 
     If the runs have trace level `full`, the bars are divided into the eight most frequent message types and
     the rest.
@@ -56,10 +60,11 @@ def message_cost(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
     notes = list(captions.describe_omissions(table, "messages_per_second"))
     table = table.dropna(subset="messages_per_second")
     if not len(table):
-        return footnote(placeholder(axes_or_new(ax, 3), "no runs"), notes)
+        return footnote(placeholder(axes_or_new(ax), "no runs"), notes)
     keys = group_columns(table, by)
     groups = list(group_rows(table, keys))
-    ax = axes_or_new(ax, 1.4 + 0.45 * len(groups))
+    labels = [captions.label(keys, key) for key, _ in groups]
+    ax = axes_or_new(ax, 10 + measure_rows_em(labels, gap_em=1.8) + 1.5 * len(notes))
     try:
         sent = per_run.table(captions.source, "messages")
         kinds = sent["type"].where(
@@ -70,14 +75,14 @@ def message_cost(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
     except UserError:  # the runs have no full traces
         fractions = {}
     names = dict.fromkeys(kind for by_type in fractions.values() for kind in by_type)
-    styles = {kind: (SERIES[i % len(SERIES)], _HATCHES[i % len(_HATCHES)]) for i, kind in enumerate(names)}
+    styles = {kind: (series_color(i), _HATCHES[i % len(_HATCHES)]) for i, kind in enumerate(names)}
     for y, (key, rows) in enumerate(groups):
         mean, left = rows["messages_per_second"].astype("float64").mean(), 0.0
         for kind, fraction in fractions.get(key, {"": 1.0}).items():
-            bar(ax, y, left, mean * fraction, styles.get(kind, (SOFT, "")))
+            bar(ax, y, left, mean * fraction, styles.get(kind, (grey(SOFT), "")))
             left += mean * fraction
         annotate_row(ax, y, f"{mean:.4g}/s (n = {len(rows):,})")
-    label_rows(ax, [captions.label(keys, key) for key, _ in groups])
+    label_rows(ax, labels)
     ax.set_xlabel("messages per simulated second")
-    legend_below(ax, [swatch(str(kind), *style) for kind, style in styles.items()], 3)
+    legend_below(ax, [swatch(str(kind), *style) for kind, style in styles.items()])
     return footnote(ax, notes)

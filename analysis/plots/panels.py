@@ -23,26 +23,26 @@ from analysis.compare.three_results import (
     split_brain_time,
 )
 from analysis.measures.distribution import Observed
-from analysis.plots.style import ANOMALY, FAINT, INK, SOFT, line_style, truncate
+from analysis.plots.style import ANOMALY, FAINT, INK, SOFT, em, grey, literal, series_color, truncate
 from analysis.render import LABELS
 from analysis.summary.figures import availability_title, count_runs_with_rejections, is_split_only_on_waking
 from analysis.summary.summary import Summary
 from sim.escaping import escape
 
 SPLIT_BRAIN_HATCH = "//////"
-BAR_INCHES = 0.19
+BAR_EM = 1.5
 _FEWEST_ROWS = 4
 """The height that the title of a case needs, in bars."""
 
 
 class Panel(NamedTuple):
-    """One result. `scale` converts it to the unit of its axis, and `tainted` is its part in split brain."""
+    """One result. It is in seconds unless it `is_fraction`, and `tainted` is its part in split brain."""
 
     title: str
     axis_label: str
     spread: Callable[[Summary], Spread | None]
     format: Callable[[Summary], str]  # as in the table
-    scale: float = 1
+    is_fraction: bool = False
     tainted: Callable[[Summary], float] = lambda _: 0
     is_on_waking: Callable[[Summary], bool] = lambda _: False
 
@@ -60,17 +60,21 @@ def choose_panels(summaries: Sequence[Summary]) -> list[Panel]:
         ),
         Panel(
             availability_title(summaries).capitalize(),
-            "mean (%)",
+            "mean",
             partial(per_run, metric="availability"),
             format_availability,
-            scale=100,
+            is_fraction=True,
             tainted=measure_service_in_split_brain,
         ),
     ]
     if any(map(count_runs_with_rejections, summaries)):
         panels.append(
             Panel(
-                "Late writes, fenced", "share of the runs (%)", _measure_rejections, format_late_writes, 100
+                "Late writes, fenced",
+                "fraction of runs",
+                _measure_rejections,
+                format_late_writes,
+                is_fraction=True,
             )
         )
     return panels
@@ -100,26 +104,29 @@ def draw_bars(figure: Figure, panels: Sequence[Panel], cases: Sequence[Case]) ->
             y = middle + number - (len(case.by_protocol) - 1) / 2
             labels[y] = _label_bar(protocol, summary)
             for ax, panel in zip(axes, panels, strict=True):
-                _draw_bar(ax, y, panel, summary, line_style(number)["color"])
+                _draw_bar(ax, y, panel, summary, series_color(number))
     for ax, panel in zip(axes, panels, strict=True):
         for middle in middles[::2]:
-            ax.axhspan(middle - height / 2, middle + height / 2, color=FAINT, alpha=0.45, lw=0, zorder=0)
+            ax.axhspan(middle - height / 2, middle + height / 2, color=grey(FAINT / 2), lw=0, zorder=0)
         ax.set(title=panel.title, xlabel=panel.axis_label, ylim=(height * len(cases), 0))
         # The values stand to the right of the bars.
-        if panel.scale == 100:
-            ax.set(xlim=(0, 145), xticks=[0, 50, 100])
+        if panel.is_fraction:
+            ax.set(xlim=(0, 1.45), xticks=[0, 0.5, 1])
+            ax.xaxis.set_major_formatter("{x:.0%}")
         else:
             room = 2.1 if panel.spread is split_brain_time else 1.35
             ax.set_xlim(0, room * max(ax.dataLim.x1, 0) or 1)
+            ax.locator_params(axis="x", nbins=4)
         ax.grid(False)
         ax.yaxis.set_visible(ax is axes[0])
     axes[0].set_yticks(list(labels), list(labels.values()))
     axes[0].tick_params(axis="y", length=0)
-    indent = 14 + 5.5 * max(map(len, labels.values()))
+    widest_px = max(label.get_window_extent().width for label in axes[0].get_yticklabels())
+    indent = em(1.5) + widest_px * 72 / figure.dpi
     for middle, case in zip(middles, cases, strict=True):
         is_ambiguous = any(other.title == case.title and other.scenario != case.scenario for other in cases)
         name = truncate(case.scenario if is_ambiguous else case.title, 60)
-        text = fill(escape(add_settings(name, case.settings)), 24, max_lines=height)
+        text = literal(fill(escape(add_settings(name, case.settings)), 24, max_lines=height))
         axes[0].annotate(
             text, (0, middle), (-indent, 0), textcoords="offset points",
             ha="right", va="center", weight="bold",
@@ -127,26 +134,27 @@ def draw_bars(figure: Figure, panels: Sequence[Panel], cases: Sequence[Case]) ->
 
 
 def _label_bar(protocol: str, summary: Summary | None) -> str:
-    label = truncate(escape(protocol))
+    label = literal(truncate(escape(protocol)))
     if summary is None or summary.status == "pass":
         return label
     return f"{label} (UNSAFE)" if summary.unsafe else f"{label} ({LABELS[summary.status]})"
 
 
 def _draw_bar(ax: Axes, y: float, panel: Panel, summary: Summary | None, color: str) -> None:
-    write = partial(ax.annotate, xytext=(3, 0), textcoords="offset points", va="center", size=8)
+    write = partial(ax.annotate, xytext=(em(0.3), 0), textcoords="offset points", va="center", size="small")
     text = NOT_RUN if summary is None else panel.format(summary)
     if summary is None or (spread := panel.spread(summary)) is None:
-        write(text, (0, y), color=SOFT).set_in_layout(False)
+        write(text, (0, y), color=grey(SOFT)).set_in_layout(False)
         return
     if panel.is_on_waking(summary):  # a bar of nanoseconds would decide the scale
-        write(text, (0, y), color=INK).set_in_layout(False)
+        write(text, (0, y), color=grey(INK)).set_in_layout(False)
         return
-    value, tainted = panel.scale * spread.typical.value, panel.scale * panel.tainted(summary)
+    value = spread.typical.value
+    tainted = panel.tainted(summary)
     if value:
         ax.barh(y, value - tainted, color=color)
     if tainted:
         ax.barh(y, tainted, left=value - tainted, fill=False, hatch=SPLIT_BRAIN_HATCH, ec=ANOMALY, lw=0.6)
     if value and spread.interval:  # along the lower edge, so that the label can stand at the bar
-        ax.plot([panel.scale * end for end in spread.interval], [y + 0.4] * 2, color=INK, linewidth=0.8)
-    write(text, (value, y), color=INK if value else SOFT).set_in_layout(False)
+        ax.plot(spread.interval, [y + 0.4] * 2, color=grey(INK), linewidth=0.8)
+    write(text, (value, y), color=grey(INK if value else SOFT)).set_in_layout(False)

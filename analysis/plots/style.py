@@ -1,15 +1,19 @@
 """The style and the drawing helpers that all plots share.
 
-The colours come from lanes.css, so they match the HTML pages: colour identifies a leadership, pattern shows a
-node's condition, and red marks an anomaly. In plots without leaderships, colours distinguish series. Series
-also differ in their dashes, so that they remain readable in print and for colour-blind readers.
+The user's `rcParams` win over `STYLE`. For that to work, lengths are given in em, which is the font size, and
+greys are mixed from the colours of the text and the background.
+
+The other colours come from lanes.css, so they match the HTML pages: colour identifies a leadership, pattern
+shows a node's condition, and red marks an anomaly. In plots without leaderships, the colour cycle
+distinguishes series. Series also differ in their dashes, so that they remain readable in print and for
+colour-blind readers.
 """
 
 from __future__ import annotations
 
 import os
 import re
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from functools import wraps
 from os import PathLike
 from textwrap import fill
@@ -20,50 +24,51 @@ import numpy as np
 import pandas as pd
 from matplotlib.artist import Artist
 from matplotlib.axes import Axes
+from matplotlib.colors import to_hex, to_rgb, to_rgba
 from matplotlib.container import Container
 from matplotlib.figure import Figure
+from matplotlib.legend import Legend
 from matplotlib.legend_handler import HandlerTuple
 from matplotlib.patches import Patch
-from matplotlib.ticker import MultipleLocator
-from matplotlib.transforms import ScaledTranslation
+from matplotlib.rcsetup import cycler
+from matplotlib.text import Text
+from matplotlib.transforms import ScaledTranslation, Transform
 
-from analysis.formatting import format_time_of_day, format_value, round_steps
 from analysis.measures.columns import Row
-from analysis.render.lanes import Strike, strikes
 from analysis.render.lanes.element import asset
 from analysis.sweep import Sweep
 from protocols.api import SECOND
 from sim.errors import UserError
-from sim.trace.records import Record, get_start
+from sim.escaping import escape_lines
 
 COLORS: dict[str, str] = dict(re.findall(r"--([\w-]+): light-dark\((#[0-9a-f]{6})", asset("lanes.css")))
 """The colours of the light theme, by name."""
-INK, SOFT, QUIET, FAINT, ANOMALY = (COLORS[name] for name in ("ink", "soft", "quiet", "faint", "anomaly"))
+ANOMALY = COLORS["anomaly"]
 HUES = tuple(COLORS[f"hue{i}"] for i in range(6))
-SERIES = (*HUES, INK, SOFT)
 DASHES = ("-", "--", "-.", ":")
+# The strengths of the greys, for `grey`.
+INK = 1.0
+SOFT = 0.63
+QUIET = 0.36
+FAINT = 0.12
+WIDTH_EM = 54
 
 STYLE: Any = {
-    "figure.figsize": (7.0, 3.6),
+    # A user who chooses matplotlib's default value cannot be told from one who chose nothing. The font size
+    # and the colour map are therefore not set here, since many users do choose 10 points and viridis.
     "figure.dpi": 110,
-    "savefig.dpi": 160,
-    "savefig.bbox": "tight",
-    "figure.constrained_layout.use": True,
-    "font.size": 9,
-    "axes.titlesize": 10,
-    "axes.titlelocation": "left",
+    "axes.prop_cycle": cycler(color=[*HUES, COLORS["ink"], COLORS["soft"]]),
+    "axes.titlesize": "medium",
     "axes.spines.top": False,
     "axes.spines.right": False,
     "axes.grid": True,
     "axes.axisbelow": True,
-    "grid.color": FAINT,
+    "grid.color": COLORS["faint"],
     "grid.linewidth": 0.6,
     "hatch.linewidth": 0.6,
     "legend.frameon": False,
-    "legend.fontsize": 8,
-    "lines.linewidth": 1.6,
+    "legend.fontsize": "small",
     "svg.fonttype": "none",
-    "text.parse_math": False,
     "svg.hashsalt": "leadersim",
 }
 
@@ -71,7 +76,7 @@ P = ParamSpec("P")
 
 
 def apply_style(draw: Callable[P, Axes]) -> Callable[P, Axes]:
-    """Decorate a plot function so that it draws with `STYLE`."""
+    """Decorate a plot function so that it draws with `STYLE`, except where the user has changed a setting."""
 
     @wraps(draw)
     def wrapper(*args: P.args, **options: P.kwargs) -> Axes:
@@ -81,32 +86,58 @@ def apply_style(draw: Callable[P, Axes]) -> Callable[P, Axes]:
             # The inline backend configures itself on first use. If that happened inside `rc_context`, its
             # settings would be reverted on exit and the notebook would display no figure.
             plt.draw_if_interactive()  # type: ignore[no-untyped-call]
-        with matplotlib.rc_context(STYLE):
+        with matplotlib.rc_context(_choose_style()):
             return draw(*args, **options)
 
     return wrapper
 
 
-def axes_or_new(ax: Axes | None, height: float = 3.6) -> Axes:
-    """Return `ax`, or the axes of a new figure that is `height` inches high."""
-    if isinstance(ax, Axes):
-        return ax
-    if ax is not None:
+def _choose_style() -> Any:
+    ours = STYLE | {"lines.markersize": em(0.6), "lines.linewidth": em(0.15)}
+    style = {key: value for key, value in ours.items() if not is_set_by_user(key)}
+    # LaTeX would run the commands in a scenario's title, and stop at the first % or _ of any label.
+    style["text.usetex"] = False
+    return style
+
+
+def is_set_by_user(key: Any) -> bool:
+    """Return whether one of the `rcParams` differs from matplotlib's default."""
+    return bool(matplotlib.rcParams[key] != matplotlib.rcParamsDefault[key])
+
+
+def em(count: float) -> float:
+    """Return a multiple of the font size, in points."""
+    return count * float(matplotlib.rcParams["font.size"])
+
+
+def axes_or_new(ax: Axes | None, height_em: float = 28) -> Axes:
+    """Return the user's `ax`, prepared for a plot, or else the axes of a new figure of this height."""
+    if ax is None:
+        return new_figure(WIDTH_EM, height_em).add_subplot()
+    if not isinstance(ax, Axes):
         raise UserError(f"ax: expected matplotlib axes, found {type(ax).__name__}")
-    return new_figure(7.0, height).add_subplot()
+    # Without a layout engine, the legend and the notes would be cut off at the edge of the figure.
+    figure = figure_of(ax)
+    if figure.get_layout_engine() is None and ax.get_subplotspec() is not None:
+        figure.set_layout_engine("constrained")
+    for text in ax.findobj(Text):
+        if text not in ax.texts:  # the title, the axis labels and the tick labels
+            text.set_usetex(False)
+    return ax
 
 
-def new_figure(width: float, height: float) -> Figure:
-    """Return a figure of this size in inches.
+def new_figure(width_em: float, height_em: float) -> Figure:
+    """Return a figure of this size, unless the user has set `figure.figsize`.
 
     In a notebook it is created through pyplot, so that it is displayed at the end of the cell. Elsewhere
     pyplot is avoided, so that the caller does not have to close the figure.
     """
+    inches = None if is_set_by_user("figure.figsize") else (em(width_em) / 72, em(height_em) / 72)
     if _is_inline():
         import matplotlib.pyplot as plt
 
-        return plt.figure(figsize=(width, height))
-    return Figure(figsize=(width, height))
+        return plt.figure(figsize=inches, layout="constrained")
+    return Figure(figsize=inches, layout="constrained")
 
 
 def _is_inline() -> bool:
@@ -135,21 +166,28 @@ def save(ax: Axes, path: str | PathLike[str] | IO[bytes], kind: str | None = Non
         True
     """
     metadata = {"Date": None} if str(kind or path).endswith("svg") else None
-    with matplotlib.rc_context(STYLE):
+    with matplotlib.rc_context(_choose_style()):
         figure_of(ax).savefig(path, format=kind, metadata=metadata)
 
 
 def figure_of(ax: Axes) -> Figure:
-    """Return the figure of `ax`."""
-    figure = ax.get_figure() if isinstance(ax, Axes) else None
+    """Return the whole figure of `ax`, even if that is in a subfigure."""
+    figure = ax.figure.figure if isinstance(ax, Axes) else None
     if not isinstance(figure, Figure):
         raise UserError(f"expected the axes of a plot, found {type(ax).__name__}")
     return figure
 
 
+def lay_out(ax: Axes) -> None:
+    """Give the axes the size that they will be drawn with, so that text can be fitted to them."""
+    figure = figure_of(ax)
+    if engine := figure.get_layout_engine():
+        engine.execute(figure)
+
+
 def placeholder(ax: Axes, what: str) -> Axes:
     """Replace an empty plot with a text that explains why it is empty, and return the axes."""
-    ax.text(0.5, 0.5, what, transform=ax.transAxes, ha="center", va="center", color=QUIET, fontsize=11)
+    ax.text(0.5, 0.5, literal(what), transform=ax.transAxes, ha="center", va="center", color=grey(SOFT))
     ax.set_xticks([])
     ax.set_yticks([])
     ax.grid(False)
@@ -162,80 +200,6 @@ def rows_of(table: pd.DataFrame) -> list[Row]:
     return [{str(column): cell for column, cell in row.items()} for row in table.to_dict("records")]
 
 
-# Labels ------------------------------------------------------------------------------------------
-
-
-def title(records: Sequence[Record]) -> str:
-    """Return the title for a run: the title or name of its scenario, its protocol and its seed."""
-    start = get_start(records)
-    return f"{truncate(start.title or start.scenario, 60)}, {truncate(start.protocol)}, seed {start.seed}"
-
-
-def truncate(text: str, max_length: int = 28) -> str:
-    """Return the text, cut to `max_length` characters with an ellipsis."""
-    return text if len(text) <= max_length else text[: max_length - 1] + "…"
-
-
-def footnote(ax: Axes, sentences: Iterable[str]) -> Axes:
-    """Write each distinct sentence below the finished plot and its legend, and return the axes."""
-    if text := "\n".join(fill(sentence, 90) for sentence in dict.fromkeys(sentences)):
-        below = ("axes fraction", ax.get_legend() or ax.xaxis.label)
-        ax.annotate(text, (0, 0), (0, -6), below, "offset points", va="top", fontsize=8, color=SOFT)
-    return ax
-
-
-# Drawing helpers ---------------------------------------------------------------------------------
-
-
-def line_style(number: int) -> dict[str, Any]:
-    """Return the colour and dashes for the series with this index."""
-    return {"color": SERIES[number % len(SERIES)], "linestyle": DASHES[number % len(DASHES)]}
-
-
-def bar(ax: Axes, y: int, left: float, width: float, style: tuple[str, str]) -> None:
-    """Draw one segment of a horizontal bar. `style` is (fill, hatch)."""
-    color, hatch = style
-    ax.barh(y, width, 0.65, left=left, color=color, hatch=hatch, edgecolor="white", linewidth=0.4)
-
-
-def label_rows(ax: Axes, names: Sequence[str]) -> None:
-    """Label the rows of a plot from top to bottom."""
-    ax.set_yticks(range(len(names)), [fill(name, 32) for name in names])
-    ax.set_ylim(len(names) - 0.5, -0.5)
-    ax.grid(axis="y", visible=False)
-
-
-def annotate_row(ax: Axes, y: float, text: str) -> None:
-    """Write a text to the right of a row."""
-    ax.text(1.01, y, text, transform=ax.get_yaxis_transform(), va="center", fontsize=8)
-
-
-def swatch(name: str, color: str, hatch: str = "") -> Patch:
-    """Return an entry of a legend. Its edge is as in `bar`, since an SVG stores a pattern per colour."""
-    return Patch(facecolor=color, hatch=hatch, edgecolor="white", linewidth=0.4, label=name)
-
-
-def legend_below(ax: Axes, handles: Sequence[Artist | Container], columns: int = 1, title: str = "") -> None:
-    """Add a legend below the label of the x axis, where it covers no data.
-
-    The artists of a container stand side by side in one entry.
-    """
-    if not handles:
-        return
-    for handle in handles:
-        handle.set_label(fill(str(handle.get_label()), 100))
-    figure = figure_of(ax)
-    below = ax.transAxes + ScaledTranslation(0, -0.45, figure.dpi_scale_trans)
-    ax.legend(
-        handles=handles, ncols=columns, title=fill(title, 100) or None, title_fontsize=8, alignment="left",
-        borderaxespad=0, loc="upper left", bbox_to_anchor=(0, 0), bbox_transform=below,
-        handler_map={Container: HandlerTuple(ndivide=None, pad=0)},
-    )  # fmt: skip
-
-
-MAX_CLOCK_TICKS = 7
-
-
 def start_of(sweeps: Sequence[Sweep]) -> int | None:
     """Return the time of day at which all runs start, in ns, or None if they have none in common."""
     starts = {summary.setting("time_of_day") for sweep in sweeps for summary in sweep.summaries}
@@ -244,90 +208,178 @@ def start_of(sweeps: Sequence[Sweep]) -> int | None:
     return round(float(starts.pop()) * SECOND)
 
 
-def time_axis(ax: Axes, end_s: float, time_of_day_ns: int | None) -> None:
-    """Set up the x axis, whose data are seconds since the start. A run with a `start` gets times of day."""
-    ax.set(xlim=(0, max(0, end_s) or 1), xlabel="time (s)")
-    if time_of_day_ns is None:
-        return
-    step_ns = next(step for step in round_steps(on_clock=True) if step * MAX_CLOCK_TICKS >= end_s * SECOND)
-    ax.xaxis.set_major_locator(MultipleLocator(step_ns / SECOND, offset=-time_of_day_ns % step_ns / SECOND))
-    ax.xaxis.set_major_formatter(
-        lambda at_s, _: format_time_of_day(time_of_day_ns + at_s * SECOND, decimals=0)
-    )
-    ax.set_xlabel("time of day")
+# Colours -----------------------------------------------------------------------------------------
 
 
-MAX_LABEL_ROWS = 4
-_LABEL_ROW_POINTS = 9
-_CHARACTERS_ACROSS = 100
-"""About how many characters of a fault's label fit across a plot."""
+def tint(color: str, strength: float) -> str:
+    """Return a mixture of a colour and the background. A strength of 1 gives the colour itself."""
+    *background, opacity = to_rgba(matplotlib.rcParams["axes.facecolor"])
+    behind = np.array(background if opacity else to_rgb("white"))
+    red, green, blue = behind + strength * (np.array(to_rgb(color)) - behind)
+    return to_hex((red, green, blue))
 
 
-def draw_faults(ax: Axes, records: Sequence[Record]) -> float:
-    """Shade the interval of each fault, and label it above the axes if there is room.
+def grey(strength: float) -> str:
+    """Return a tint of the colour of text, so that it also suits a dark background."""
+    return tint(matplotlib.rcParams["text.color"], strength)
 
-    A fault that the user has described may go into a further row. Returns the height of the rows in points.
+
+def text_color_on(color: str) -> str:
+    """Return black or white, whichever is easier to read on this colour."""
+    red, green, blue = to_rgb(color)
+    brightness = 0.299 * red + 0.587 * green + 0.114 * blue  # the luma of ITU-R BT.601
+    return "black" if brightness > 0.5 else "white"
+
+
+def series_color(number: int) -> str:
+    """Return a colour of the present cycle. A name such as "C1" would be looked up only when it is drawn."""
+    return to_hex(f"C{number}")
+
+
+def line_style(number: int) -> dict[str, Any]:
+    """Return the colour and dashes for the series with this index."""
+    return {"color": series_color(number), "linestyle": DASHES[number % len(DASHES)]}
+
+
+# Text --------------------------------------------------------------------------------------------
+
+
+def literal(text: str) -> str:
+    r"""Return text that may come from a scenario in a form that matplotlib does not parse as mathematics.
+
+    To turn parsing off instead would also affect the labels that the user sets afterwards.
+
+    >>> print(literal("from $5 to $9"))
+    from \$5 to \$9
     """
-    free_at = [0.0] * MAX_LABEL_ROWS
-    end_s, rows = max(1, records[-1].at_ns) / SECOND, 1
-    for band in strikes(records):
-        since, to = band.from_ns / SECOND, band.to_ns / SECOND
-        ax.axvspan(since, to, color=FAINT, alpha=0.6, linewidth=0, zorder=0)
-        ax.axvline(since, color=QUIET, linewidth=0.8, linestyle=":", zorder=0)
-        allowed = range(MAX_LABEL_ROWS if band.description else 1)
-        row = next((row for row in allowed if free_at[row] <= since), None)
-        if row is None:
-            continue
-        text = truncate(_fault_label(band), 50)
-        ax.annotate(
-            text, (since, 1), (0, 2 + row * _LABEL_ROW_POINTS), xycoords=ax.get_xaxis_transform(),
-            textcoords="offset points", fontsize=7, color=SOFT, va="bottom",
-        )  # fmt: skip
-        free_at[row] = since + end_s * (len(text) + 2) / _CHARACTERS_ACROSS
-        rows = max(rows, row + 1)
-    return rows * _LABEL_ROW_POINTS
+    return escape_lines(text).replace("$", r"\$")
 
 
-def _fault_label(band: Strike) -> str:
-    if band.description or not band.nodes:
-        return band.description or band.noun
-    return f"{band.noun} ({', '.join(band.nodes)})"
+def truncate(text: str, max_length: int = 28) -> str:
+    """Return the text, cut to `max_length` characters with an ellipsis."""
+    return text if len(text) <= max_length else text[: max_length - 1] + "…"
 
 
-HARMS = {"split_brain_time": "split brain", "lost_writes": "lost writes"}
-"""The metrics that are shown beside availability, because they can raise it, and their names in a plot."""
+_SHORTEST_LINE = 12
+"""Text is never wrapped to fewer characters than this."""
 
 
-def draw_heat_map(
-    ax: Axes,
-    cells: pd.DataFrame,
-    unit: str,
-    scale_label: str,
-    remarks: Mapping[tuple[object, object], str] | None = None,
-) -> Axes:
-    """Draw a table of numbers as coloured cells, with a colour bar. Infinity marks a censored value.
+def wrap(text: Text, width_px: float) -> None:
+    """Break the lines of a text until it is no wider than this in its font."""
+    paragraphs = text.get_text().splitlines()
+    characters = max(map(len, paragraphs), default=0)
+    while characters > _SHORTEST_LINE and text.get_window_extent().width > width_px:
+        fitting = int(characters * width_px / text.get_window_extent().width)
+        characters = max(_SHORTEST_LINE, fitting)
+        text.set_text("\n".join(fill(paragraph, characters) for paragraph in paragraphs))
 
-    `remarks` has further text for some cells, by their row and column labels.
-    """
-    values = cells.to_numpy(dtype="float64")
-    image = ax.imshow(values, cmap="cividis", aspect="auto")
-    finite = values[np.isfinite(values)]
-    middle = (finite.min() + finite.max()) / 2 if len(finite) else 0.0
-    for row, column in np.ndindex(values.shape):
-        value = float(values[row, column])
-        if np.isnan(value):
-            text, color = "-", "black"
-        elif np.isinf(value):
-            text, color = "unfinished", ANOMALY
-        else:
-            text, color = format_value(value, unit), "white" if value <= middle else "black"
-        if remark := (remarks or {}).get((cells.index[row], cells.columns[column])):
-            text += f"\n{remark}"
-        ax.text(column, row, text, ha="center", va="center", fontsize=8, color=color)
-    ax.set_xticks(range(len(cells.columns)), map(str, cells.columns))
-    ax.set_yticks(range(len(cells.index)), map(str, cells.index))
-    ax.grid(False)
-    colors = figure_of(ax).colorbar(image, ax=ax, label=scale_label)
-    colors.ax.yaxis.set_major_formatter(lambda value, _: format_value(value, unit))
-    colors.ax.set_visible(len(set(finite)) > 1)
+
+def _measure_width_px(ax: Axes) -> float:
+    """Return how wide a plot can be with its labels, without taking room from other plots in its figure."""
+    cell = ax.get_subplotspec()
+    if cell is None:
+        return ax.bbox.width
+    share = cell.get_position(figure_of(ax)).width  # this leaves out the margins for labels
+    return min(1.25 * share, 0.97) * ax.figure.bbox.width
+
+
+def set_title(ax: Axes, title: str) -> None:
+    """Give the plot a title, and wrap it if it is long."""
+    wrap(ax.set_title(literal(title)), 0.85 * _measure_width_px(ax))
+
+
+def footnote(ax: Axes, sentences: Iterable[str]) -> Axes:
+    """Write each distinct sentence below the finished plot, and return the axes."""
+    if text := "\n".join(dict.fromkeys(sentences)):
+        note = ax.text(0, 0, literal(text), transform=_find_corner_below(ax), va="top", size="small")
+        note.set_color(grey(SOFT))
+        wrap(note, _measure_width_px(ax))
     return ax
+
+
+def legend_below(ax: Axes, handles: Sequence[Artist | Container]) -> None:
+    """Add a legend below the finished plot, where it covers no data."""
+    if handles:
+        add_legend(ax, handles, _find_corner_below(ax), _measure_width_px(ax))
+
+
+def _find_corner_below(ax: Axes) -> Transform:
+    """Return a transform whose origin is just below the plot and its labels, at their left edge."""
+    figure = figure_of(ax)
+    plot = ax.get_tightbbox(for_layout_only=True) or ax.bbox
+    right_inches = (plot.x0 - ax.bbox.x0) / figure.dpi
+    up_inches = (plot.y0 - ax.bbox.y0) / figure.dpi - em(0.6) / 72
+    return ax.transAxes + ScaledTranslation(right_inches, up_inches, figure.dpi_scale_trans)
+
+
+_MAX_LEGEND_COLUMNS = 7
+
+
+def add_legend(
+    owner: Axes | Figure, handles: Sequence[Artist | Container], corner: Transform, width_px: float
+) -> Legend:
+    """Add a legend with as many columns as fit. Its upper left corner is the origin of `corner`.
+
+    The artists of a container stand side by side in one entry.
+    """
+    for handle in handles:
+        handle.set_label(literal(str(handle.get_label())))
+    columns = min(len(handles), _MAX_LEGEND_COLUMNS)
+    while True:
+        legend = owner.legend(
+            handles=handles,
+            ncols=columns,
+            loc="upper left",
+            bbox_to_anchor=(0, 0),
+            bbox_transform=corner,
+            borderaxespad=0,
+            handlelength=2.6,
+            columnspacing=1.4,
+            handler_map={Container: HandlerTuple(ndivide=None, pad=0)},
+        )
+        excess_px = legend.get_window_extent().width - width_px
+        if excess_px <= 0 or columns == 1:
+            break
+        legend.remove()
+        columns -= 1
+    widest_px = max(text.get_window_extent().width for text in legend.get_texts())
+    for text in legend.get_texts():
+        wrap(text, widest_px - excess_px)
+    return legend
+
+
+# Plots with rows ---------------------------------------------------------------------------------
+
+
+def bar(ax: Axes, y: int, left: float, width: float, style: tuple[str, str]) -> None:
+    """Draw one segment of a horizontal bar. `style` is (fill, hatch)."""
+    color, hatch = style
+    ax.barh(y, width, 0.65, left=left, color=color, hatch=hatch, edgecolor="white", linewidth=0.4)
+
+
+def swatch(name: str, color: str, hatch: str = "") -> Patch:
+    """Return an entry of a legend. Its edge is as in `bar`, since an SVG stores a pattern per colour."""
+    return Patch(facecolor=color, hatch=hatch, edgecolor="white", linewidth=0.4, label=name)
+
+
+ROW_NAME_CHARACTERS = 32
+
+
+def measure_rows_em(names: Sequence[str], gap_em: float) -> float:
+    """Return the height of rows that all have room for the longest name, and this gap between the names."""
+    lines = max(fill(name, ROW_NAME_CHARACTERS).count("\n") + 1 for name in names)
+    return len(names) * (1.2 * lines + gap_em)
+
+
+def label_rows(ax: Axes, names: Sequence[str]) -> None:
+    """Label the rows of a plot from top to bottom."""
+    ax.set_yticks(range(len(names)), [literal(fill(name, ROW_NAME_CHARACTERS)) for name in names])
+    ax.set_ylim(len(names) - 0.5, -0.5)
+    ax.grid(axis="y", visible=False)
+
+
+def annotate_row(ax: Axes, y: float, text: str) -> None:
+    """Write a text to the right of a row."""
+    ax.annotate(
+        text, (1, y), (em(0.5), 0), ax.get_yaxis_transform(), "offset points", va="center", size="small"
+    )

@@ -73,18 +73,18 @@ def test_the_frame_has_a_row_for_each_configuration(sweep: Sweep) -> None:
 def test_the_plot_has_the_three_results_in_the_order_of_the_values(sweep: Sweep) -> None:
     elections, split_brain, availability = plots.comparison(sweep).figure.axes
 
-    assert (elections.get_xlabel(), list(elections.get_xticks())) == ("latency (ms)", [10, 20, 30, 40])
+    assert (elections.get_xlabel(), list(elections.get_xticks())) == ("latency", [0.01, 0.02, 0.03, 0.04])
     assert drawn(elections, "Steady") == [[3, 3, 3, 3]]
     assert drawn(split_brain, "Lease") == [[0, 2, 3, 4]]
     assert [text.get_text() for text in split_brain.texts] == ["3/3", "↑"] * 3
-    assert drawn(availability, "unsafe") == [[100]] * 3
+    assert drawn(availability, "unsafe") == [[1]] * 3
 
 
 def test_what_was_not_measured_is_a_gap_with_a_note_and_a_lower_bound_has_an_arrow() -> None:
     ax = plots.comparison(Sweep([at("A", 10, []), at("A", 20, failover(S)), at("A", 30, failover(None))]))
 
     np.testing.assert_array_equal(drawn(ax, "A"), [[np.nan, 1, 6]])
-    assert [(text.get_text(), getattr(text, "xy", None)) for text in ax.texts] == [("↑", (30, 6))]
+    assert [(text.get_text(), getattr(text, "xy", None)) for text in ax.texts] == [("↑", (0.03, 6))]
     assert any("latency=10ms" in text.get_text() for text in ax.figure.texts)
 
 
@@ -169,7 +169,7 @@ def test_the_availability_that_was_spent_in_split_brain_is_hatched() -> None:
     availability = plots.comparison(Sweep([at("A", 10, rival(7))])).figure.axes[2]
     bars = [(bar.get_width(), bool(bar.get_hatch())) for (bar,) in availability.containers]
 
-    assert bars == [(pytest.approx(200 / 3), False), (pytest.approx(100 / 3), True)]
+    assert bars == [(pytest.approx(2 / 3), False), (pytest.approx(1 / 3), True)]
 
 
 def test_a_refused_combination_is_a_gap_in_the_table_and_in_the_plot() -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from io import BytesIO
+from itertools import pairwise
 from typing import Any
 
 import numpy as np
@@ -23,7 +24,7 @@ from analysis.formatting import (
     setting_name,
 )
 from analysis.measures.fault_history import fault_spans
-from analysis.plots.style import HUES
+from analysis.plots.style import HUES, figure_of
 from analysis.report.page import _distributions
 from leadersim._cli.commands.report import KINDS as NAMES
 from leadersim._sweep.store import crashed
@@ -57,19 +58,86 @@ def table(**columns: Any) -> pd.DataFrame:
 def test_lanes_have_the_colour_of_whose_leadership_it_is() -> None:
     """n1 leads in the first colour, n2 in the second, and n2 followed n1 before. A cut is hatched."""
     ax = plots.lanes(split_brain())
-    patches: list[Any] = list(ax.patches)
-    lanes = [bar for bar in patches if bar.get_height() < 1 and bar.get_y() > 0.5]  # only the nodes
-    bars = {(round(bar.get_y() + bar.get_height() / 2) - 1, round(bar.get_x(), 2)): bar for bar in lanes}
+    n1, n2 = ({round(bar.get_x(), 2): bar for bar in bars_in_row(ax, node)} for node in ("n1", "n2"))
 
-    assert [label.get_text() for label in ax.get_yticklabels()] == ["cluster", "n1", "n2", "n3"]
-    assert {"partitioned", "example, raft, seed 1", "partition (n1)", "split brain", "stale write"} <= set(
-        texts(ax)
-    )
-    assert to_hex(bars[0, 0.15].get_facecolor()) == to_hex(bars[1, 0.16].get_facecolor()) == HUES[0]
-    assert to_hex(bars[1, 5.25].get_facecolor()) == HUES[1]
-    assert bars[0, 5.0].get_hatch()
-    assert not bars[0, 0.15].get_hatch()
+    assert {"partitioned", "example, raft, seed 1"} <= set(texts(ax))
+    assert to_hex(n1[0.15].get_facecolor()) == to_hex(n2[0.16].get_facecolor()) == HUES[0]
+    assert to_hex(n2[5.25].get_facecolor()) == HUES[1]
+    assert n1[5.0].get_hatch()
+    assert not n1[0.15].get_hatch()
     assert ax.get_xlim() == (0, 10)
+
+
+def find_row(ax: Axes, name: str) -> int:
+    return [label.get_text() for label in ax.get_yticklabels()].index(name)
+
+
+def bars_in_row(ax: Axes, name: str) -> list[Any]:
+    y = find_row(ax, name)
+    return [bar for (bar,) in ax.containers if bar.get_center()[1] == pytest.approx(y)]
+
+
+def labels_in_row(ax: Axes, name: str) -> list[Text]:
+    """Return the labels of the bars of a row that are shown when it is drawn, from left to right."""
+    figure_of(ax).draw_without_rendering()
+    y = find_row(ax, name)
+    labels = [text for text in ax.texts if text.get_transform() is ax.transData and text.get_visible()]
+    return sorted((text for text in labels if text.get_position()[1] == y), key=Text.get_position)
+
+
+def words_in_row(ax: Axes, name: str) -> list[str]:
+    return [label.get_text().strip("←→ ") for label in labels_in_row(ax, name)]
+
+
+def marks_in_row(ax: Axes, name: str) -> list[float]:
+    marks: Any = next(lines for lines in ax.collections if lines.get_label() == name)
+    return [start[0] for start, _ in marks.get_segments()]
+
+
+@pytest.mark.slow
+def test_lanes_label_elections_and_outages_with_their_durations() -> None:
+    """n2 is elected 0.25 s after the first crash, and serves 30 ms later. Nobody follows it at 25 s."""
+    ax = plots.lanes(three_elections())
+
+    assert words_in_row(ax, "leader changes") == ["election 0.25 s", "election > 5.0 s"]
+    assert words_in_row(ax, "service") == ["outage 0.28 s", "outage > 5.0 s"]
+
+
+def run_with_pauses(count: int, *, fenced: bool) -> leadersim.Result:
+    """Return a run in which ZooKeeper's leader is replaced during each pause, and then writes once more."""
+    faults = [{"at": f"{3 + 10 * number}s", "pause": "leader", "for": "6s"} for number in range(count)]
+    workload = {"name": "external-store", "rate": "2/s", "work": "450ms", "fenced": fenced}
+    protocol = {"name": "zookeeper", "timeout": "4s"}
+    duration = f"{10 * count + 3}s"
+    return leadersim.run({"duration": duration, "protocol": protocol, "workload": workload, "faults": faults})
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", ["stale", "rejected"])
+def test_lanes_show_the_rows_of_the_tables(kind: str) -> None:
+    """This split brain lasts for an instant, so only the outline of its bar can be seen."""
+    result = run_with_pauses(2, fenced=kind == "rejected")
+    ax = plots.lanes(result)
+    _, _, *outages = bars_in_row(ax, "service")  # the first two are the background
+    incidents = bars_in_row(ax, "split brain")
+
+    for bars, table in ((outages, result.outages), (incidents, result.split_brain)):
+        periods = [(bar.get_x(), bar.get_x() + bar.get_width()) for bar in bars]
+        np.testing.assert_allclose(periods, table[["start", "end"]])
+    assert [bar.get_linewidth() > 0 for bar in incidents] == [True, True]
+    assert len(marks_in_row(ax, f"{kind} writes")) == result.metrics[f"{kind}_writes"] != 0
+
+
+@pytest.mark.slow
+def test_lanes_hide_labels_that_have_no_room_until_the_user_zooms_in() -> None:
+    ax = plots.lanes(run_with_pauses(13, fenced=True))
+    assert words_in_row(ax, "split brain") == []
+
+    ax.set_xlim(40, 70)  # three pauses end at 49 s, 59 s and 69 s
+    boxes = [label.get_window_extent() for label in labels_in_row(ax, "split brain")]
+
+    assert len(boxes) >= 2
+    assert not any(left.overlaps(right) for left, right in pairwise(boxes))
 
 
 INCIDENT: dict[str, Any] = {
@@ -92,6 +160,7 @@ def test_the_legend_of_lanes_has_the_colour_of_every_leader() -> None:
     assert [each.get_color() for each in lines if each.get_linewidth() == thickest] == list(HUES[:2])
 
 
+@pytest.mark.slow
 def test_lanes_have_ticks_at_round_times_of_day() -> None:
     """The first whole second is half a second into the run, and the clock passes midnight."""
     for source in (leadersim.run(INCIDENT), leadersim.sweep(INCIDENT, seeds=1, jobs=1)):
@@ -113,17 +182,14 @@ def test_plots_of_one_run_have_the_words_of_the_scenario() -> None:
 def test_lanes_mark_where_lost_writes_begin() -> None:
     """The loss is detected when the run ends, but begins with the first write after the partition at 10 s."""
     ax = plots.lanes(leadersim.run("sentinel-partition"))
-    (marks,) = (curve for curve in ax.get_lines() if curve.get_label() == "lost writes")
 
-    assert [10 <= at_s <= 10.2 for at_s in np.ravel(marks.get_xdata())] == [True]
+    assert [10 <= at_s <= 10.2 for at_s in marks_in_row(ax, "lost writes")] == [True]
 
 
-@pytest.mark.parametrize(
-    ("run", "entry"), [(three_elections, "not recovered"), (nothing_happened, "never had a leader")]
-)
-def test_lanes_mark_an_outage_that_did_not_end(run: Callable[[], Any], entry: str) -> None:
-    """Its legend entry differs from that of an outage that ended."""
-    assert entry in texts(plots.lanes(run()))
+def test_lanes_do_not_call_a_run_without_a_leader_available() -> None:
+    ax = plots.lanes(nothing_happened())
+
+    assert words_in_row(ax, "service") == ["never had a leader"]
 
 
 def test_cdf_does_not_complete_a_failover_that_did_not_end() -> None:

@@ -1,0 +1,210 @@
+"""What a plot needs in order to go into a paper: data coordinates, the user's style, and mathematics."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from io import BytesIO
+from itertools import combinations, product
+from typing import Any
+
+import matplotlib
+import numpy as np
+import pandas as pd
+import pytest
+from matplotlib.axes import Axes
+from matplotlib.colors import to_hex
+from matplotlib.figure import Figure
+from matplotlib.rcsetup import cycler
+from matplotlib.text import Text
+
+import leadersim
+from analysis import plots
+from analysis.examples import split_brain, three_elections
+from analysis.plots.style import figure_of
+from analysis.summary.summary import Summary
+from analysis.summary.varied import Number
+from analysis.sweep import Sweep
+from tests.support.cli_fakes import S
+from tests.support.handmade_summaries import failover, summary_of
+
+
+def point(label: str, **seconds: float) -> Summary:
+    """Return a configuration with one failover, in which these settings of the protocol were varied."""
+    summary = summary_of(lambda _: failover(S), 1, label)
+    summary.varied = {f"protocol.{name}": f"{value}s" for name, value in seconds.items()}
+    summary.numbers = {f"protocol.{name}": Number(value, "seconds") for name, value in seconds.items()}
+    return summary
+
+
+def grid(points: Iterable[tuple[float, float]], **columns: Any) -> pd.DataFrame:
+    """Return a table with a run at each point, whose downtime is x + 10 y."""
+    rows = [{"scenario": "s", "protocol": "p", "x": x, "y": y, "seed": 0} for x, y in points]
+    return pd.DataFrame(rows).assign(downtime=lambda runs: runs["x"] + 10 * runs["y"], **columns)
+
+
+def read_cell(ax: Axes, x: float, y: float) -> Any:
+    """Return the value that a heat map shows at a point of the data."""
+    mesh: Any = ax.collections[0]
+    corners = mesh.get_coordinates()
+    column = np.searchsorted(corners[0, :, 0], x) - 1
+    row = np.searchsorted(corners[:, 0, 1], y) - 1
+    return mesh.get_array()[row, column]
+
+
+def list_data(ax: Axes) -> dict[str, list[float]]:
+    return {str(line.get_label()): np.ravel(line.get_xdata()).tolist() for line in ax.get_lines()}
+
+
+# Coordinates -------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(("timeouts", "scale"), [([0.002, 0.004, 0.008], "linear"), ([0.01, 1, 100], "log")])
+def test_lines_that_coincide_stand_at_their_values_in_seconds(timeouts: list[float], scale: str) -> None:
+    ax = plots.comparison(Sweep([point(label, timeout=value) for label in "AB" for value in timeouts]))
+    first, second = ax.get_lines()
+
+    assert (list_data(ax), ax.get_xscale()) == ({"A": timeouts, "B": timeouts}, scale)
+    assert first.get_marker() != second.get_marker()
+    assert second.get_markerfacecolor() == "none"
+
+
+def test_a_setting_that_changes_with_the_x_axis_is_only_named() -> None:
+    """The two values of `ttl` were run with different timeouts, and that leaves no gaps in their lines."""
+    pairs = [(1, 5), (2, 5), (4, 5), (1, 6), (3, 6), (4, 6)]
+    summaries = [point("A", timeout=timeout, heartbeat=timeout / 2, ttl=ttl) for timeout, ttl in pairs]
+    ax = plots.comparison(Sweep(summaries))
+
+    assert len(ax.figure.axes) == 3
+    assert list_data(ax) == {"ttl=5s": [1, 2, 4], "ttl=6s": [1, 3, 4]}
+    assert "heartbeat" in ax.figure.texts[-1].get_text()
+
+
+@pytest.mark.parametrize("values", [[0.3, 0.1, 0.2], [0.001, 0.1, 10], [0, 0.001, 0.1, 10], [3, 5, 7]])
+def test_a_heat_map_has_each_cell_at_its_values_and_leaves_missing_ones_blank(values: list[float]) -> None:
+    missing, *points = product(values, values)
+    ax = plots.heat_map(grid(points), "downtime")
+
+    assert [read_cell(ax, x, y) for x, y in points] == pytest.approx([x + 10 * y for x, y in points])
+    assert read_cell(ax, *missing) is np.ma.masked
+    assert not ax.yaxis_inverted()
+
+
+def test_a_heat_map_gives_no_axis_to_a_setting_that_changes_with_x() -> None:
+    ax = plots.heat_map(grid([(1, 10), (2, 20), (3, 30)]), "downtime")
+
+    assert (ax.get_xlabel(), ax.get_ylabel()) == ("x", "protocol")
+
+
+@pytest.mark.slow
+def test_a_large_heat_map_has_fewer_labels_but_still_marks_what_was_unsafe() -> None:
+    values = np.linspace(0, 1, 18)
+    runs = grid(product(values, values), unsafe=lambda runs: (runs["x"] == 1) & (runs["y"] == 0))
+    with matplotlib.rc_context({"figure.figsize": (4, 3)}):
+        ax = plots.heat_map(runs, "downtime")
+
+    assert not ax.texts
+    assert [np.ravel(line.get_xydata()).tolist() for line in ax.get_lines()] == [[1, 0]]
+    assert find_defects(figure_of(ax)) == []
+
+
+# The user's style --------------------------------------------------------------------------------
+
+HOSTILE = r"$\nocommand$"
+"""matplotlib raises an error if it parses this as mathematics."""
+
+
+@pytest.fixture(scope="module")
+def sources() -> dict[str, Any]:
+    """Return a source for each kind of plot, with `HOSTILE` wherever a scenario can put text."""
+    faults = [{"at": "1s", "crash": "leader", "description": HOSTILE}]
+    scenario = {"title": HOSTILE, "duration": "2s", "protocol": "raft", "faults": faults}
+    vary = {"description": [HOSTILE, "plain"], "network.latency": ["1ms", "2ms"]}
+    sweep = leadersim.compare(scenario, {HOSTILE: "raft", "other": "raft"}, seeds=1, vary=vary, jobs=1)
+    return dict.fromkeys(plots.KINDS, sweep) | {"lanes": leadersim.run(scenario), "bars": sweep}
+
+
+def draw(kind: str, sources: dict[str, Any]) -> Axes:
+    if kind == "bars":
+        return plots.comparison(sources[kind], x="protocol")
+    return plots.draw(kind, sources[kind])
+
+
+def list_drawn_texts(figure: Figure) -> list[Text]:
+    """Save the figure as a user would, and return the texts that it shows."""
+    drawn = []
+    draw_text = Text.draw
+
+    def record(text: Text, renderer: Any) -> None:
+        if text.get_visible() and text.get_text().strip():
+            drawn.append(text)
+        draw_text(text, renderer)
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Text, "draw", record)
+        figure.savefig(BytesIO(), format="raw")
+    return list(dict.fromkeys(drawn))
+
+
+def find_defects(figure: Figure) -> list[str]:
+    """Return the texts that are cut off, or that overlap."""
+    boxes = {text: text.get_window_extent().padded(-1) for text in list_drawn_texts(figure)}
+    defects = []
+    for text, box in boxes.items():
+        if not all(figure.bbox.contains(x, y) for x, y in box.corners()):
+            defects.append(f"{text} is cut off")
+    for one, other in combinations(boxes, 2):
+        is_padded = one.get_text().startswith(" \n") or other.get_text().startswith(" \n")  # for a row's name
+        if boxes[one].overlaps(boxes[other]) and not is_padded:
+            defects.append(f"{one} overlaps {other}")
+    return defects
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("size", [7, 16])
+@pytest.mark.parametrize("kind", [*plots.KINDS, "bars"])
+def test_all_text_follows_the_font_and_has_room(kind: str, size: int, sources: dict[str, Any]) -> None:
+    """Drawing also fails if the scenario's text is parsed as mathematics, or is passed to LaTeX."""
+    style: Any = {"font.size": size, "font.family": "monospace", "figure.dpi": 72, "text.usetex": True}
+    with matplotlib.rc_context(style):
+        figure = figure_of(draw(kind, sources))
+    texts = figure.findobj(Text)
+
+    assert find_defects(figure) == []
+    assert all(0.8 * size < float(text.get_fontsize()) < 1.5 * size for text in texts)
+    assert {tuple(text.get_fontfamily()) for text in texts} == {("monospace",)}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", sorted({*plots.KINDS} - {"comparison"}))
+def test_a_plot_in_the_users_axes_is_saved_completely(kind: str, sources: dict[str, Any]) -> None:
+    """These axes were made with LaTeX on, and their figure has no layout engine."""
+    with matplotlib.rc_context({"text.usetex": True}):
+        figure = Figure(figsize=(7, 6))
+        plots.KINDS[kind](sources[kind], ax=figure.subplots())
+
+    assert find_defects(figure) == []
+
+
+def test_the_users_size_and_colours_win() -> None:
+    style: Any = {
+        "figure.figsize": (9, 4),
+        "figure.dpi": 50,
+        "axes.prop_cycle": cycler(color=["#112233"]),
+        "image.cmap": "magma",
+    }
+    with matplotlib.rc_context(style):
+        lines = plots.comparison(Sweep([point("A", timeout=1), point("A", timeout=2)]))
+        cdf = plots.failover_cdf(three_elections())
+        heat_map = plots.heat_map(grid([(1, 1), (2, 1)]), "downtime")
+
+    assert {tuple(ax.figure.bbox.size) for ax in (lines, cdf, heat_map)} == {(450, 200)}
+    assert {to_hex(ax.get_lines()[0].get_color()) for ax in (lines, cdf)} == {"#112233"}
+    assert heat_map.collections[0].get_cmap().name == "magma"
+
+
+def test_the_users_labels_replace_ours_and_parse_mathematics() -> None:
+    ax = plots.lanes(split_brain())
+    labels = [ax.set_title("$T_e$"), ax.set_xlabel("$T_e$"), *ax.get_xticklabels()]
+
+    assert all(label.get_parse_math() for label in labels)
+    assert not any("seed" in text.get_text() for text in ax.findobj(Text))
