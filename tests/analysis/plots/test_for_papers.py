@@ -24,6 +24,7 @@ from analysis.plots.style import figure_of
 from analysis.summary.summary import Summary
 from analysis.summary.varied import Number
 from analysis.sweep import Sweep
+from sim.errors import UserError
 from tests.support.cli_fakes import S
 from tests.support.handmade_summaries import failover, summary_of
 
@@ -200,6 +201,12 @@ def test_the_users_size_and_colours_win() -> None:
     assert {tuple(ax.figure.bbox.size) for ax in (lines, cdf, heat_map)} == {(450, 200)}
     assert {to_hex(ax.get_lines()[0].get_color()) for ax in (lines, cdf)} == {"#112233"}
     assert heat_map.collections[0].get_cmap().name == "magma"
+
+
+def test_a_figure_without_room_for_the_panels_is_refused() -> None:
+    """Otherwise the solver of matplotlib's layout would fail later, when the figure is saved."""
+    with matplotlib.rc_context({"figure.figsize": (3, 0.5)}), pytest.raises(UserError, match="figsize"):
+        plots.comparison(Sweep([point("A", timeout=1), point("A", timeout=2)]))
 
 
 def test_the_users_labels_replace_ours_and_parse_mathematics() -> None:
