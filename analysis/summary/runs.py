@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
-from functools import cached_property
 from itertools import product
 from typing import Any, Self
 
@@ -17,6 +16,7 @@ from analysis.measures.distribution import Distribution, Observed, largest
 from analysis.measures.election_time import TIMES
 from analysis.measures.metrics import METRICS
 from analysis.render.catalogue import catalogue
+from analysis.summary.caching import cached_until_add
 
 TABLES = ("leader_changes", "outages", "faults", "violations", "exceptions", "assumptions")
 """The tables that a summary needs in addition to `runs`."""
@@ -40,7 +40,6 @@ class Runs:
     """The rows of any number of runs. `Summary` adds what follows from them."""
 
     def __init__(self) -> None:
-        self._values: dict[str, dict[int, Any]] = {}
         self._rows: defaultdict[str, list[Row]] = defaultdict(list)
 
     def add(self, rows: Rows) -> Self:
@@ -54,10 +53,17 @@ class Runs:
         """
         for table, added in rows.items():
             self._rows[table] += added
-        self._values.clear()
-        for cached in ("findings", "_remarks", "_checks", "by_fault"):
-            vars(self).pop(cached, None)
         return self
+
+    @property
+    def _row_count(self) -> int:
+        return sum(map(len, self._rows.values()))
+
+    @property
+    @cached_until_add
+    def _values(self) -> dict[str, dict[int, Any]]:
+        """The results of `values` so far, by metric."""
+        return {}
 
     @property
     def runs(self) -> int:
@@ -208,7 +214,8 @@ class Runs:
         """The number of runs that had a leader change whose election could be timed."""
         return len({seed for row in self.times("election_time") for seed in row.by_seed})
 
-    @cached_property
+    @property
+    @cached_until_add
     def by_fault(self) -> list[Distribution]:
         """The times of the leader changes after each fault, and the durations of the other outages."""
         causes: dict[int | str, str] = {index: row["name"] for index, row in self._faults_that_hit}
@@ -234,7 +241,8 @@ class Runs:
                 outages.add(row["seed"], Observed(row["length"], not row["recovered"]))
         yield outages
 
-    @cached_property
+    @property
+    @cached_until_add
     def _outages_by_cause(self) -> dict[int | str, list[Row]]:
         return group_by(self._rows["outages"], cause_of)
 

@@ -1,0 +1,43 @@
+"""A cache for values that are computed from a `Summary`, to which `add` can append runs at any time.
+
+A summary does not know the objects that hold it, such as a `Sweep`, so it cannot clear their caches. Instead,
+each object notices by itself that the number of rows has changed. Use `cached_until_add` rather than
+`functools.cached_property` for anything that depends on those rows.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import wraps
+from typing import Protocol, TypeVar, cast
+
+
+class _HasRows(Protocol):
+    @property
+    def _row_count(self) -> int:
+        """The number of rows in all the summaries that this object is computed from."""
+
+
+_Owner = TypeVar("_Owner", bound=_HasRows)
+_Value = TypeVar("_Value")
+
+
+def cached_until_add(compute: Callable[[_Owner], _Value]) -> Callable[[_Owner], _Value]:
+    """Decorate the function of a property, so that its value is computed again only after rows were added."""
+
+    @wraps(compute)
+    def get(owner: _Owner) -> _Value:
+        cache = vars(owner).setdefault("_cache", {})
+        row_count = owner._row_count
+        computed_from, value = cache.get(compute.__name__, (None, None))
+        if computed_from != row_count:
+            value = compute(owner)
+            cache[compute.__name__] = (row_count, value)
+        return cast("_Value", value)
+
+    return get
+
+
+def clear_cache(owner: _HasRows) -> None:
+    """Give an object an empty cache of its own. A shallow copy would share that of its original."""
+    vars(owner)["_cache"] = {}
