@@ -28,6 +28,10 @@ from tests.support.handmade_runs import BOUND, crash, recorded, run
 from tests.support.paths import ROOT
 
 COLUMNS = {
+    "timeline": {
+        "start": "float64", "end": "float64", "length": "float64", "leaders": "object", "split_brain": "bool",
+        "served": "float64", "in_period": "bool", "event": "string", "change": "Int64",
+    },
     "leader_changes": {
         "onset": "float64", "last_contact": "float64", "from_last_contact": "bool",
         "fault": "Int64", "cause": "string", "planned": "bool",
@@ -97,7 +101,23 @@ def test_columns_and_types_are_the_same_with_and_without_rows(name: str) -> None
     assert {column: str(dtype) for column, dtype in table.dtypes.items()} == COLUMNS[name]
     assert {column: str(dtype) for column, dtype in bare.dtypes.items()} == COLUMNS[name]
     assert len(table) > 0
-    assert len(bare) == {"events": 1}.get(name, 0)
+    assert len(bare) == {"events": 1, "timeline": 1}.get(name, 0)
+
+
+def test_the_timeline_has_one_row_for_each_state() -> None:
+    """Each leader serves 30 ms after its election. The second one crashes too, and has no successor."""
+    timeline = three_elections().timeline.fillna({"event": "", "change": -1})
+    rows = timeline[["start", "end", "leaders", "served", "in_period", "event", "change"]]
+
+    assert list(rows.itertuples(index=False, name=None)) == [
+        (0, 0.15, (), 0, False, "", -1),
+        (0.15, 0.18, ("n1",), 0, False, "", -1),
+        (0.18, 10, ("n1",), 1, True, "", -1),
+        (10, 10.25, (), 0, True, "leader failed", 0),
+        (10.25, 10.28, ("n2",), 0, True, "successor elected", 0),
+        (10.28, 25, ("n2",), 1, True, "", -1),
+        (25, 30, (), 0, True, "leader failed", 1),
+    ]
 
 
 def test_a_leader_change_without_a_fault_has_its_times() -> None:
