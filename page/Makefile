@@ -7,8 +7,8 @@ bundles: ## build the pages of `leadersim play` and of reports from page/src; ne
 	@command -v npm >/dev/null || { echo "make -C page bundles needs Node 20 or newer: apt install nodejs npm" >&2; exit 1; }
 	npm ci --no-audit --no-fund && npm run build
 
-browser: installed ## run the tests of pages; installs what they need: playwright, and Debian's chromium
-	cd .. && $(PIP) --editable '.[browser]'
+browser: installed ## run the tests of pages; installs what they need: playwright, JupyterLab and Debian's chromium
+	cd .. && $(PIP) --editable '.[browser,notebook]'
 	@command -v chromium || command -v google-chrome || { apt-get update -qq && apt-get install --yes -qq --no-install-recommends chromium; } \
 	  || { echo "The tests of pages need chromium: apt install chromium" >&2; exit 1; }
 	cd .. && $(PYTEST) --numprocesses $(WORKERS) --dist worksteal -m browser tests/e2e

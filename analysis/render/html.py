@@ -24,7 +24,8 @@ _HERE = Path(__file__).parent
 FITTED = """
 if (frameElement) {
   const fit = () => {
-    frameElement.style.height = document.body.scrollHeight + "px";
+    const height = document.body.scrollHeight;
+    if (height > 0) frameElement.style.height = height + "px";
     const [red, green, blue] = getComputedStyle(frameElement).color.match(/[0-9.]+/g).map(Number);
     document.documentElement.style.colorScheme = red + green + blue > 384 ? "dark" : "light";
   };
@@ -33,13 +34,16 @@ if (frameElement) {
 }"""
 """A script that fits the iframe's height to its content, and makes it dark if the text around it is light.
 
-The text decides, because some dark themes, such as that of nbconvert, declare no colour scheme.
+JupyterLab does not lay out a frame that is behind another tab or scrolled out of view. Its content then
+measures 0, and no event follows when it is shown again, so such a frame must keep the height that it had.
+
+The text decides on the colours, because some dark themes, such as that of nbconvert, declare no scheme.
 """
 
 
 def card(answer: Answer) -> str:
     """Return an answer as a fragment of HTML with its own styles, which takes the colours of the page."""
-    body = _body(answer, 3, lambda lanes: render_iframe(lanes.metrics, lanes.close_up))
+    body = _body(answer, 3, _in_card)
     return f"<style>{_text('answer.css')}</style>\n{body}"
 
 
@@ -67,6 +71,19 @@ def _body(answer: Answer, level: int, lanes: Callable[[Lanes], str]) -> str:
     )
 
 
+def _in_card(lanes: Lanes) -> str:
+    """Return the interactive timeline, followed by one as text that `answer.css` hides behind an iframe.
+
+    Jupyter removes the iframe from a notebook that is not trusted, and the text then appears in its place.
+    """
+    text = escape(plain_picture(lanes.metrics.facts, width=80))
+    return (
+        f'{render_iframe(lanes.metrics, lanes.close_up)}<div class="static-timeline"><pre>{text}</pre>'
+        '<p class="minor">To see the interactive timeline, trust this notebook or run the cell again.</p>'
+        "</div>"
+    )
+
+
 def _in_page(lanes: Lanes) -> str:
     has_messages = any(type(record) is Message for record in lanes.metrics.facts.run.details)
     return element(lanes.metrics, lanes.close_up, every_excerpt=has_messages)
@@ -83,7 +100,8 @@ def render_iframe(metrics: Metrics, close_up: Mapping[str, Any], shows: Opened =
     styles. The arguments are those of `element`.
     """
     page = [
-        "<!doctype html><meta charset=utf-8><style>body { margin: 0 }", asset("lanes.css"), "</style>",
+        "<!doctype html><meta charset=utf-8>",
+        "<style>body { margin: 0; font-family: system-ui, sans-serif }", asset("lanes.css"), "</style>",
         element(metrics, close_up, shows=shows),
         "<script type=module>", asset("lanes.js"), FITTED, "</script>",
     ]  # fmt: skip

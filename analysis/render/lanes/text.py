@@ -264,9 +264,9 @@ def picture(facts: Facts, width: int, unicode: bool, with_faults: bool) -> Itera
         yield [(key, "")]
 
 
-def plain_picture(facts: Facts) -> str:
+def plain_picture(facts: Facts, width: int = 100) -> str:
     """Return the lanes as text without colours, for a document that cannot draw them."""
-    lines = picture(facts, 100, unicode=False, with_faults=False)
+    lines = picture(facts, width, unicode=False, with_faults=False)
     return "\n".join("".join(text for text, _ in line).rstrip() for line in lines)
 
 
