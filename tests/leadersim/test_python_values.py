@@ -28,7 +28,16 @@ from sim.rng.distributions import Histogram
 from tests.support.scenarios import all_scenarios
 
 BASE = {"duration": "1s", "protocol": "raft"}
-IN_TABLES = {"ms": "1e-3", "s": "1", "us": "1e-6", "min": "60", "%": "0.01", "ppm": "1e-6", "/s": "1", "x": "1"}
+IN_TABLES = {
+    "ms": "1e-3",
+    "s": "1",
+    "us": "1e-6",
+    "min": "60",
+    "%": "0.01",
+    "ppm": "1e-6",
+    "/s": "1",
+    "x": "1",
+}
 
 
 @pytest.fixture(autouse=True)
