@@ -73,9 +73,11 @@ class StateSpan:
 def state_spans(records: Sequence[Record]) -> list[StateSpan]:
     """Return the states of every contender and server, node by node, covering the whole run.
 
-    The state "partitioned" means that the node is cut off from the servers that it needs.
+    The state "partitioned" means that the node is cut off from the servers that it needs. A candidacy ends
+    when the node hears of a leader. If the protocol never reports that, it ends when any node is elected.
     """
-    nodes = _Nodes(nodes_of(records), State(get_start(records)))
+    reports_leaders = any(type(record) is LeaderKnown for record in records)
+    nodes = _Nodes(nodes_of(records), State(get_start(records)), reports_leaders)
     changes = {node: {records[0].at_ns: now} for node, now in nodes.now.items()}  # by their start
     for at_ns, simultaneous in instants(records):
         for node, now in nodes.after(simultaneous):
@@ -91,9 +93,10 @@ def state_spans(records: Sequence[Record]) -> list[StateSpan]:
 class _Nodes:
     """The state and term of each node after the events applied so far."""
 
-    def __init__(self, nodes: Sequence[str], cluster: State) -> None:
+    def __init__(self, nodes: Sequence[str], cluster: State, reports_leaders: bool) -> None:
         self.now: dict[str, tuple[str, int | None]] = dict.fromkeys(nodes, ("not started", None))
         self._cluster = cluster
+        self._reports_leaders = reports_leaders
         self._candidates: set[str] = set()
         self._crashed: set[str] = set()
 
@@ -113,6 +116,8 @@ class _Nodes:
         changed = self._cluster.apply(record)
         if isinstance(record, Campaigned):
             self._candidates.add(record.node)
+        elif isinstance(record, Led) and not self._reports_leaders:
+            self._candidates.clear()
         elif isinstance(record, Led | LeaderKnown | Crashed):
             self._candidates.discard(record.node)
             if isinstance(record, Crashed):

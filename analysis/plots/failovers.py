@@ -162,6 +162,7 @@ def cdf(
 # Failover phases ---------------------------------------------------------------------------------
 
 MAX_FAILOVERS = 30
+_REPEAT_HATCHES = ("", "....", "xxx", "|||")
 
 
 @apply_style
@@ -232,7 +233,9 @@ def _choose_phase_styles() -> dict[str, tuple[str, str]]:
     first, *others = phase_breakdown.PHASES
     styles = {first: (grey(QUIET), "////")}
     for number, phase in enumerate(others):
-        styles[phase] = (series_color(number), "")
+        color = series_color(number)
+        repeats = sum(color == used for used, _ in styles.values())  # the user's colour cycle may be short
+        styles[phase] = (color, _REPEAT_HATCHES[repeats % len(_REPEAT_HATCHES)])
     return styles
 
 

@@ -114,6 +114,8 @@ def heat_map(
                 f"the table of runs."
             )
 
+    if table[[x, y]].dropna().empty:
+        return placeholder(axes_or_new(ax), f"no run has a value for both {x} and {y}")
     columns, across = _build_axis(table[x], captions)
     rows, upwards = _build_axis(table[y], captions)
     cells = []

@@ -61,8 +61,8 @@ class Measures:
                     f"the table of runs already has a column {name}; give the measure another name"
                 )
 
-    def apply(self, result: Result) -> list[Row]:
-        """Return the rows of the table `measures` for one run.
+    def apply(self, configuration: str, result: Result) -> list[Row]:
+        """Return the rows of the table `measures` for one run of the named configuration.
 
         Raises:
             UserError: A function raised an exception, or returned no number. This stops the sweep, because a
@@ -73,10 +73,9 @@ class Measures:
             try:
                 value = _read_number(function(result))
             except Exception as error:
-                run = f"{result.name} with {result.protocol}, seed {result.seed}"
-                raise UserError(
-                    f"the measure {name} failed on {run}: {type(error).__name__}: {error}"
-                ) from error
+                run = f"{configuration}, seed {result.seed}"
+                failure = UserError(f"the measure {name} failed on {run}: {type(error).__name__}: {error}")
+                raise failure.with_traceback(error.__traceback__) from None  # so that its line is shown
             rows.append({"seed": result.seed, "name": name, "value": value})
         return rows
 
@@ -88,6 +87,6 @@ def _read_number(value: object) -> float | None:
 
     if value is None or value is pd.NA:  # such as the maximum of an empty integer column
         return None
-    if not isinstance(value, Real | np.bool_):
+    if not isinstance(value, Real | np.bool_) or isinstance(value, np.timedelta64):
         raise TypeError(f"it returned {describe(value)}, expected a number or None")
     return float(value)

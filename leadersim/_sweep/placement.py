@@ -34,6 +34,11 @@ def choose_placement(code: UserCode, jobs: int | None, scheduler: str | None) ->
     # The command line has only just imported the files, and a fork server imports them for every caller.
     if code.is_empty or code.is_hosted or is_command_line():
         return Placement.ANYWHERE
+    return place_user_code(jobs, scheduler)
+
+
+def place_user_code(jobs: int | None, scheduler: str | None) -> Placement:
+    """Return where a call with these arguments runs code that may differ between processes."""
     if scheduler is None and jobs in (None, 1):
         return Placement.CALLER
     return Placement.WORKERS

@@ -22,6 +22,7 @@ from sim.syntax import histograms, quantities
 from sim.syntax.base import Context, collect_errors, list_required_fields, read_fields, reject_key
 from sim.syntax.corrections import Correction, OtherForm, suggest_value
 from sim.syntax.csv_tables import read_column
+from sim.syntax.python_values import list_floats
 from sim.syntax.quantities import (
     Quantity,
     Syntax,
@@ -82,6 +83,8 @@ def _read_constant(value: object, unit: Quantity[int]) -> Distribution:
     except Correction:
         raise
     except ValueError as error:
+        if isinstance(value, tuple) and list_floats(value):
+            raise ValueError(f"found {describe(value)}; pass samples as {{'empirical': samples}}") from None
         raise ValueError(f"{error}; or a range or a distribution") from None
 
 

@@ -19,7 +19,7 @@ from protocols import registry
 from protocols.api import SECOND, ProtocolSpec
 from sim.errors import Problem, ScenarioError, UserError
 from sim.interface import call_cache
-from sim.syntax.quantities import FLOAT_SECONDS_MAX, BareFloat, describe, duration, write_seconds
+from sim.syntax.quantities import FLOAT_SECONDS_MAX, BareFloat, duration, write_seconds
 from sim.syntax.yaml_document import DEPTH_MAX, TOO_DEEP, Document, Path, find_unprintable
 
 
@@ -180,8 +180,9 @@ def _approximate(quantiles: Callable[[list[float]], Sequence[float]]) -> dict[st
         ) from None
     if not all(0 <= edge <= FLOAT_SECONDS_MAX for edge in edges):
         raise ValueError(
-            f"found a distribution that ranges from {edges[0]:g} to {edges[-1]:g}, expected seconds from 0 "
-            f"to {FLOAT_SECONDS_MAX:,}; check its parameters, or truncate it as stats.truncnorm does"
+            f"found a distribution from {edges[0]:g} to {edges[-1]:g}, but scipy's are accepted only for "
+            f"durations from 0 to {FLOAT_SECONDS_MAX:,} s; truncate it, or for another quantity use a "
+            "mapping such as {'normal': {'mean': 0.0, 'sd': 0.001}}"
         )
     buckets = {}
     edge_ns = -1
@@ -216,18 +217,18 @@ def _read_samples(samples: Any) -> list[float]:
     return [_read_sample(sample) for sample in samples]
 
 
-def _read_sample(sample: object) -> float:
+def _read_sample(sample: Any) -> float:
     if _is_timedelta(sample):
         seconds = _count_nanoseconds(sample) / SECOND
     elif isinstance(sample, Real):
-        seconds = float(sample)
+        seconds = sample
     else:
         seconds = duration(sample) / SECOND
     if not 0 <= seconds <= FLOAT_SECONDS_MAX:
         raise ValueError(
-            f"found the sample {describe(seconds)}, expected seconds from 0 to {FLOAT_SECONDS_MAX:,}"
+            f"found the sample {seconds!s:.30}, expected seconds from 0 to {FLOAT_SECONDS_MAX:,}"
         )
-    return seconds
+    return float(seconds)
 
 
 def _find_quantiles(samples: list[float], probabilities: list[float]) -> list[float]:

@@ -79,7 +79,7 @@ def test_claims_are_quoted_from_the_notebook(name: str) -> None:
 def test_a_repository_viewer_can_show_the_notebook(path: Path) -> None:
     """It is small, shows every plot, and has no scripts, warnings, local paths or test code."""
     cells = cells_of(path, "code")
-    drawing = [cell for cell in cells if re.search(r"\bplots?[.(]", "".join(cell["source"]))]
+    drawing = [cell for cell in cells if re.search(r"\b(sub)?plots?[.(]", "".join(cell["source"]))]
     shown = [cell for cell in cells if any("image/png" in each.get("data", {}) for each in cell["outputs"])]
     text = json.dumps(without_images(path.read_text("utf-8")))
 

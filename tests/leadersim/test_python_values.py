@@ -126,6 +126,10 @@ def test_the_replay_command_has_the_unit(path: str, value: object, shown: str) -
         ({"latency": {"empirical": [0.001, -0.001]}}, "found the sample -0.001"),
         ({"latency": {"empirical": pd.Series([0.001, None])}}, "found the sample nan"),
         ({"latency": stats.norm(0.01, 0.01)}, "truncate it"),
+        ({"latency": np.array([0.001, 0.003, 0.002])}, "pass samples as {'empirical': samples}"),
+        ({"faults": [{"crash": "n1", "at": stats.uniform(0, 1)}]}, "a range such as {uniform: "),
+        ({"latency": {"empirical": [0.5, 10**400]}}, "found the sample 1000"),
+        ({"faults": [{"crash": "n1", "at": {"uniform": (1, 0.5)}}]}, "found 1 without a unit"),
         ({"latency": stats.gamma}, "with its parameters"),
         ({"timeout": stats.expon()}, "found a distribution, expected a duration"),
         ({"drift": stats.expon(scale=0.01)}, "only latencies and durations"),
@@ -145,6 +149,11 @@ def test_a_float_in_a_file_needs_a_unit_even_beside_floats_from_python(tmp_path:
 
     with pytest.raises(ScenarioError, match=r"duration: found 1\.5 without a unit"):
         leadersim.load(path, {"timeout": 0.15})
+
+
+@pytest.mark.parametrize("ends", [(0, 0.5), (0.0, 0.5), (0, "500ms")])
+def test_a_range_of_times_may_begin_at_zero(ends: tuple[Any, Any]) -> None:
+    assert Crash("n1", at={"uniform": ends}) == Crash("n1", at="0s..500ms")
 
 
 def test_blocks_hold_text_and_plain_numbers() -> None:
@@ -238,6 +247,7 @@ def test_two_specs_with_one_name_are_refused(arguments: dict[str, Any]) -> None:
         lambda: leadersim.run(BASE, protocol=raft.SPEC),
         lambda: leadersim.run("03-raft", protocol=raft.SPEC),
         lambda: leadersim.run("03-raft", overrides={"protocol": raft.SPEC}),
+        lambda: leadersim.sweep("03-raft", protocols=[{"name": raft.SPEC, "nodes": 3}], seeds=[1]).result(),
     ],
 )
 def test_the_replay_command_imports_a_spec(run: Callable[[], leadersim.Result]) -> None:

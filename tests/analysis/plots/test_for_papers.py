@@ -24,7 +24,6 @@ from analysis.plots.style import figure_of
 from analysis.summary.summary import Summary
 from analysis.summary.varied import Number
 from analysis.sweep import Sweep
-from sim.errors import UserError
 from tests.support.cli_fakes import S
 from tests.support.handmade_summaries import failover, summary_of
 
@@ -203,10 +202,30 @@ def test_the_users_size_and_colours_win() -> None:
     assert heat_map.collections[0].get_cmap().name == "magma"
 
 
-def test_a_figure_without_room_for_the_panels_is_refused() -> None:
-    """Otherwise the solver of matplotlib's layout would fail later, when the figure is saved."""
-    with matplotlib.rc_context({"figure.figsize": (3, 0.5)}), pytest.raises(UserError, match="figsize"):
-        plots.comparison(Sweep([point("A", timeout=1), point("A", timeout=2)]))
+def test_a_comparison_grows_if_the_users_size_leaves_no_room_for_its_panels() -> None:
+    with matplotlib.rc_context({"figure.figsize": (5, 0.5)}):
+        ax = plots.comparison(Sweep([point("A", timeout=1), point("A", timeout=2)]))
+    figure = figure_of(ax)
+    figure.draw_without_rendering()
+
+    assert figure.get_figwidth() == 5
+    assert ax.bbox.height / figure.dpi > 0.5
+
+
+def test_phases_can_be_told_apart_with_a_short_colour_cycle() -> None:
+    style: Any = {"axes.prop_cycle": cycler(color=["black", "blue"])}
+    with matplotlib.rc_context(style):
+        legend = plots.failover_phases(leadersim.run("leader-crash")).get_legend()
+    assert legend is not None
+    looks = [(patch.get_facecolor(), patch.get_hatch()) for patch in legend.get_patches()]
+
+    assert len(set(looks)) == len(looks) > 2
+
+
+def test_a_heat_map_over_a_column_without_values_says_so() -> None:
+    ax = plots.heat_map(three_elections(), "downtime", x="seed", y="stale_writes")
+
+    assert "no run has a value" in ax.texts[0].get_text()
 
 
 def test_the_users_labels_replace_ours_and_parse_mathematics() -> None:

@@ -35,6 +35,7 @@ def test_the_finished_runs_are_kept_and_do_not_pass(
     complete = leadersim.sweep("leader-crash-stop", out=tmp_path, resume=True, **ARGUMENTS)
 
     assert (partial.status, complete.status) == ("inconclusive", "pass")
+    assert partial.configurations["verdict"].tolist() == ["inconclusive"] * 2
     assert partial.runs["digest"].tolist() == complete.runs["digest"].tolist()[:2]
 
 

@@ -88,41 +88,47 @@ def test_each_function_becomes_a_column_of_the_right_run(tmp_path: Path) -> None
 def test_a_lambda_reaches_the_workers() -> None:
     offset = 100
     measure = {"shifted": lambda result: result.seed + offset, "process": lambda result: os.getpid()}
-    runs = sweep(measure, protocols=["leadersim.examples.raft:SPEC"], jobs=2).runs
+    runs = sweep(measure, jobs=2).runs
 
     assert runs["shifted"].tolist() == [100, 101]
     assert os.getpid() not in runs["process"].tolist()
 
 
-def test_a_function_from_a_users_module_runs_in_the_caller_like_other_user_code(
+def test_functions_run_in_the_caller_by_default_and_otherwise_only_in_workers() -> None:
+    """If the first seeds ran here and the others in workers, they could see different variables."""
+    planned = planning.plan(BASE, seeds=1, measure={"mine": len})
+
+    assert planned.choose_placement(jobs=None, scheduler=None) is Placement.CALLER
+    assert planned.choose_placement(jobs=2, scheduler=None) is Placement.WORKERS
+
+
+def test_a_sweep_is_not_resumed_after_an_edit_to_the_module_of_a_function(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Workers would import the file, and so miss a patch that the first seeds had."""
-    (tmp_path / f"{tmp_path.name}.py").write_text("def count(result):\n    return 1\n")
+    module = tmp_path / f"{tmp_path.name}.py"
+    module.write_text("def count(result):\n    return 1\n")
     monkeypatch.syspath_prepend(tmp_path)
-    count = importlib.import_module(tmp_path.name).count
+    measure = {"count": importlib.import_module(module.stem).count}
+    sweep(measure, out=tmp_path / "out")
+    module.write_text("def count(result):\n    return 2\n")
 
-    def place(function: Callable[..., Any]) -> Placement:
-        return planning.plan(BASE, seeds=1, measure={"count": function}).choose_placement(None, None)
-
-    assert place(count) is Placement.CALLER
-    assert (
-        place(eval("lambda result: np.mean([1])", {"np": np, "__name__": "__main__"})) is Placement.ANYWHERE
-    )
+    with pytest.raises(UserError, match=f"{module.name} has changed"):
+        sweep(measure, out=tmp_path / "out", resume=True)
 
 
 @pytest.mark.parametrize(
     ("function", "complaint"),
     [
         (lambda result: 1 / (1 - result.seed), "seed 1: ZeroDivisionError"),
+        (lambda result: np.timedelta64(5, "ns"), "seed 0: .* timedelta64"),
         (lambda result: "3", "seed 0: .* it returned '3'"),
         (lambda result: result.leaderships["start"], "seed 0: .* Series"),
         (lambda result: len(result.messages), "seed 0: .* trace level"),
     ],
 )
 def test_a_mistake_in_a_function_is_an_error_and_no_verdict(function: Any, complaint: str) -> None:
-    with pytest.raises(UserError, match=f"the measure mine failed on .*{complaint}"):
-        sweep({"mine": function})
+    with pytest.raises(UserError, match=f"the measure mine failed on scenario raft nodes=3, {complaint}"):
+        sweep({"mine": function}, vary={"nodes": [3]})
 
 
 LOCK = threading.Lock()

@@ -60,6 +60,12 @@ def test_the_label_of_a_protocol_has_units() -> None:
         assert result.runs["protocol"].tolist() == ["raft timeout=100ms", "raft timeout=200ms"]
 
 
+def test_a_protocol_in_text_is_not_read_as_python_values() -> None:
+    """That would also import its module before `--dry-run` or `trusted` has had a say."""
+    with pytest.raises(UserError, match="without a unit"):
+        sweep(protocols=["{protocol: {name: raft, timeout: 0.3}, workload: external-store}"])
+
+
 def test_a_timeout_that_one_protocol_refuses_is_reported_with_its_unit() -> None:
     result = leadersim.compare(BASE, ["raft", "etcd"], vary={"timeout": [0.1, 5.0]}, seeds=1, jobs=1)
 
@@ -73,6 +79,17 @@ def test_points_are_not_combined(points: Any) -> None:
 
     assert result.runs[["timeout", "nodes"]].to_dict("records") == POINTS
     assert [values["protocol"]["nodes"] for values in result.scenarios.values()] == [3, 5]
+
+
+def test_rows_of_the_results_can_be_used_as_points() -> None:
+    faulty = BASE | {"faults": [{"at": "100ms", "crash": "n1"}]}
+    vary = {"protocol.heartbeat_interval": [0.02, 0.04], "faults.0.at": [0.2, 0.3]}
+    chosen = leadersim.sweep(faulty, seeds=1, jobs=1, vary=vary).runs.iloc[1:3]
+    again = leadersim.sweep(
+        faulty, seeds=1, jobs=1, vary=chosen[["protocol_heartbeat_interval", "faults_0_at"]]
+    )
+
+    assert again.runs["digest"].tolist() == chosen["digest"].tolist()
 
 
 def test_labels_name_the_values_in_saved_tables_too(tmp_path: Path) -> None:
@@ -120,6 +137,7 @@ def test_a_sweep_is_not_resumed_with_other_points_or_labels(first: Any, second: 
         ([POINTS[0], {"timeout": 0.2}], "only some points set nodes"),
         ([{"protocol": "raft"}], "cannot choose the protocol"),
         ({"timeout": [0.1, "100ms"]}, "two configurations would be named"),
+        ({"latency": {"empirical": [0.001, 0.002]}}, "is a single value"),
         ({"latency": [stats.expon(scale=0.001)]}, "label the values"),
     ],
 )

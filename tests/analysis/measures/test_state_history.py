@@ -1,0 +1,21 @@
+"""The states of the nodes that timelines draw."""
+
+from __future__ import annotations
+
+import pytest
+
+from analysis.measures.state_history import state_spans
+from sim.trace.records import Campaigned, LeaderKnown, Record
+from tests.support.cli_fakes import S
+from tests.support.handmade_runs import crash, elected
+from tests.support.handmade_summaries import ten_seconds
+
+
+@pytest.mark.parametrize(("heard", "end_ns"), [([LeaderKnown(7 * S, "n3", "n2", 2)], 7 * S), ([], 6 * S)])
+def test_a_candidacy_ends_with_the_news_of_a_leader_or_else_with_its_election(
+    heard: list[Record], end_ns: int
+) -> None:
+    result = ten_seconds(*crash(4 * S, "n1", 1), Campaigned(5 * S, "n3", 2), *elected(6 * S, "n2", 2), *heard)
+    spans = state_spans(result.records)
+
+    assert [(span.from_ns, span.to_ns) for span in spans if span.state == "candidate"] == [(5 * S, end_ns)]
