@@ -132,7 +132,7 @@ def lanes(source: Source, ax: Axes | None = None) -> Axes:
         ax, f"{truncate(start.title or start.scenario, 60)}, {truncate(start.protocol)}, seed {start.seed}"
     )
     legend_below(ax, _build_legend(segments, facts))
-    notes = [f"{'; '.join(roles(run.records))}. Each leadership has its own colour."]
+    notes = [f"{'; '.join(roles(run.records))}. The colour changes with each new term."]
     if (total := found[0].summary.runs) > 1:
         notes.append(f"Only the worst of {format_count(total, 'run')} is shown.")
     return footnote(ax, notes)

@@ -296,7 +296,10 @@ def _sort_lazily(
 
 def _refuse_time(time_ns: object, now_ns: float) -> NoReturn:
     if time_ns.__class__ is not int:
-        raise TypeError(f"time is an integer number of nanoseconds, not {time_ns!r}")
+        raise TypeError(
+            f"simulated time is an integer number of nanoseconds, but an event is due at {time_ns!r}; "
+            "use round(), and multiply seconds by leadersim.protocol.SECOND"
+        )
     raise ValueError(f"{time_ns} ns is in the past: it is {now_ns} ns")
 
 

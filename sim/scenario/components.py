@@ -390,7 +390,7 @@ def _read_parameter(field: Field[object], value: object) -> object:
             raise suggest_value(f"found {value}, but equal timeouts would split the votes", value, meant)
         raise OtherForm(value, (value, value))
     read, _ = _UNITS[unit]
-    parsed = read(value)
+    parsed = read(quantities.to_integer(value) if unit == "count" else value)
     lowest = parsed[0] if unit == "duration_range" else parsed
     if unit not in ("flag", "text") and lowest < minimum:
         shown = quantities.write_duration(int(minimum)) if unit.startswith("duration") else minimum

@@ -37,7 +37,7 @@ from sim.syntax.base import (
 from sim.syntax.corrections import Mistake, WrongKey
 from sim.syntax.links import Network
 from sim.syntax.python_values import FloatOverride
-from sim.syntax.quantities import describe, split_range
+from sim.syntax.quantities import describe, split_range, to_integer
 from sim.syntax.trust import Trust
 from sim.syntax.vocabulary import find_meant, find_synonyms
 from sim.syntax.yaml_document import Document, Path, Place, parse_value
@@ -374,9 +374,10 @@ def _rename_nodes(context: Context, replaces: bool) -> None:
     """Put the protocol's own setting in the place of `nodes`. If both are there, do so only if `replaces`."""
     document, spec = context.document, _find_spec(context)
     block = _copy_protocol_block(document)
-    if spec is None or type(block.get("nodes")) is not int:
+    nodes = to_integer(block.pop("nodes", None))
+    if spec is None or type(nodes) is not int:
         return
-    for name, count in translate_nodes(spec, block.pop("nodes")).items():
+    for name, count in translate_nodes(spec, nodes).items():
         if name != "nodes" and (replaces or name not in block):
             document.values["protocol"] = block | {name: count}
             document.places["protocol", name] = document.place(("protocol", "nodes"))

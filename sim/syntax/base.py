@@ -238,7 +238,7 @@ def validate_document(context: Context, validate: Callable[[object], T]) -> T | 
                 return corrector.list_mistakes(()) or valid
         if not remaining:
             break
-        if any(number.with_unit for number in floats):
+        if any(number.written is not None for number in floats):
             document.values = add_units(document.values)
         elif not errors:  # the floats that are left are plain numbers, such as ratios
             document.values = replace_floats(document.values, float)

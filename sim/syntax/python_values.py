@@ -122,8 +122,8 @@ def list_floats(value: object) -> list[BareFloat]:
 
 
 def add_units(value: Any) -> Any:
-    """Return a copy of a converted value, with text for each float that a parser has read as a quantity."""
-    return replace_floats(value, lambda number: number.with_unit or number)
+    """Return a copy of a converted value, in which each float that a parser has read is as in a file."""
+    return replace_floats(value, lambda number: number if number.written is None else number.written)
 
 
 def replace_floats(value: Any, replace: Callable[[BareFloat], object]) -> Any:

@@ -67,6 +67,11 @@ def test_a_measurement_must_be_a_finite_number(value: object) -> None:
         leadersim.run(BASE, protocol=measuring(value))
 
 
+def test_asking_for_a_run_that_raised_names_the_exception() -> None:
+    with pytest.raises(UserError, match="an exception ended its run: ValueError: measure"):
+        sweep(None, protocols=[measuring(math.nan)]).result(seed=0)
+
+
 def test_each_function_becomes_a_column_of_the_right_run(tmp_path: Path) -> None:
     measure = {
         "code": lambda result: 10 * result.seed + len(result.measurements),

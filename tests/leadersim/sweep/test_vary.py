@@ -46,6 +46,13 @@ def test_a_column_of_the_results_can_be_varied_again(
     assert sweep(vary={path: column}).runs["digest"].tolist() == first["digest"].tolist()
 
 
+def test_whole_floats_are_counts_even_where_nodes_stands_for_another_setting() -> None:
+    result = sweep(protocols=["redis-sentinel"], vary={"nodes": np.linspace(2, 4, 2)})
+
+    assert [summary.varied["nodes"] for summary in result.summaries] == ["2", "4"]
+    assert [values["protocol"]["replicas"] for values in result.scenarios.values()] == [1, 3]
+
+
 def test_a_ratio_and_a_percentage_from_one_array_give_equal_columns() -> None:
     noisy = [0.1 + 0.2]
     runs = sweep(protocols=["lease"], vary={"drift": noisy, "protocol.rate_bound": noisy}).runs
