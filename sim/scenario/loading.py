@@ -36,7 +36,7 @@ from sim.syntax.base import (
 )
 from sim.syntax.corrections import Mistake, WrongKey
 from sim.syntax.links import Network
-from sim.syntax.python_values import FloatOverride
+from sim.syntax.python_values import FloatOverride, remember_if_passed
 from sim.syntax.quantities import describe, split_range, to_integer
 from sim.syntax.trust import Trust
 from sim.syntax.vocabulary import find_meant, find_synonyms
@@ -110,7 +110,8 @@ def build(
     # An override may have set a dropped key again.
     scenario._dropped = tuple(key for key in dropped if key not in scenario._as_written()["protocol"])
     scenario._notices = tuple(context.notices)
-    vars(scenario)["_spec_id"] = id(context.protocol)  # a private attribute would take part in comparisons
+    # A private attribute would take part in comparisons.
+    vars(scenario)["_passed"] = remember_if_passed(context.protocol)
     scenario._source = document.name
     scenario._needs_trust = trust.used
     scenario._data_files = tuple(trust.files.items())

@@ -25,7 +25,7 @@ from sim.scenario.notices import list_network_notices, list_timer_notices, list_
 from sim.syntax.base import SHARED, Context, Duration, Model, PositiveDuration, RateBound, validation_error
 from sim.syntax.corrections import WrongKey
 from sim.syntax.links import Network
-from sim.syntax.python_values import find_passed_spec
+from sim.syntax.python_values import PassedSpec
 from sim.syntax.quantities import write_duration
 from sim.syntax.selectors import TriggerTargets
 from sim.syntax.times import Start, Time, WarmUpLength
@@ -424,10 +424,10 @@ class Scenario(Model):
 
     def _check_spec_is_current(self) -> None:
         """Raise UserError if the scenario was made from a spec whose name now belongs to another one."""
-        passed = find_passed_spec(vars(self).get("_spec_id", 0))
-        if passed is not None and passed is not self.protocol.spec:
+        passed: PassedSpec | None = vars(self).get("_passed")
+        if passed is not None and passed.spec is not self.protocol.spec:
             raise UserError(
-                f"this scenario was created with an earlier spec named {passed.name!r}, which has since been "
+                f"this scenario was created with an earlier spec named {passed.spec.name!r}, which has been "
                 "replaced; create the scenario again, or give the two specs different names"
             )
 

@@ -218,6 +218,7 @@ def _read_samples(samples: Any) -> list[float]:
 
 
 def _read_sample(sample: Any) -> float:
+    seconds: Any
     if _is_timedelta(sample):
         seconds = _count_nanoseconds(sample) / SECOND
     elif isinstance(sample, Real):
@@ -239,8 +240,19 @@ def _find_quantiles(samples: list[float], probabilities: list[float]) -> list[fl
 
 # Protocols --------------------------------------------------------------------------------------
 
-_passed_specs: dict[int, ProtocolSpec] = {}
-"""The specs that were registered because they were passed as objects, by their `id`."""
+_passed_specs: dict[str, ProtocolSpec] = {}
+"""For each name, the latest spec that was registered because it was passed as an object."""
+
+
+class PassedSpec:
+    """The spec from which a scenario was made, in case another one takes its name later."""
+
+    def __init__(self, spec: ProtocolSpec) -> None:
+        self.spec = spec
+
+    def __reduce__(self) -> tuple[type[None], tuple[()]]:
+        """Become None in a worker process, because a spec cannot be pickled."""
+        return type(None), ()
 
 
 def name_protocol(protocol: ProtocolSpec | str) -> str:
@@ -263,13 +275,13 @@ def name_protocol(protocol: ProtocolSpec | str) -> str:
         registry.register(protocol)
     except ValueError as error:
         raise UserError(f"{error}; rename the spec, or pass it as 'module:SPEC'") from None
-    _passed_specs[id(protocol)] = protocol
+    _passed_specs[name] = protocol
     return name
 
 
-def find_passed_spec(identity: int) -> ProtocolSpec | None:
-    """Return the spec with this `id` if it was passed as an object, even if another has taken its name."""
-    return _passed_specs.get(identity)
+def remember_if_passed(spec: ProtocolSpec | None) -> PassedSpec | None:
+    """Return what a scenario keeps of its spec. One that only names a protocol follows that name instead."""
+    return PassedSpec(spec) if spec is not None and _passed_specs.get(spec.name) is spec else None
 
 
 def find_service_name(spec: ProtocolSpec) -> str:

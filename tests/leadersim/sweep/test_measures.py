@@ -101,7 +101,7 @@ def test_a_lambda_reaches_the_workers() -> None:
 
 def test_functions_run_in_the_caller_by_default_and_otherwise_only_in_workers() -> None:
     """If the first seeds ran here and the others in workers, they could see different variables."""
-    planned = planning.plan(BASE, seeds=1, measure={"mine": len})
+    planned = planning.plan(BASE, seeds=1, measure={"mine": lambda result: 1})
 
     assert planned.choose_placement(jobs=None, scheduler=None) is Placement.CALLER
     assert planned.choose_placement(jobs=2, scheduler=None) is Placement.WORKERS
