@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, NamedTuple,
 
 from pydantic import Field, model_validator
 
-from sim.faults.base import NETWORK, ActiveFault, Fault, Mode, RequiredDuration, Resource
+from sim.faults.base import NETWORK, ActiveFault, Fault, Mode, RequiredDuration, Resource, has_timing_jitter
 from sim.faults.triggers import ClassName
 from sim.faults.wording import describe_selector, in_words
 from sim.syntax.base import Model, PositiveDuration, keys_of, validation_error
@@ -503,8 +503,10 @@ class Latency(_OneProperty):
     latency: DurationDistribution = Field(description="the one-way latency, which replaces the usual one")
     node: Targets = Field("all", validate_default=True, description=_LINKS_OF)
 
-    # In a fault, `jitter` delays the start, which is hardly what it means beside `latency: 20ms`.
-    _reject_jitter = model_validator(mode="before")(reject_jitter)
+    @model_validator(mode="before")
+    @classmethod
+    def _reject_jitter_of_latency(cls, written: Mapping[str, object]) -> Mapping[str, object]:
+        return written if has_timing_jitter(written) else reject_jitter(written)
 
 
 class Loss(_OneProperty):
