@@ -92,7 +92,7 @@ class Bully(_Protocol):
             failure_timeout: How long a member waits without a heartbeat before it starts an election. Must be longer than heartbeat_interval.
             answer_timeout: How long a candidate waits for an answer from a higher-ranked member before it declares itself coordinator. Should exceed the longest round trip.
             coordinator_timeout: How long a candidate that received an answer waits for the new coordinator before it starts another election. Must be longer than answer_timeout.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
+            unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
         """
 
@@ -107,7 +107,7 @@ class ConsulCluster(_Protocol):
             cleanup_dead_servers: autopilot.cleanup_dead_servers: the leader removes a failed server, which lowers the quorum. When that server returns, it has no vote until a leader has added it again.
             min_quorum: autopilot.min_quorum: no failed server is removed if fewer voters than this would remain.
             leave_on_terminate: leave_on_terminate: on SIGTERM a server hands over the leadership and gives up its vote, even below min_quorum. Otherwise it exits at once.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
+            unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
         """
 
@@ -131,13 +131,13 @@ class ConsulLock(_Protocol):
             cleanup_dead_servers: autopilot.cleanup_dead_servers: the leader removes a failed server, which lowers the quorum. When that server returns, it has no vote until a leader has added it again.
             min_quorum: autopilot.min_quorum: no failed server is removed if fewer voters than this would remain.
             release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
+            unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
             preset: Start from the defaults of this product; other keys in the block override them.
         """
 
 class Etcd(_Protocol):
-    def __init__(self, *, nodes: int | None = None, election_timeout: _duration | None = None, heartbeat_interval: _duration | None = None, pre_vote: bool | None = None, servers: int | None = None, initial_cluster_state: str | None = None, write_interval: _duration | None = None, ensure_leadership: str | None = None, lease_checkpoint_interval: _duration | None = None, recipe: str | None = None, ttl: _duration | None = None, request_timeout: _duration | None = None, keep_alive_time: _duration | None = None, keep_alive_timeout: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, election_timeout: _duration | None = None, heartbeat_interval: _duration | None = None, pre_vote: bool | None = None, servers: int | None = None, initial_cluster_state: Literal['new', 'existing'] | None = None, write_interval: _duration | None = None, ensure_leadership: Literal['never', 'when_stalled', 'always'] | None = None, lease_checkpoint_interval: _duration | None = None, recipe: Literal['election', 'mutex'] | None = None, ttl: _duration | None = None, request_timeout: _duration | None = None, keep_alive_time: _duration | None = None, keep_alive_timeout: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
         r"""Leader election among etcd clients, using leases (concurrency.Election or Mutex)
 
         Args:
@@ -155,13 +155,13 @@ class Etcd(_Protocol):
             request_timeout: How long a contender waits for a reply before it treats the request as failed.
             keep_alive_time: Idle time after which a client pings a connection (DialKeepAliveTime). gRPC raises it to at least 10s, which is what etcdctl uses. 0 disables pings, as in clientv3.
             keep_alive_timeout: How long a client waits for the reply to a ping before it closes the connection (DialKeepAliveTimeout). etcdctl uses 6s.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
+            unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
             preset: Start from the defaults of this product; other keys in the block override them.
         """
 
 class EtcdCluster(_Protocol):
-    def __init__(self, *, nodes: int | None = None, heartbeat_interval: _duration | None = None, election_timeout: _duration | None = None, pre_vote: bool | None = None, snapshot_count: int | None = None, initial_cluster_state: str | None = None, membership: str | None = None, voters: int | None = None, learners: int | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, heartbeat_interval: _duration | None = None, election_timeout: _duration | None = None, pre_vote: bool | None = None, snapshot_count: int | None = None, initial_cluster_state: Literal['new', 'existing'] | None = None, membership: Literal['fixed', 'single', 'joint'] | None = None, voters: int | None = None, learners: int | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
         r"""Leader election among the members of etcd 3.4 to 3.6, with etcd's own settings
 
         Args:
@@ -174,13 +174,13 @@ class EtcdCluster(_Protocol):
             membership: How the membership can change: fixed (not at all), single (one voter at a time) or joint (joint consensus).
             voters: Number of initial voters, counted from the first server. 0 means all servers except the learners. Requires membership: single or joint.
             learners: Number of initial learners (non-voting members), counted after the voters. Requires membership: single or joint.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
+            unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
             preset: Start from the defaults of this product; other keys in the block override them.
         """
 
 class EtcdNaiveBlindPut(_Protocol):
-    def __init__(self, *, nodes: int | None = None, election_timeout: _duration | None = None, heartbeat_interval: _duration | None = None, pre_vote: bool | None = None, servers: int | None = None, initial_cluster_state: str | None = None, write_interval: _duration | None = None, ensure_leadership: str | None = None, lease_checkpoint_interval: _duration | None = None, ttl: _duration | None = None, request_timeout: _duration | None = None, keep_alive_time: _duration | None = None, keep_alive_timeout: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, election_timeout: _duration | None = None, heartbeat_interval: _duration | None = None, pre_vote: bool | None = None, servers: int | None = None, initial_cluster_state: Literal['new', 'existing'] | None = None, write_interval: _duration | None = None, ensure_leadership: Literal['never', 'when_stalled', 'always'] | None = None, lease_checkpoint_interval: _duration | None = None, ttl: _duration | None = None, request_timeout: _duration | None = None, keep_alive_time: _duration | None = None, keep_alive_timeout: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
         r"""UNSAFE, from tutorials: a node that finds no leader key in etcd puts it unconditionally
 
         Args:
@@ -197,13 +197,13 @@ class EtcdNaiveBlindPut(_Protocol):
             request_timeout: How long a contender waits for a reply before it treats the request as failed.
             keep_alive_time: Idle time after which a client pings a connection (DialKeepAliveTime). gRPC raises it to at least 10s, which is what etcdctl uses. 0 disables pings, as in clientv3.
             keep_alive_timeout: How long a client waits for the reply to a ping before it closes the connection (DialKeepAliveTimeout). etcdctl uses 6s.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
+            unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
             preset: Start from the defaults of this product; other keys in the block override them.
         """
 
 class EtcdNaiveKeyPerNode(_Protocol):
-    def __init__(self, *, nodes: int | None = None, election_timeout: _duration | None = None, heartbeat_interval: _duration | None = None, pre_vote: bool | None = None, servers: int | None = None, initial_cluster_state: str | None = None, write_interval: _duration | None = None, ensure_leadership: str | None = None, lease_checkpoint_interval: _duration | None = None, ttl: _duration | None = None, request_timeout: _duration | None = None, keep_alive_time: _duration | None = None, keep_alive_timeout: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, election_timeout: _duration | None = None, heartbeat_interval: _duration | None = None, pre_vote: bool | None = None, servers: int | None = None, initial_cluster_state: Literal['new', 'existing'] | None = None, write_interval: _duration | None = None, ensure_leadership: Literal['never', 'when_stalled', 'always'] | None = None, lease_checkpoint_interval: _duration | None = None, ttl: _duration | None = None, request_timeout: _duration | None = None, keep_alive_time: _duration | None = None, keep_alive_timeout: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
         r"""UNSAFE, from tutorials: each node puts its own key in etcd and leads if the key is new
 
         Args:
@@ -220,7 +220,7 @@ class EtcdNaiveKeyPerNode(_Protocol):
             request_timeout: How long a contender waits for a reply before it treats the request as failed.
             keep_alive_time: Idle time after which a client pings a connection (DialKeepAliveTime). gRPC raises it to at least 10s, which is what etcdctl uses. 0 disables pings, as in clientv3.
             keep_alive_timeout: How long a client waits for the reply to a ping before it closes the connection (DialKeepAliveTimeout). etcdctl uses 6s.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
+            unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
             preset: Start from the defaults of this product; other keys in the block override them.
         """
@@ -235,12 +235,12 @@ class HashicorpRaft(_Protocol):
             election_timeout: ElectionTimeout: a candidate tries again after one to two times this. At least heartbeat_timeout.
             leader_lease_timeout: LeaderLeaseTimeout: the leader steps down if it has not heard from a majority for this long. At most heartbeat_timeout.
             pre_vote: A server starts an election only after a majority has confirmed that it would vote for it. This keeps a server that rejoins after a partition from disrupting the leader.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
+            unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
         """
 
 class Kubernetes(_Protocol):
-    def __init__(self, *, nodes: int | None = None, lease_duration: _duration | None = None, renew_deadline: _duration | None = None, retry_period: _duration | None = None, request_timeout: _duration | None = None, http2: bool | None = None, release_on_cancel: bool | None = None, release_checks_holder: bool | None = None, identities: str | None = None, is_leader: str | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['controller-runtime', 'kube-controller-manager', 'kube-scheduler', 'client-go', 'openshift', 'openshift-single-node'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, lease_duration: _duration | None = None, renew_deadline: _duration | None = None, retry_period: _duration | None = None, request_timeout: _duration | None = None, http2: bool | None = None, release_on_cancel: bool | None = None, release_checks_holder: bool | None = None, identities: str | None = None, is_leader: Literal['callbacks', 'identity'] | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['controller-runtime', 'kube-controller-manager', 'kube-scheduler', 'client-go', 'openshift', 'openshift-single-node'] | None = None) -> None:
         r"""Kubernetes client-go leaderelection: compare-and-swap on a Lease, timed by local clocks
 
         Args:
@@ -254,13 +254,13 @@ class Kubernetes(_Protocol):
             release_checks_holder: Release the Lease only if it still names this contender, as client-go 0.38 does. In 0.34 to 0.37, a replaced leader can release the Lease of its successor.
             identities: Comma-separated fixed identities of the contenders, which must be distinct. If empty, each process start generates a new identity.
             is_leader: How the application decides that it is the leader: between OnStartedLeading and OnStoppedLeading (callbacks), or by calling IsLeader(), which compares identities and ignores expiry (identity).
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
+            unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
             preset: Start from the defaults of this product; other keys in the block override them.
         """
 
 class Lease(_Protocol):
-    def __init__(self, *, nodes: int | None = None, ttl: _duration | None = None, renew_interval: _duration | None = None, poll_interval: _duration | None = None, request_timeout: _duration | None = None, rate_bound: float | str | float | None = None, pause_bound: _duration | None = None, clock_error: _duration | None = None, time: str | None = None, validity_from: str | None = None, method: str | None = None, replicas: int | None = None, synchronous: bool | None = None, replication_delay: _duration | None = None, promote_after: _duration | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, timeout: _duration | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, ttl: _duration | None = None, renew_interval: _duration | None = None, poll_interval: _duration | None = None, request_timeout: _duration | None = None, rate_bound: float | str | float | None = None, pause_bound: _duration | None = None, clock_error: _duration | None = None, time: Literal['statement', 'transaction', 'client'] | None = None, validity_from: Literal['send', 'reply'] | None = None, method: Literal['update', 'select-then-update'] | None = None, replicas: int | None = None, synchronous: bool | None = None, replication_delay: _duration | None = None, promote_after: _duration | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, timeout: _duration | None = None) -> None:
         r"""A lease in a database row (UPDATE ... WHERE expires_at < now), with a fencing token
 
         Args:
@@ -280,12 +280,12 @@ class Lease(_Protocol):
             replication_delay: Delay before the primary sends a commit to the standby.
             promote_after: How long the standby waits without hearing from the primary before it promotes itself.
             release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
+            unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
         """
 
 class LockServer(_Protocol):
-    def __init__(self, *, nodes: int | None = None, ttl: _duration | None = None, renew_fraction: float | str | float | None = None, rate_bound: float | str | float | None = None, pause_bound: _duration | None = None, validity_from: str | None = None, client_clock: str | None = None, request_timeout: _duration | None = None, poll_interval: _duration | None = None, waiters: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, durable: str | None = None, restart_wait: bool | None = None, timeout: _duration | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, ttl: _duration | None = None, renew_fraction: float | str | float | None = None, rate_bound: float | str | float | None = None, pause_bound: _duration | None = None, validity_from: Literal['send', 'reply'] | None = None, client_clock: Literal['monotonic', 'wall'] | None = None, request_timeout: _duration | None = None, poll_interval: _duration | None = None, waiters: Literal['poll', 'notify'] | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, durable: Literal['table', 'token', 'nothing'] | None = None, restart_wait: bool | None = None, timeout: _duration | None = None) -> None:
         r"""A single lock server that grants leases with increasing fencing tokens
 
         Args:
@@ -300,7 +300,7 @@ class LockServer(_Protocol):
             poll_interval: Interval between a waiting contender's attempts to acquire the lock.
             waiters: How waiting contenders learn that the lock is free: by asking every poll_interval (poll), or from a notification that the server sends to the longest waiter (notify).
             release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
+            unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             durable: What the server persists across a crash: the current grant (table), only the last fencing token (token), or nothing (unsafe).
             restart_wait: After a restart, grant no new lease until every earlier one must have expired. Disabling this is unsafe.
             timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
@@ -316,12 +316,12 @@ class NomadCluster(_Protocol):
             pre_vote: Nomad has pre-vote since 1.9, and no setting for it. false simulates an older release.
             cleanup_dead_servers: autopilot.cleanup_dead_servers: the leader removes a failed server, which lowers the quorum. When that server returns, it has no vote until a leader has added it again.
             min_quorum: autopilot.min_quorum: no failed server is removed if fewer voters than this would remain.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
+            unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
         """
 
 class Patroni(_Protocol):
-    def __init__(self, *, config: str | Mapping[str, Any] | None = None, nodes: int | None = None, store: str | None = None, servers: int | None = None, ttl: _duration | None = None, loop_wait: _duration | None = None, retry_timeout: _duration | None = None, watchdog: bool | None = None, failsafe_mode: bool | None = None, synchronous_mode: str | bool | None = None, synchronous_mode_strict: bool | None = None, synchronous_node_count: int | None = None, maximum_lag_on_failover: int | str | float | None = None, primary_start_timeout: _duration | None = None, use_pg_rewind: bool | None = None, commit_size: int | str | float | None = None, replication_lag: _duration | None = None, replay_lag: _duration | None = None, status_time: _duration | None = None, promotion_time: _duration | None = None, shutdown_time: _duration | None = None, recovery_time: _duration | None = None, rewind_time: _duration | None = None, boot_time: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None) -> None:
+    def __init__(self, *, config: str | Mapping[str, Any] | None = None, nodes: int | None = None, store: Literal['etcd', 'zookeeper'] | None = None, servers: int | None = None, ttl: _duration | None = None, loop_wait: _duration | None = None, retry_timeout: _duration | None = None, watchdog: bool | None = None, failsafe_mode: bool | None = None, synchronous_mode: Literal['false', 'true', 'quorum', True, False] | None = None, synchronous_mode_strict: bool | None = None, synchronous_node_count: int | None = None, maximum_lag_on_failover: int | str | float | None = None, primary_start_timeout: _duration | None = None, use_pg_rewind: bool | None = None, commit_size: int | str | float | None = None, replication_lag: _duration | None = None, replay_lag: _duration | None = None, status_time: _duration | None = None, promotion_time: _duration | None = None, shutdown_time: _duration | None = None, recovery_time: _duration | None = None, rewind_time: _duration | None = None, boot_time: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None) -> None:
         r"""The installed Patroni on etcd or ZooKeeper, above a model of PostgreSQL.
 
         Args:
@@ -349,12 +349,12 @@ class Patroni(_Protocol):
             recovery_time: Duration of PostgreSQL's crash recovery.
             rewind_time: Duration of pg_rewind or pg_basebackup.
             boot_time: Time from a watchdog's reset to Patroni's start.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
+            unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
         """
 
 class Raft(_Protocol):
-    def __init__(self, *, nodes: int | None = None, election_timeout: Sequence[_duration] | str | _Raft_election_timeout_uniform | _duration | None = None, heartbeat_interval: _duration | None = None, pre_vote: bool | None = None, check_quorum: bool | None = None, leader_lease_timeout: _duration | None = None, voter_stickiness: bool | None = None, reads: str | None = None, clock_drift_bound: float | str | float | None = None, leadership_transfer: bool | None = None, membership: str | None = None, voters: int | None = None, learners: int | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['pysyncobj-0.3'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, election_timeout: Sequence[_duration] | str | _Raft_election_timeout_uniform | _duration | None = None, heartbeat_interval: _duration | None = None, pre_vote: bool | None = None, check_quorum: bool | None = None, leader_lease_timeout: _duration | None = None, voter_stickiness: bool | None = None, reads: Literal['log', 'read_index', 'lease', 'unsafe_lease'] | None = None, clock_drift_bound: float | str | float | None = None, leadership_transfer: bool | None = None, membership: Literal['fixed', 'single', 'joint'] | None = None, voters: int | None = None, learners: int | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['pysyncobj-0.3'] | None = None) -> None:
         r"""Raft: one leader per term, elected by a majority, replicates a log
 
         Args:
@@ -371,13 +371,13 @@ class Raft(_Protocol):
             membership: How the membership can change: fixed (not at all), single (one voter at a time) or joint (joint consensus).
             voters: Number of initial voters, counted from the first server. 0 means all servers except the learners. Requires membership: single or joint.
             learners: Number of initial learners (non-voting members), counted after the voters. Requires membership: single or joint.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
+            unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
             preset: Start from the defaults of this product; other keys in the block override them.
         """
 
 class RedisSentinel(_Protocol):
-    def __init__(self, *, sentinels: int | None = None, replicas: int | None = None, quorum: int | None = None, down_after_milliseconds: _duration | None = None, failover_timeout: _duration | None = None, parallel_syncs: int | None = None, master_reboot_down_after_period: _duration | None = None, min_replicas_to_write: int | None = None, min_replicas_max_lag: _duration | None = None, wait_replicas: int | None = None, replica_priority: str | None = None, persistence: str | None = None, load_time: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None) -> None:
+    def __init__(self, *, sentinels: int | None = None, replicas: int | None = None, quorum: int | None = None, down_after_milliseconds: _duration | None = None, failover_timeout: _duration | None = None, parallel_syncs: int | None = None, master_reboot_down_after_period: _duration | None = None, min_replicas_to_write: int | None = None, min_replicas_max_lag: _duration | None = None, wait_replicas: int | None = None, replica_priority: str | None = None, persistence: Literal['rdb', 'none', 'aof-everysec', 'aof-always'] | None = None, load_time: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None) -> None:
         r"""A Redis master with asynchronous replicas, which Redis Sentinel fails over
 
         Args:
@@ -394,12 +394,12 @@ class RedisSentinel(_Protocol):
             replica_priority: The priority of each Redis server from n1 on, such as `100 10 0`. The replica with the lowest number is promoted, but never one with 0. By default all have 100.
             persistence: What a restarted server finds on its disk. rdb: the last snapshot, taken at the default `save` points and on SIGTERM. none: `save ""`. aof-everysec, aof-always: `appendonly yes` with that `appendfsync`.
             load_time: How long a server takes to load the data set, at a restart and in a full resynchronisation.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
+            unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
         """
 
 class Redlock(_Protocol):
-    def __init__(self, *, nodes: int | None = None, servers: int | None = None, ttl: _duration | None = None, node_timeout: _duration | None = None, drift_factor: float | str | float | None = None, retry_delay: _duration | None = None, renew_fraction: float | str | float | None = None, persistence: str | None = None, restart_wait: bool | None = None, client_clock: str | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, timeout: _duration | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, servers: int | None = None, ttl: _duration | None = None, node_timeout: _duration | None = None, drift_factor: float | str | float | None = None, retry_delay: _duration | None = None, renew_fraction: float | str | float | None = None, persistence: Literal['none', 'snapshot', 'everysec', 'always'] | None = None, restart_wait: bool | None = None, client_clock: Literal['monotonic', 'wall'] | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, timeout: _duration | None = None) -> None:
         r"""Redlock: a lock on a majority of independent Redis nodes, without fencing tokens
 
         Args:
@@ -414,7 +414,7 @@ class Redlock(_Protocol):
             restart_wait: After a restart, a Redis node ignores requests for ttl (delayed restart). Redis has no such setting, so the operator must arrange it. It is required for safety unless persistence is always.
             client_clock: The clock on which the holder measures the lock's validity: monotonic, or wall (unsafe).
             release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
+            unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
         """
 
@@ -428,12 +428,12 @@ class Ring(_Protocol):
             failure_timeout: How long a member waits without a heartbeat before it starts an election. Must be longer than heartbeat_interval and hop_timeout. A leader is guaranteed only if it exceeds nodes x hop_timeout.
             fault_tolerant: Acknowledge each hop, skip unresponsive members and retry elections. Otherwise one crash or lost message blocks the election, as in the original algorithm.
             hop_timeout: How long a member waits for its successor's acknowledgement before it skips that successor. Should exceed the longest round trip.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
+            unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
         """
 
 class Shedlock(_Protocol):
-    def __init__(self, *, nodes: int | None = None, lock_at_most_for: _duration | None = None, lock_at_least_for: _duration | None = None, job_duration: _duration | None = None, interval: _duration | None = None, time: str | None = None, unlock: str | None = None, durable: bool | None = None, request_timeout: _duration | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['redis'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, lock_at_most_for: _duration | None = None, lock_at_least_for: _duration | None = None, job_duration: _duration | None = None, interval: _duration | None = None, time: Literal['client', 'database'] | None = None, unlock: Literal['own', 'any'] | None = None, durable: bool | None = None, request_timeout: _duration | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['redis'] | None = None) -> None:
         r"""A lock around a scheduled job that is never renewed: ShedLock, or SET NX EX in Redis
 
         Args:
@@ -447,7 +447,7 @@ class Shedlock(_Protocol):
             durable: The store keeps the lock when it restarts, as a database does. Redis loses it in a crash unless it has an append-only file, and in a failover if the replica lags.
             request_timeout: How long a node waits for the store before it skips the run.
             release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
+            unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
             preset: Start from the defaults of this product; other keys in the block override them.
         """
@@ -465,7 +465,7 @@ class VaultCluster(_Protocol):
             min_quorum: No dead server is removed if fewer voters than this would remain. cleanup_dead_servers needs 3 or more.
             server_stabilization_time: How long a server that joins must be healthy before it may vote.
             setup_time: How long a new leader takes to become the active node. It grows with the mounts and the load. In the log, it lasts from "acquired lock" to "post-unseal setup complete".
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
+            unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
         """
 
@@ -483,7 +483,7 @@ class ZkCreateWatch(_Protocol):
             min_session_timeout: The shortest session that servers grant (minSessionTimeout). 0 means 2 ticks.
             max_session_timeout: The longest session that servers grant (maxSessionTimeout). 0 means 20 ticks.
             close_on_stop: On SIGTERM the application closes its client, which deletes its znode at once. ZooKeeper's client, Curator and kazoo do not do that by themselves.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
+            unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
         """
 
@@ -501,12 +501,12 @@ class ZkNaiveCreate(_Protocol):
             min_session_timeout: The shortest session that servers grant (minSessionTimeout). 0 means 2 ticks.
             max_session_timeout: The longest session that servers grant (maxSessionTimeout). 0 means 20 ticks.
             close_on_stop: On SIGTERM the application closes its client, which deletes its znode at once. ZooKeeper's client, Curator and kazoo do not do that by themselves.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
+            unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
         """
 
 class Zookeeper(_Protocol):
-    def __init__(self, *, tick_time: _duration | None = None, init_limit: int | None = None, sync_limit: int | None = None, nodes: int | None = None, servers: int | None = None, recipe: str | None = None, session_timeout: _duration | None = None, min_session_timeout: _duration | None = None, max_session_timeout: _duration | None = None, close_on_stop: bool | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['curator-5'] | None = None) -> None:
+    def __init__(self, *, tick_time: _duration | None = None, init_limit: int | None = None, sync_limit: int | None = None, nodes: int | None = None, servers: int | None = None, recipe: Literal['sequential', 'herd', 'curator', 'kazoo'] | None = None, session_timeout: _duration | None = None, min_session_timeout: _duration | None = None, max_session_timeout: _duration | None = None, close_on_stop: bool | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['curator-5'] | None = None) -> None:
         r"""Leader election among ZooKeeper clients, using ephemeral sequential znodes
 
         Args:
@@ -520,7 +520,7 @@ class Zookeeper(_Protocol):
             min_session_timeout: The shortest session that servers grant (minSessionTimeout). 0 means 2 ticks.
             max_session_timeout: The longest session that servers grant (maxSessionTimeout). 0 means 20 ticks.
             close_on_stop: On SIGTERM the application closes its client, which deletes its znode at once. ZooKeeper's client, Curator and kazoo do not do that by themselves.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
+            unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
             preset: Start from the defaults of this product; other keys in the block override them.
         """
@@ -534,7 +534,7 @@ class ZookeeperEnsemble(_Protocol):
             init_limit: Number of ticks that followers have to connect to a new leader and synchronise with it (initLimit).
             sync_limit: Number of ticks without a message after which a leader drops a follower, or a follower leaves its leader (syncLimit).
             nodes: Number of servers.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
+            unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
         """
 
@@ -550,11 +550,11 @@ class ConfigUpdates(_Workload):
             work: Time from the leadership check to committing the configuration. Must be shorter than interval.
             retry: Timeout after which a request to the registry is retried. Set it above the round-trip time.
             fenced: The registry and the subscribers check fencing tokens and reject old leaders.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
+            unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
         """
 
 class DatabasePrimary(_Workload):
-    def __init__(self, *, rate: str | float | None = None, clients: int | None = None, attempt_timeout: _duration | None = None, deadline: _duration | None = None, retry_interval: _duration | None = None, arrival: str | None = None, loyal: bool | None = None, reads: float | str | float | None = None, keys: int | None = None, external: bool | None = None, fenced: bool | None = None, work: _duration | None = None, health_check: _duration | None = None, unsafe: bool | None = None) -> None:
+    def __init__(self, *, rate: str | float | None = None, clients: int | None = None, attempt_timeout: _duration | None = None, deadline: _duration | None = None, retry_interval: _duration | None = None, arrival: Literal['poisson', 'steady'] | None = None, loyal: bool | None = None, reads: float | str | float | None = None, keys: int | None = None, external: bool | None = None, fenced: bool | None = None, work: _duration | None = None, health_check: _duration | None = None, unsafe: bool | None = None) -> None:
         r"""clients read and write through the leader; anomalies: stale writes, lost updates
 
         Args:
@@ -571,7 +571,7 @@ class DatabasePrimary(_Workload):
             fenced: The external store checks fencing tokens and rejects old leaders.
             work: Time from reading a row to writing it. Applies only to an external store.
             health_check: For a primary with replicas: the interval at which each client asks which node is the primary, as HAProxy asks Patroni or a Redis client asks Sentinel. With 0, a client stays with a server as long as that confirms its writes, even if it has been replaced.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
+            unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
         """
 
 class DistributedLock(_Workload):
@@ -585,7 +585,7 @@ class DistributedLock(_Workload):
             notification_timeout: A lock that stays free for longer than this counts as a missed notification (missed_notifications). After a release, the time that waiters need to poll is added. Must be longer than gap; set it above the failover time.
             retry: Timeout after which a request to the resource is retried. Set it above the round-trip time.
             fenced: The protected resource checks fencing tokens and rejects old lock holders.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
+            unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
         """
 
 class ExternalStore(_Workload):
@@ -596,7 +596,7 @@ class ExternalStore(_Workload):
             rate: Writes per second from each node that believes it is the leader.
             work: Time from the leadership check to sending the write. A pause during it can cause a stale write. Must be shorter than the interval between writes.
             fenced: The store checks fencing tokens and rejects writes from old leaders.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
+            unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
         """
 
 class JobScheduler(_Workload):
@@ -610,11 +610,11 @@ class JobScheduler(_Workload):
             late_after: A job counts as late or early if it starts more than this long after or before it was due, not counting work and the usual latency.
             retry: Timeout after which a request to the executor is retried. Set it above the round-trip time.
             fenced: The executor checks fencing tokens and rejects old leaders.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
+            unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
         """
 
 class RateLimiter(_Workload):
-    def __init__(self, *, rate: str | float | None = None, clients: int | None = None, attempt_timeout: _duration | None = None, deadline: _duration | None = None, retry_interval: _duration | None = None, arrival: str | None = None, loyal: bool | None = None, limit: int | None = None, window: _duration | None = None, reload_counts: bool | None = None, work: _duration | None = None, retry: _duration | None = None, fenced: bool | None = None, unsafe: bool | None = None) -> None:
+    def __init__(self, *, rate: str | float | None = None, clients: int | None = None, attempt_timeout: _duration | None = None, deadline: _duration | None = None, retry_interval: _duration | None = None, arrival: Literal['poisson', 'steady'] | None = None, loyal: bool | None = None, limit: int | None = None, window: _duration | None = None, reload_counts: bool | None = None, work: _duration | None = None, retry: _duration | None = None, fenced: bool | None = None, unsafe: bool | None = None) -> None:
         r"""the leader admits requests up to a limit; anomalies: admitted over it, refused below it
 
         Args:
@@ -631,7 +631,7 @@ class RateLimiter(_Workload):
             work: Time from checking leadership and the counter to forwarding the request. Must be shorter than window.
             retry: Timeout after which a request to the backend is retried. Set it above the round-trip time.
             fenced: The backend checks fencing tokens and rejects old leaders.
-            unsafe: Allow parameters that fail the protocol's or workload's checks.
+            unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
         """
 
 class Clocks(_Clocks):

@@ -47,6 +47,7 @@ from protocols.api.messages import (
     record,
 )
 from protocols.api.parameters import (
+    Invalid,
     ParameterKind,
     Preset,
     Setting,
@@ -54,6 +55,7 @@ from protocols.api.parameters import (
     effective_fields,
     fields_of_kind,
     has_effect,
+    list_allowed_values,
     longest_poll_ns,
     parameter,
     public_fields,
@@ -100,6 +102,7 @@ __all__ = [
     "Handler",
     "Host",
     "Hosting",
+    "Invalid",
     "KeepsLog",
     "LeaseReader",
     "MayLagBehind",
@@ -138,6 +141,7 @@ __all__ = [
     "find_main_timer",
     "has_effect",
     "label_of",
+    "list_allowed_values",
     "longest_poll_ns",
     "message",
     "parameter",

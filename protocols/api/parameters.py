@@ -37,8 +37,9 @@ def parameter(
             "bytes": `1MiB` or an int. "file": a path or a mapping; see `ProtocolSpec.read_config`.
         doc: The description that `leadersim show` prints.
         minimum: The smallest allowed value, as it is stored.
-        choices: The values that a text may have, or examples of them. If "true" is one of them, a scenario
-            may write `true` and `false` without quotes.
+        choices: The values that a text may have. A scenario with another value is refused, even with
+            `unsafe: true`. To accept any text, and only give examples, include "" among them. If "true" is
+            one of them, a scenario may write `true` and `false` without quotes.
         kind: The role of the parameter. `show` lists parameters with a kind first, and `explain` derives
             its mitigations from it. If no parameter of a protocol has a kind, it halves and doubles every
             duration instead, and reports the cost as unknown. A scenario's `timeout` sets the first "lease",
@@ -86,6 +87,14 @@ def parameter(
     metadata = {"unit": unit, "doc": doc, "minimum": minimum, "choices": tuple(choices), "internal": internal}
     tuning = {"kind": kind, "mitigation": mitigation, "requires": requires}
     return field(default=default, metadata=metadata | tuning)
+
+
+class Invalid(str):
+    """A message from a `check` about settings that cannot be simulated, such as more voters than nodes.
+
+    `unsafe: true` overrides a plain message, so that users can see what dangerous settings do. It never
+    overrides this one, because the run would not be the one that the scenario describes.
+    """
 
 
 # Presets ----------------------------------------------------------------------------------------
@@ -137,6 +146,12 @@ def has_effect(requires: str | None, value_of: Callable[[str], object]) -> bool:
     value = value_of(name)
     is_met = value == wanted if wanted else bool(value)
     return not is_met if requires.startswith("not ") else is_met
+
+
+def list_allowed_values(declared: Field[Any]) -> tuple[str, ...]:
+    """Return the only values that a text parameter may have, or nothing if it accepts any text."""
+    choices: tuple[str, ...] = declared.metadata["choices"]
+    return () if "" in choices else choices
 
 
 def public_fields(parameters: Any) -> list[Field[Any]]:

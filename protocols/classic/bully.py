@@ -36,6 +36,7 @@ class BullyParameters:
         "duration",
         "How long a member waits without a heartbeat before it starts an election. Must be longer than "
         "heartbeat_interval.",
+        minimum=1,
         kind="election_timeout",
     )
     answer_timeout: int = parameter(
@@ -43,6 +44,7 @@ class BullyParameters:
         "duration",
         "How long a candidate waits for an answer from a higher-ranked member before it declares itself "
         "coordinator. Should exceed the longest round trip.",
+        minimum=1,
     )
     coordinator_timeout: int = parameter(
         400 * MS,
@@ -56,8 +58,6 @@ def check(parameters: BullyParameters) -> Iterator[str]:
     """Yield an error message for each rule that the parameters break."""
     if parameters.failure_timeout <= parameters.heartbeat_interval:
         yield "failure_timeout must be longer than heartbeat_interval, or live coordinators seem dead"
-    if parameters.answer_timeout <= 0:
-        yield "answer_timeout must be longer than 0"
     if parameters.coordinator_timeout <= parameters.answer_timeout:
         yield (
             "coordinator_timeout must be longer than answer_timeout, because the winner may itself wait for "

@@ -37,6 +37,7 @@ class RingParameters:
         "duration",
         "How long a member waits without a heartbeat before it starts an election. Must be longer than "
         "heartbeat_interval and hop_timeout. A leader is guaranteed only if it exceeds nodes x hop_timeout.",
+        minimum=1,
         kind="election_timeout",
     )
     fault_tolerant: bool = parameter(

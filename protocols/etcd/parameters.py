@@ -11,7 +11,18 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import Any, ClassVar
 
-from protocols.api import MS, SECOND, Assumptions, Preset, Remark, Setting, Timers, parameter, require_timeout
+from protocols.api import (
+    MS,
+    SECOND,
+    Assumptions,
+    Invalid,
+    Preset,
+    Remark,
+    Setting,
+    Timers,
+    parameter,
+    require_timeout,
+)
 from protocols.common.validation import seconds
 from protocols.etcd.cluster import (
     ETCD_3_4,
@@ -268,7 +279,7 @@ def check(parameters: EtcdParameters) -> Iterator[str]:
     yield from check_features(replace(parameters, nodes=parameters.servers))
     yield from check_rate_bound(parameters.rate_bound)
     if parameters.ttl % SECOND:
-        yield f"ttl must be a whole number of seconds in etcd, not {seconds(parameters.ttl)}"
+        yield Invalid(f"ttl must be a whole number of seconds in etcd, not {seconds(parameters.ttl)}")
     renewal_ns = parameters.grant_ttl(parameters.ttl) // RENEWALS + RETRY_WAIT
     if parameters.deadline == "request" and parameters.validity <= renewal_ns:
         yield "rate_bound and pause_bound leave so little of ttl that a session may end before it is renewed"

@@ -20,6 +20,7 @@ from protocols.api import (
     Group,
     Handler,
     Host,
+    Invalid,
     NodeId,
     Process,
     Refused,
@@ -98,7 +99,7 @@ def clock_must_not_step(name: str, clock: str) -> Iterator[str]:
 def check_rate_bound(rate_bound: float) -> Iterator[str]:
     """Yield an error message unless the bound on clock drift is in [0, 1)."""
     if not 0 <= rate_bound < 1:
-        yield f"rate_bound must be a fraction of at least 0 and less than 100%, not {rate_bound:g}"
+        yield Invalid(f"rate_bound must be a fraction of at least 0 and less than 100%, not {rate_bound:g}")
 
 
 def check_renewal(setting: str, interval_ns: int, validity_ns: int) -> Iterator[str]:

@@ -20,6 +20,7 @@ from protocols.api import (
     DeleteLock,
     Group,
     Host,
+    Invalid,
     NodeId,
     ProtocolSpec,
     Storage,
@@ -29,7 +30,6 @@ from protocols.api import (
 )
 from protocols.common.image import Image
 from protocols.common.script import Script, Sleep
-from protocols.common.validation import check_choices
 from protocols.lease.base import (
     VALIDITY,
     RequestId,
@@ -164,10 +164,9 @@ class DatabaseRowParameters:
 
 def check(parameters: DatabaseRowParameters) -> Iterator[str]:
     """Yield an error message for each rule that the parameters break."""
-    yield from check_choices(parameters)
     yield from check_rate_bound(parameters.rate_bound)
     if parameters.replicas > 1:
-        yield f"replicas must be 0 or 1, not {parameters.replicas}"
+        yield Invalid(f"replicas must be 0 or 1, not {parameters.replicas}")
     if parameters.unsafe:
         return
     yield from check_renewal("renew_interval", parameters.renew_interval, parameters.validity)

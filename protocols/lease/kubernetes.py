@@ -21,6 +21,7 @@ from protocols.api import (
     Environment,
     Group,
     Host,
+    Invalid,
     NodeId,
     Preset,
     ProtocolSpec,
@@ -36,7 +37,7 @@ from protocols.api import (
 )
 from protocols.common.image import Image
 from protocols.common.script import Script, Sleep
-from protocols.common.validation import check_choices, seconds
+from protocols.common.validation import seconds
 from protocols.lease.base import (
     CLOCKS,
     NEVER,
@@ -214,9 +215,10 @@ def check(parameters: KubernetesParameters) -> Iterator[str]:
 
     What client-go and the API server accept runs, even if it is unsafe; see `rules`.
     """
-    yield from check_choices(parameters)
     if parameters.lease_duration < SECOND:
-        yield "lease_duration must be at least 1 s, because the API server rejects a Lease of 0 whole seconds"
+        yield Invalid(
+            "lease_duration must be at least 1 s, because the API server rejects a Lease of 0 whole seconds"
+        )
     if parameters.unsafe:
         return
     yield from check_timers(parameters.lease_duration, parameters.renew_deadline, parameters.retry_period)

@@ -16,6 +16,7 @@ from protocols.api import (
     DeleteLock,
     Group,
     Host,
+    Invalid,
     NodeId,
     ProtocolSpec,
     Storage,
@@ -25,7 +26,7 @@ from protocols.api import (
 )
 from protocols.common.image import Image
 from protocols.common.script import Script, Sleep
-from protocols.common.validation import check_choices, seconds
+from protocols.common.validation import seconds
 from protocols.lease.base import (
     CLOCKS,
     VALIDITY,
@@ -146,10 +147,9 @@ class LockServerParameters:
 
 def check(parameters: LockServerParameters) -> Iterator[str]:
     """Yield an error message for each rule that the parameters break."""
-    yield from check_choices(parameters)
     yield from check_rate_bound(parameters.rate_bound)
     if parameters.renew_interval < 1:
-        yield "renew_fraction must give a renewal interval greater than 0"
+        yield Invalid("renew_fraction must give a renewal interval greater than 0")
     if parameters.unsafe:
         return
     yield from check_renewal("renew_fraction", parameters.renew_interval, parameters.validity)

@@ -21,6 +21,7 @@ from protocols.api import (
     Group,
     Handler,
     Host,
+    Invalid,
     NodeId,
     ProtocolSpec,
     Remark,
@@ -32,7 +33,7 @@ from protocols.api import (
 )
 from protocols.common.image import Image
 from protocols.common.script import Script, Sleep
-from protocols.common.validation import check_choices, seconds
+from protocols.common.validation import seconds
 from protocols.lease.base import (
     CLOCKS,
     NEVER,
@@ -171,9 +172,8 @@ class RedlockParameters:
 
 def check(parameters: RedlockParameters) -> Iterator[str]:
     """Yield an error message for each rule that the parameters break."""
-    yield from check_choices(parameters)
     if parameters.renew_interval < 1:
-        yield "renew_fraction must give an extension interval greater than 0"
+        yield Invalid("renew_fraction must give an extension interval greater than 0")
     if parameters.unsafe:
         return
     yield from clock_must_not_step("client_clock", parameters.client_clock)

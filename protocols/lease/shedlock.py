@@ -38,7 +38,7 @@ from protocols.api import (
 )
 from protocols.common.image import Image
 from protocols.common.script import Script, Sleep
-from protocols.common.validation import check_choices, seconds
+from protocols.common.validation import seconds
 from protocols.lease.base import (
     RequestId,
     contender_role,
@@ -130,7 +130,6 @@ class ShedLockParameters:
 
 def check(parameters: ShedLockParameters) -> Iterator[str]:
     """Yield an error message for each rule that the parameters break."""
-    yield from check_choices(parameters)
     if parameters.lock_at_least_for > parameters.lock_at_most_for:
         yield "ShedLock refuses a lock_at_least_for that is longer than lock_at_most_for"
 

@@ -5,8 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from protocols.api import MS, SECOND, BrokenRule, Environment, parameter
-from protocols.common.validation import check_choices
+from protocols.api import MS, SECOND, BrokenRule, Environment, Invalid, parameter
 
 TILT_PERIOD = 30 * SECOND
 PERSISTENCE = ("rdb", "none", "aof-everysec", "aof-always")
@@ -148,10 +147,11 @@ def check(parameters: SentinelParameters) -> Iterator[str]:
     for name in ("min_replicas_to_write", "wait_replicas"):
         if getattr(parameters, name) > parameters.replicas:
             yield f"{name} must be at most replicas ({parameters.replicas}), or no write succeeds"
-    yield from check_choices(parameters)
     words = parameters.replica_priority.split()
     if words and (len(words) != parameters.replicas + 1 or not all(word.isdecimal() for word in words)):
-        yield f"replica_priority must be {parameters.replicas + 1} whole numbers, one for each Redis server"
+        yield Invalid(
+            f"replica_priority must be {parameters.replicas + 1} whole numbers, one for each Redis server"
+        )
 
 
 def notices(parameters: SentinelParameters) -> Iterator[str]:

@@ -18,6 +18,7 @@ from protocols.api import (
     Assumptions,
     BrokenRule,
     Environment,
+    Invalid,
     Preset,
     Remark,
     Setting,
@@ -26,7 +27,7 @@ from protocols.api import (
     require_timeout,
     round_timer,
 )
-from protocols.common.validation import check_choices, round_up
+from protocols.common.validation import round_up
 
 RECIPES = ("sequential", "herd", "curator", "kazoo")
 SESSION_TICKS = 15
@@ -375,7 +376,7 @@ def _find_shortest_tick(parameters: EnsembleParameters) -> int:
 def check_ensemble(parameters: EnsembleParameters) -> Iterator[str]:
     """Yield an error message for each rule that the server parameters break."""
     if parameters.notification_max < parameters.notification_min:
-        yield "notification_max must not be shorter than notification_min"
+        yield Invalid("notification_max must not be shorter than notification_min")
     if parameters.notification_max <= parameters.finalize_wait:
         yield (
             "notification_max must be longer than finalize_wait, or resent votes keep restarting that wait"
@@ -393,10 +394,9 @@ def check_ensemble(parameters: EnsembleParameters) -> Iterator[str]:
 def check(parameters: ZooKeeperParameters) -> Iterator[str]:
     """Yield an error message for each rule that the parameters break."""
     yield from check_ensemble(parameters)
-    yield from check_choices(parameters)
     shortest, longest = parameters.session_bounds
     if shortest > longest:  # a real server refuses to start (QuorumPeerConfig)
-        yield (
+        yield Invalid(
             f"min_session_timeout ({shortest / SECOND:g}s) must not exceed max_session_timeout "
             f"({longest / SECOND:g}s); they are 2 and 20 ticks unless they are set"
         )

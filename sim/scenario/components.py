@@ -7,7 +7,16 @@ from dataclasses import Field, dataclass, fields, replace
 from typing import Annotated, Any, Literal, TypeVar
 
 from protocols import registry as protocols
-from protocols.api import Group, ProtocolSpec, Unit, effective_fields, find_main_timer, timer_fields
+from protocols.api import (
+    Group,
+    Invalid,
+    ProtocolSpec,
+    Unit,
+    effective_fields,
+    find_main_timer,
+    list_allowed_values,
+    timer_fields,
+)
 from sim.scenario.common_settings import apply_timeout, derives_timers
 from sim.syntax import quantities
 from sim.syntax.base import (
@@ -47,8 +56,8 @@ class Component:
     Attributes:
         name: Its registered name, or `module:Attribute`.
         parameters: An instance of its parameters dataclass.
-        unsafe: Whether the block sets `unsafe: true`, which allows parameters that fail its check.
-        broken_rules: The messages of that check, if it failed.
+        unsafe: Whether the block sets `unsafe: true`, which allows dangerous parameters.
+        broken_rules: The messages that say why they are dangerous.
         preset: The preset that the parameters start from; "" for the component's own defaults.
     """
 
@@ -201,16 +210,26 @@ def _read_component(cls: type[Block], kind: Kind, written: object, context: Cont
             parameters = apply_timeout(spec, parameters, written["timeout"], parameter_values, preset_values)
     _check_effects(parameters, parameter_values)
     _check_intervals(parameters, context.duration_ns)
-    # A component with its own `unsafe` parameter would skip its check, but the broken rules are needed here.
-    checked = replace(parameters, unsafe=False) if getattr(parameters, "unsafe", False) else parameters
-    broken = tuple(spec.check(checked))
+    broken = _list_broken_rules(spec, parameters)
     if broken and not unsafe:
         if isinstance(spec, ProtocolSpec):
-            _suggest_timeout(spec, checked, written, preset_values, broken[0])
+            _suggest_timeout(spec, parameters, written, preset_values, broken[0])
         advice = "; `unsafe: true` in this block allows it"
         error = RefusedValue if "timeout" in block_options else ValueError
         raise validation_error(((), error(sentence.rstrip(".") + advice)) for sentence in broken)
     return cls(name, parameters, unsafe, broken, block_options.get("preset", ""))
+
+
+def _list_broken_rules(spec: Spec, parameters: Any) -> tuple[str, ...]:
+    """Return the reasons why the parameters are dangerous. Raise an error if they cannot be simulated."""
+    # A component with its own `unsafe` parameter would skip its check, but the broken rules are needed here.
+    if getattr(parameters, "unsafe", False):
+        parameters = replace(parameters, unsafe=False)
+    messages = tuple(spec.check(parameters))
+    invalid = [message for message in messages if isinstance(message, Invalid)]
+    if invalid:
+        raise validation_error(((), message) for message in invalid)
+    return messages
 
 
 def _check_name_key(written: Mapping[str, object]) -> None:
@@ -384,6 +403,9 @@ def _read_parameter(field: Field[object], value: object) -> object:
     unit, minimum = field.metadata["unit"], field.metadata["minimum"] or 0
     if type(value) is bool and "true" in field.metadata["choices"]:
         value = str(value).lower()
+    allowed = list_allowed_values(field)
+    if allowed and value not in allowed:
+        raise ValueError(f"found {describe(value)}, expected one of {', '.join(allowed)}")
     if unit == "duration_range" and (quantities.is_duration(value) or value == 0):
         if value and field.metadata["kind"] == "election_timeout":
             meant = f"{value}..{quantities.write_duration(2 * quantities.duration(value))}"
@@ -416,8 +438,12 @@ def _build_schema(names: list[str], find: Callable[[str], Spec]) -> dict[str, ob
 
 def _build_parameter_schema(declared: Field[object]) -> dict[str, object]:
     schema = {**_UNITS[declared.metadata["unit"]][1], "description": declared.metadata["doc"]}
-    if "true" in declared.metadata["choices"]:
+    allowed = list_allowed_values(declared)
+    if "true" in allowed:
         schema["type"] = ["string", "boolean"]
+        schema["enum"] = [*allowed, True, False]
+    elif allowed:
+        schema["enum"] = list(allowed)
     if declared.metadata["internal"]:
         schema["doNotSuggest"] = True  # editors accept the key, and leave it out of their completions
     return schema
@@ -427,7 +453,7 @@ def _build_component_schema(spec: Spec, name: str) -> dict[str, object]:
     properties = {declared.name: _build_parameter_schema(declared) for declared in fields(spec.parameters)}
     properties["unsafe"] = {
         "type": "boolean",
-        "description": "Allow parameters that fail the protocol's or workload's checks.",
+        "description": "Allow dangerous settings. Values that cannot be simulated are still refused.",
     }
     if isinstance(spec, ProtocolSpec) and derives_timers(spec):
         properties["timeout"] = {**_DURATION, "description": TIMEOUT_DOC}

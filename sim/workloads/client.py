@@ -61,6 +61,7 @@ class ClientParameters:
         "poisson",
         "text",
         "Distribution of the gaps between commands: poisson (exponential) or steady (constant).",
+        choices=("poisson", "steady"),
     )
     loyal: bool = parameter(
         False,
@@ -72,8 +73,6 @@ class ClientParameters:
 
 def check_clients(parameters: ClientParameters) -> Iterable[str]:
     """Yield a message for each invalid setting."""
-    if parameters.arrival not in ("poisson", "steady"):
-        yield f"arrival is 'poisson' or 'steady', not {parameters.arrival!r}"
     if parameters.attempt_timeout > parameters.deadline:
         yield "attempt_timeout is longer than deadline"
 

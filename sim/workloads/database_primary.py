@@ -19,7 +19,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING
 
-from protocols.api import NodeId, Outcome, ProtocolSpec, Remark, Request, parameter, record
+from protocols.api import Invalid, NodeId, Outcome, ProtocolSpec, Remark, Request, parameter, record
 from sim.rng.distributions import Constant
 from sim.workloads import replicated_database
 from sim.workloads.application import RETRY_BUDGET, Application, Applications
@@ -81,11 +81,11 @@ def check(parameters: Parameters) -> Iterable[str]:
     """Yield a message for each invalid setting."""
     yield from check_clients(parameters)
     if parameters.reads > 1:
-        yield "reads must be at most 100%"
+        yield Invalid("reads must be at most 100%")
     if parameters.work >= parameters.deadline:
         yield "work must be shorter than deadline, or no write can succeed"
     if parameters.loyal and parameters.health_check:
-        yield "a loyal client never changes its server, so it cannot follow a health_check"
+        yield Invalid("a loyal client never changes its server, so it cannot follow a health_check")
 
 
 def list_notices(parameters: Parameters, protocol: ProtocolSpec, settings: object) -> Iterable[str]:

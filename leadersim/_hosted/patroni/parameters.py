@@ -166,13 +166,6 @@ def _adjusts_timers() -> bool:
         return True
 
 
-def check(parameters: PatroniParameters) -> Iterator[str]:
-    """Yield the rules that the parameters break."""
-    for name, choices in ("store", STORES), ("synchronous_mode", SYNCHRONOUS_MODES):
-        if getattr(parameters, name) not in choices:
-            yield f"{name} must be one of {', '.join(choices)}."
-
-
 def rules(parameters: PatroniParameters, environment: Environment) -> Iterator[BrokenRule]:
     """Yield the rules of Patroni's documentation that the settings break.
 

@@ -12,7 +12,6 @@ from leadersim._hosted import fork_server, servers
 from leadersim._hosted.patroni.config import LEADER_KEY, read_config
 from leadersim._hosted.patroni.parameters import (
     PatroniParameters,
-    check,
     derive_timers,
     notices,
     rules,
@@ -94,7 +93,6 @@ SPEC = ProtocolSpec(
         Role("contender", "n", lambda parameters: parameters.nodes, _member, EmptyStorage),
         Role("server", "s", lambda parameters: parameters.servers, _server, EmptyStorage),
     ),
-    check=check,
     derive_timers=derive_timers,
     term_name="timeline",
     replication=True,

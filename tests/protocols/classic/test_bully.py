@@ -152,7 +152,6 @@ def test_settings_that_make_no_sense_are_refused() -> None:
     assert list(check(BullyParameters())) == []
     assert "failure_timeout" in next(iter(check(BullyParameters(failure_timeout=50 * MS))))
     assert "coordinator_timeout" in next(iter(check(BullyParameters(coordinator_timeout=MS))))
-    assert "answer_timeout" in next(iter(check(BullyParameters(answer_timeout=0))))
 
 
 def test_a_member_leads_only_when_its_disk_has_the_round() -> None:

@@ -42,18 +42,6 @@ REFUSED: list[tuple[str, dict[str, Any], str]] = [
     ("redlock", {"count_elapsed": False}, "elapsed time must be subtracted"),
     ("redlock", {"client_clock": "wall"}, "a wall clock can step"),
 ]
-ALWAYS: list[tuple[str, dict[str, Any]]] = [
-    ("lock-server", {"validity_from": "middle"}),
-    ("lock-server", {"durable": "all"}),
-    ("lock-server", {"waiters": "shout"}),
-    ("lock-server", {"rate_bound": 1.0}),
-    ("lock-server", {"renew_fraction": 0.0}),
-    ("lease", {"time": "mine"}),
-    ("lease", {"replicas": 2}),
-    ("kubernetes", {"lease_duration": 1}),
-    ("kubernetes", {"is_leader": "me"}),
-    ("redlock", {"persistence": "sometimes"}),
-]
 
 
 def broken(protocol: str, settings: dict[str, Any]) -> list[str]:
@@ -80,11 +68,6 @@ def test_a_bad_setting_is_refused_with_its_rule(protocol: str, settings: dict[st
 @pytest.mark.parametrize(("protocol", "settings", "rule"), REFUSED)
 def test_unsafe_settings_are_accepted_with_unsafe(protocol: str, settings: dict[str, Any], rule: str) -> None:
     assert broken(protocol, {**settings, "unsafe": True}) == []
-
-
-@pytest.mark.parametrize(("protocol", "settings"), ALWAYS)
-def test_nonsense_is_refused_even_if_unsafe(protocol: str, settings: dict[str, Any]) -> None:
-    assert len(broken(protocol, {**settings, "unsafe": True})) == 1
 
 
 @pytest.mark.parametrize("rate_bound", [0.0, 0.001, 0.05, 0.25])

@@ -54,7 +54,6 @@ def test_every_parameter_has_a_unit_and_a_sentence() -> None:
         ({"election_timeout": (0, 300 * MS)}, "election_timeout must begin above 0, not at 0 ns"),
         ({"election_timeout": (300 * MS, 150 * MS)}, "election_timeout ends (150000000 ns) before it begins"),
         ({"heartbeat_interval": 150 * MS}, "heartbeat_interval (150 ms) must be shorter than"),
-        ({"on_stop": "leave"}, "on_stop must be one of transfer, transfer_to_active, exit, not 'leave'"),
         ({"tick": 100 * MS, "election_ticks": 4}, "election_ticks is at least 5 in etcd, not 4"),
         (
             {"check_quorum": True, "leader_lease_timeout": 100 * MS},

@@ -285,9 +285,7 @@ def test_parameters_that_contradict_each_other() -> None:
     usual = Parameters()
 
     assert list(check(usual)) == []
-    assert len(list(check(replace(usual, arrival="in waves")))) == 1
     assert len(list(check(replace(usual, attempt_timeout=2, deadline=1)))) == 1
-    assert len(list(check(replace(usual, reads=1.5)))) == 1
 
 
 @pytest.mark.parametrize(("duplicate", "certain"), [("0%", True), ("1%", False)])
