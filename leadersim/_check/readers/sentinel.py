@@ -219,10 +219,12 @@ def _read_masters(
             draft.refuse("invalid", 'Sentinel rejects a second `sentinel monitor` ("Duplicate master name")')
         elif rejections:
             draft.refuse("invalid", *rejections[0])
+        _refuse_repeated_ids(draft, lines)
         _count_known(draft, lines)
         if not draft.voters and "bind" in directives:
             port = directives["port"].node.text if "port" in directives else "26379"
             draft.voters = [(port, parse_host(directives["bind"].node.text))]
+        _read_identities(draft, text, directives)
         _read_sentinel(draft, entries, name or "NAME")
         _read_servers(draft, servers)
         if include := directives.get("include"):
@@ -263,6 +265,29 @@ def _read_options(draft: Draft, lines: list[list[ConfigNode]]) -> dict[str, Conf
             key = "quorum" if word == "monitor" else word.replace("-", "_")
             entries[key] = ConfigEntry(word, arguments[-1])
     return entries
+
+
+def _read_identities(draft: Draft, text: list[ConfigNode], directives: Directives) -> None:
+    draft.listeners = {name: directives[name].node for name in ("bind", "port") if name in directives}
+    for line in text:
+        words = _split(line) if line.text.lower().startswith("sentinel") else []
+        option = words[1].text.lower() if len(words) == 3 else ""
+        if option == "myid":
+            draft.identities["sentinel myid"] = words[2]
+        elif option in ("announce-ip", "announce-port"):
+            draft.listeners[option] = words[2]
+
+
+def _refuse_repeated_ids(draft: Draft, lines: list[list[ConfigNode]]) -> None:
+    """Refuse a list of known sentinels in which two have the same ID."""
+    seen = set()
+    for words in lines:
+        if words[0].text.lower() != "known-sentinel" or len(words) != 5 or is_placeholder(words[4]):
+            continue
+        if words[4].text in seen:
+            reason = 'Sentinel rejects this line ("Duplicate runid for sentinel"); remove it'
+            draft.refuse("invalid", reason, words[4].location)
+        seen.add(words[4].text)
 
 
 def _count_known(draft: Draft, lines: list[list[ConfigNode]]) -> None:

@@ -40,7 +40,7 @@ def etcd(*hosts: str) -> Files:
 
 def sentinel(known: int, quorum: int = 2) -> Files:
     lines = [f"sentinel monitor m 192.0.2.1 6379 {quorum}", "sentinel known-replica m 192.0.2.2 6379"]
-    lines += [f"sentinel known-sentinel m 192.0.2.1{number} 26379 id" for number in range(known - 1)]
+    lines += [f"sentinel known-sentinel m 192.0.2.1{number} 26379 id{number}" for number in range(known - 1)]
     return {"sentinel.conf": "\n".join(lines)}
 
 
@@ -173,3 +173,106 @@ def test_a_new_member_of_etcd_without_peers_is_said_to_run_alone() -> None:
     (election,) = check({"a": "election-timeout: 1000"}, "members=3").as_dict()["elections"]
 
     assert "runs alone" in election["text"]["notes"][0]
+
+
+SENTINEL = "sentinel monitor m 192.0.2.1 6379 2\nbind {host}\n"
+ETCD = "listen-peer-urls: http://{host}:2380\n"
+SERVER = 'server = true\nbootstrap_expect = 3\nbind_addr = "{host}"\n'
+VAULT = 'api_addr = "http://{host}:8200"\n'
+MEMBER = "scope: s\netcd3:\n  host: e\nbootstrap:\n  dcs:\n    ttl: 30\nrestapi:\n  listen: {host}:8008\n"
+IDENTITIES = {
+    "sentinel myid": ("s.conf", SENTINEL + "sentinel myid {value}"),
+    "etcd name": ("e.yml", ETCD + "name: {value}"),
+    "etcd address": ("e.yml", ETCD + "initial-advertise-peer-urls: http://{value}:2380"),
+    "consul name": ("c.hcl", SERVER + 'node_name = "{value}"'),
+    "consul id": ("c.hcl", SERVER + 'node_id = "{value}"'),
+    "nomad name": ("n.hcl", 'name = "{value}"\nbind_addr = "{host}"\nserver {{ enabled = true }}'),
+    "vault id": ("v.hcl", VAULT + 'storage "raft" {{ node_id = "{value}" }}'),
+    "vault address": ("v.hcl", VAULT + 'cluster_addr = "http://{value}:8201"\nstorage "raft" {{}}'),
+    "patroni name": ("p.yml", MEMBER + "name: {value}"),
+    "patroni API": ("p.yml", MEMBER + "  connect_address: {value}:8008"),
+    "patroni database": ("p.yml", MEMBER + "postgresql:\n  connect_address: {value}:5432"),
+}
+HOSTS = ("192.0.2.11", "192.0.2.12", "192.0.2.13")
+
+
+def check_identities(case: str, hosts: tuple[str, ...], values: tuple[str, ...]) -> leadersim.Check:
+    name, text = IDENTITIES[case]
+    files = {}
+    for folder, host, value in zip("abc", hosts, values, strict=True):
+        files[f"{folder}/{name}"] = text.format(host=host, value=value)
+    sizes = {"s.conf": ["replicas=2"], "p.yml": ["servers=3"]}
+    return check(files, "members=3", *sizes.get(name, []))
+
+
+@pytest.mark.parametrize("case", IDENTITIES)
+def test_members_with_the_same_identity_fail(case: str) -> None:
+    name, _ = IDENTITIES[case]
+    result = check_identities(case, HOSTS, ("x", "y", "x"))
+    assert (result.status, list_codes(result)) == ("fail", ["duplicate-identity"])
+    assert result.findings[0].fields["files"] == [f"a/{name}", f"c/{name}"]
+
+
+@pytest.mark.parametrize("case", IDENTITIES)
+@pytest.mark.parametrize("values", [("x", "y", "z"), ("${NODE}",) * 3])
+def test_different_identities_and_placeholders_pass(case: str, values: tuple[str, ...]) -> None:
+    assert check_identities(case, HOSTS, values).status == "pass"
+
+
+@pytest.mark.parametrize("case", IDENTITIES)
+def test_identical_files_may_be_clones_or_copies(case: str) -> None:
+    result = check_identities(case, ("0.0.0.0",) * 3, ("x",) * 3)
+    assert (result.status, list_codes(result)) == ("inconclusive", ["identity-unclear"])
+
+
+def test_an_identity_that_was_not_compared_gets_one_note() -> None:
+    write(dict.fromkeys(["a.hcl", "b.hcl"], 'server = true\nnode_name = "${HOSTNAME}"'))
+    (election,) = read(["a.hcl", "b.hcl"]).elections
+    assert [note.split()[0] for note in election.notes] == ["node_name"]
+
+
+def test_a_file_that_is_named_twice_is_one_member() -> None:
+    write({"a.hcl": CONSUL["a.hcl"] + '\nnode_name = "x"'})
+    Path("link.hcl").symlink_to("a.hcl")
+    assert leadersim.check(["a.hcl", "./a.hcl", "link.hcl"], detail="findings").status == "pass"
+
+
+def test_an_identity_is_found_in_another_file_of_the_agent() -> None:
+    files = {}
+    for host in HOSTS:
+        files[f"{host}/server.hcl"] = SERVER.format(host=host)
+        files[f"{host}/node.hcl"] = 'node_name = "x"'
+    assert list_codes(check(files)) == ["duplicate-identity"]
+
+
+def test_a_file_beside_several_agents_names_none_of_them() -> None:
+    files = {f"{host}.hcl": SERVER.format(host=host) for host in HOSTS}
+    assert check(files | {"client.hcl": 'node_name = "x"'}).status == "pass"
+
+
+def test_sentinel_does_not_start_if_two_known_sentinels_have_the_same_id() -> None:
+    text = sentinel(3)["sentinel.conf"].replace("id1", "id0")
+    assert list_codes(check({"sentinel.conf": text})) == ["would-not-start"]
+
+
+def test_a_number_that_zookeeper_gives_to_two_servers_is_reported() -> None:
+    servers = "server.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2\nserver.3=d:1:2\n"
+    (finding,) = check({"zoo.cfg": servers + "initLimit=10\nsyncLimit=5"}).findings
+    assert (finding.code, finding.as_dict()["line"]) == ("setting-without-effect", 3)
+
+
+@pytest.mark.parametrize(
+    ("replicas", "flag", "is_shared"),
+    [
+        (2, "--leader-election-identity=web", True),
+        (1, "--leader-election-identity=web", False),
+        (2, "--leader-election-identity=$(POD_NAME)", False),
+        (2, "--leader-election-id=web", False),
+    ],
+)
+def test_replicas_must_not_share_a_fixed_identity(replicas: int, flag: str, is_shared: bool) -> None:
+    container = f"{{name: c, image: web, args: [--leader-elect, '{flag}']}}"
+    spec = f"{{replicas: {replicas}, template: {{spec: {{containers: [{container}]}}}}}}"
+    files = {"d.yaml": f"kind: Deployment\nmetadata: {{name: web}}\nspec: {spec}"}
+    result = check(files, "lease_duration=15s", "renew_deadline=10s", "retry_period=2s")
+    assert result.status == ("inconclusive" if is_shared else "pass")
