@@ -270,7 +270,7 @@ protocols:
       - *half-open
       - *half-open-leader
     presets:
-      etcd-3.4 etcd-3.5 etcd-3.6: &read
+      etcd-3.4 etcd-3.5 etcd-3.6:
         agreement: The settings were read in source code.
 
   hashicorp-raft:
@@ -569,7 +569,10 @@ protocols:
           ZooKeeper's client since 3.9.3 it does so after 4/3.
         no_warning: The leader has stepped down by then, and each latch replaces its old znode once it is connected again.
     presets:
-      curator-5: *read
+      curator-5:
+        compared_with: [real processes]
+        agreement: It stands for Curator 5.9.0, which was measured. Releases before 5.8.0 have bugs that the model lacks.
+          In 5.4.0 to 5.6.0, two clients can lead after an outage of ZooKeeper (CURATOR-696).
 
   zk-create-watch zk-naive-create:
     agreement: These recipes run on the server model of `zookeeper`, but were not measured themselves.

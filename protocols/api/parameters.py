@@ -121,6 +121,7 @@ class Preset:
         name: The name that a scenario gives as `preset:`.
         summary: A one-line description.
         settings: The settings, by parameter name.
+        release: The release that it models, such as "Acme 1.0.3". The result of a run names it.
 
     Example:
         >>> from leadersim.protocol import SECOND, Preset, Setting
@@ -131,6 +132,12 @@ class Preset:
     name: str
     summary: str
     settings: Mapping[str, Setting]
+    release: str = ""
+
+    @property
+    def label(self) -> str:
+        """Its name and its release, as in "acme-1, modelled on Acme 1.0.3"."""
+        return f"{self.name}, modelled on {self.release}" if self.release else self.name
 
     def values(self) -> dict[str, Any]:
         """Return the stored value of each parameter that the preset sets."""

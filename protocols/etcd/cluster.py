@@ -183,12 +183,12 @@ def _release(version: str, patch: int, summary: str, pre_vote: bool, snapshot_co
         "pre_vote": Setting(pre_vote, f"server/embed/config.go of release {version}: PreVote"),
         "snapshot_count": Setting(snapshot_count, f"server.go of release {version}: DefaultSnapshotCount"),
     }
-    return Preset(f"etcd-{version}", f"etcd {version}.{patch}: {summary}", settings)
+    return Preset(f"etcd-{version}", summary, settings, f"etcd {version}.{patch}")
 
 
-ETCD_3_4 = _release("3.4", 23, "without pre-vote", pre_vote=False, snapshot_count=100_000)
-ETCD_3_5 = _release("3.5", 37, "with pre-vote; the default", pre_vote=True, snapshot_count=100_000)
-ETCD_3_6 = _release("3.6", 18, "as 3.5, with more frequent snapshots", pre_vote=True, snapshot_count=10_000)
+ETCD_3_4 = _release("3.4", 23, "Without pre-vote", pre_vote=False, snapshot_count=100_000)
+ETCD_3_5 = _release("3.5", 37, "With pre-vote; the default", pre_vote=True, snapshot_count=100_000)
+ETCD_3_6 = _release("3.6", 18, "As 3.5, with more frequent snapshots", pre_vote=True, snapshot_count=10_000)
 
 SPEC = product_spec(
     "etcd-cluster",

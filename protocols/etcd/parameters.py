@@ -333,7 +333,7 @@ def _release(cluster: Preset, ensure_leadership: Setting) -> Preset:
         "snapshot_entries": cluster.settings["snapshot_count"],
         "ensure_leadership": ensure_leadership,
     }
-    return Preset(cluster.name, cluster.summary, settings)
+    return Preset(cluster.name, cluster.summary, settings, cluster.release)
 
 
 PRESETS = (_release(ETCD_3_4, _UNSURE), _release(ETCD_3_5, _SURE), _release(ETCD_3_6, _SURE))

@@ -703,6 +703,7 @@ PRESETS = (
             "monitor_retries": Setting(3, f"{_LOCK_COMMAND}: defaultMonitorRetry"),
             "monitor_retry_time": Setting(SECOND, f"{_LOCK_COMMAND}: defaultMonitorRetryTime"),
         },
+        release="Consul 1.7.3",
     ),
     Preset(
         "vault",
@@ -713,6 +714,7 @@ PRESETS = (
             "grace_period": Setting(0, "Vault vault/ha.go: waitForLeadership awaits only requests in flight"),
             "retry_interval": Setting(10 * SECOND, "Vault vault/ha.go: lockRetryInterval"),
         },
+        release="Vault with Consul 1.7.3",
     ),
 )
 

@@ -330,6 +330,7 @@ PRESETS = (
             "unlock": Setting("any", f"{_REDIS}: deleteLock does not compare the value"),
             "remembers_row": Setting(False, f"{_REDIS}: each attempt is a SET NX"),
         },
+        release="no particular release",  # that of the source code which was read is not on record
     ),
 )
 

@@ -412,4 +412,5 @@ CURATOR = Preset(
         "recipe": Setting("curator", "LeaderLatch.java"),
         "session_timeout": Setting(60 * SECOND, "CuratorFrameworkFactory.java: DEFAULT_SESSION_TIMEOUT_MS"),
     },
+    release="Curator 5.9.0",
 )

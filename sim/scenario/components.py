@@ -24,6 +24,7 @@ from sim.syntax.base import (
     Names,
     RefusedValue,
     collect_errors,
+    keep_same_release,
     list_required_fields,
     nearest,
     read_fields,
@@ -339,9 +340,15 @@ def _read_preset(spec: ProtocolSpec, name: object) -> dict[str, object]:
     if name not in presets:
         product = name.partition("-")[0]
         models = protocols.of_product(product)
-        if models and not spec.name.startswith(product):
+        is_own_product = any(own.startswith(product) for own in (spec.name, *presets))
+        if models and not is_own_product:
             raise ValueError(f"{spec.name} has no preset '{name}'; use the protocol {' or '.join(models)}")
-        raise ValueError(f"unknown preset '{name}'{nearest(name, presets)}")
+        if similar := keep_same_release(name, presets):
+            raise ValueError(f"unknown preset '{name}'{nearest(name, similar)}")
+        labels = "; ".join(preset.label for preset in spec.presets)
+        raise ValueError(
+            f"unknown preset '{name}'. Releases can behave differently. The presets are: {labels}"
+        )
     return dict(presets[name].values())
 
 

@@ -363,6 +363,16 @@ def nearest(name: str, known: Iterable[str]) -> str:
     return list_choices(names)
 
 
+def keep_same_release(name: str, known: Iterable[str]) -> list[str]:
+    """Return the names that may be suggested for `name`. Another release is not a correction of its spelling.
+
+    >>> keep_same_release("etdc-3.5", ["etcd-3.4", "etcd-3.5"]), keep_same_release("etcd-3.7", ["etcd-3.6"])
+    (['etcd-3.5'], [])
+    """
+    numbers = re.findall("[0-9]+", name)
+    return [other for other in known if not numbers or re.findall("[0-9]+", other) == numbers]
+
+
 # Annotations ------------------------------------------------------------------------------------
 
 

@@ -294,3 +294,8 @@ def test_main_settings_start_with_the_lease_and_omit_what_has_no_effect(capsys: 
     assert etcd.index("ttl") < etcd.index("election_timeout")
     assert "synchronous:" not in main
     assert "synchronous:" in others
+
+
+def test_another_release_is_not_suggested(capsys: Capture) -> None:
+    status(["show", "curator-5.5"])
+    assert "curator-5" not in capsys.readouterr().err

@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+import leadersim
 from leadersim._run.loading import from_dict
 from protocols import registry
 from protocols.api import MS, Preset, ProtocolSpec, Role, Setting, parameter
@@ -67,10 +68,33 @@ def test_preset_yields_to_explicit_keys() -> None:
 
 def test_preset_that_is_unknown_is_refused_with_the_nearest() -> None:
     """One line, at the key's value."""
-    assert message(preset="product-2") == (
-        "protocol.preset: unknown preset 'product-2'; did you mean 'product-1'?"
+    assert message(preset="prodcut-1") == (
+        "protocol.preset: unknown preset 'prodcut-1'; did you mean 'product-1'?"
     )
     assert message(preset=3) == "protocol.preset: found 3, expected one of product-1"
+
+
+@pytest.mark.parametrize(
+    ("name", "preset", "modelled"),
+    [
+        ("zookeeper", "curator-5.5", "Curator 5.9.0"),
+        ("zookeeper", "curtor-4", "Curator 5.9.0"),
+        ("etcd-cluster", "etcd-3.7", "etcd 3.6.18"),
+        ("etcd", "etcd-3.5.0", "etcd 3.5.37"),
+        ("kubernetes", "client-go-0.30", "client-go 0.37"),
+        ("consul-lock", "vault-1.15", "Consul 1.7.3"),
+    ],
+)
+def test_another_release_is_no_spelling_correction(name: str, preset: str, modelled: str) -> None:
+    """Real Curator 5.5.0 keeps two leaders in a scenario that `curator-5` passes."""
+    text = message(name=name, preset=preset)
+    assert "did you mean" not in text
+    assert modelled in text
+
+
+def test_a_run_names_the_release_of_its_preset() -> None:
+    result = leadersim.run(from_dict(scenario(name="zookeeper", preset="curator-5")))
+    assert "Curator 5.9.0" in " ".join(str(result).split())
 
 
 def test_preset_is_an_unknown_key_where_there_are_none() -> None:
@@ -95,6 +119,7 @@ def test_presets_of_all_protocols_are_sound() -> None:
     """Presets name parameters that exist, break no rule, and give the source of each value."""
     for spec, preset in presets():
         known = {field.name for field in fields(spec.parameters)}
+        assert preset.release, (spec.name, preset.name)
         assert set(preset.settings) <= known, (spec.name, preset.name)
         assert all(setting.source for setting in preset.settings.values()), (spec.name, preset.name)
         assert not [*spec.check(spec.parameters(**preset.values()))], (spec.name, preset.name)
