@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from leadersim._run.current_test import RunningTest, current_test
-from leadersim._run.replay_command import quoted
+from sim.shell import quoted
 
 if TYPE_CHECKING:
     from analysis.render import Answer

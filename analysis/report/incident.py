@@ -39,9 +39,10 @@ from analysis.render import (
     Table,
 )
 from analysis.render.downtime import downtime_of, remarks_on
+from analysis.replay_command import ReplayCommand
 from analysis.summary.events import events_table
 from analysis.summary.runs import anomaly_title
-from analysis.summary.summary import TO_DECIDE, build_explain_command
+from analysis.summary.summary import TO_DECIDE
 from sim.trace.wording import join_words
 
 _EVENTS_MAX = 12
@@ -90,7 +91,7 @@ def incident_page(
     details: Sequence[Block],
     analysis: Analysis | None = None,
     *,
-    replay: str = "",
+    command: ReplayCommand | None = None,
 ) -> Answer:
     """Return the page of a run.
 
@@ -99,11 +100,11 @@ def incident_page(
         answer: What its summary says, with the steps of the run.
         details: Further folded sections.
         analysis: What `explain` has found out, if it has been asked.
-        replay: The command that repeats the run, if there is one.
+        command: The command that repeats the run, if there is one.
     """
     metrics, facts, findings = picture.metrics, picture.metrics.facts, answer.findings
     if analysis is None:
-        prevention = list(_without_search(facts, findings, replay))
+        prevention = list(_without_search(facts, findings, command))
     else:
         prevention = list(analysis.prevention)
         details = [*analysis.details, *details]
@@ -266,17 +267,19 @@ def _in_own_names(finding: Finding, metrics: Metrics) -> str:
 # What would have prevented it -----------------------------------------------------------------------
 
 
-def _without_search(facts: Facts, findings: Sequence[Finding], replay: str) -> Iterator[Block]:
+def _without_search(
+    facts: Facts, findings: Sequence[Finding], command: ReplayCommand | None
+) -> Iterator[Block]:
     """Yield the command that searches for a remedy. One that was not tried may not help, so none is named."""
     if not facts.outages and not any(map(_is_harm, findings)):
         yield Paragraph("This run had no outage, and no harm whose cause could be searched for.")
         return
     text = "No change was tested for this page."
-    if replay:
+    if command:
         yield Paragraph(
             f"{text} This command searches for one, and adds the cause, the remedy and its price:"
         )
-        yield Code(f"{build_explain_command(replay)} -o post-mortem.html")
+        yield Code(command.format(facts.start.seed, "-o", "post-mortem.html", verb="explain"))
     else:
         yield Paragraph(f"{text} `leadersim explain` searches for one, and adds the cause and the price.")
 

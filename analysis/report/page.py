@@ -85,7 +85,7 @@ def of_only_run(sweep: Sweep, analysis: Analysis | None = None) -> Answer | None
         close_up = close_up_of(analysis.traced, None) | {"excerpts": []}
     picture = Lanes(run.metrics, close_up)
     details = [*_details(run), *_settings(sweep, summary)]
-    return incident_page(picture, answer, details, analysis, replay=run.replay)
+    return incident_page(picture, answer, details, analysis, command=run._command)
 
 
 def _comparison(sweep: Sweep, comparison: Comparison, svg: bytes | None) -> Answer:

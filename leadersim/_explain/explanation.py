@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from analysis.render import Answer, Displayed, Finding, html, markdown
+from analysis.replay_command import ReplayCommand
 from analysis.result import Result
 from analysis.summary.summary import Summary
 from analysis.sweep import gather
@@ -27,8 +28,8 @@ from leadersim._explain.failure import (
 from leadersim._explain.mitigations import likely_mitigations, tolerated_findings
 from leadersim._explain.screen import Explained
 from leadersim._explain.story import story_of
-from leadersim._run import replay_command
 from leadersim._run.loading import from_dict, load
+from leadersim._run.replay_command import find_command
 from leadersim._run.single import run
 from leadersim._sweep.placement import Placement, call_in_new_process, choose_placement
 from leadersim._sweep.pools import pool_for
@@ -93,7 +94,7 @@ def explain(
     loaded = load(scenario, overrides, protocol, trusted=trusted)
     case = {**loaded.as_dict(), "seed": loaded.seed if seed is None else seed}
     case.setdefault("warm_up", write_warm_up(loaded))
-    origin = replay_command.origin(loaded)
+    origin = find_command(loaded)
     code = UserCode.of(case)
     placement = choose_placement(code, jobs, scheduler=None)
     if placement is Placement.CALLER:
@@ -103,21 +104,20 @@ def explain(
     return call_in_new_process(partial(_explain_saved_files, case, origin, jobs), code)
 
 
-def _explain_saved_files(case: Case, origin: replay_command.Origin, jobs: int | None) -> Explanation:
+def _explain_saved_files(case: Case, origin: ReplayCommand, jobs: int | None) -> Explanation:
     """Explain a run in a new process. The scenario is loaded again, to get the defaults in the files."""
     explanation = _explain(from_dict(case), case, origin, jobs)
     incident = replace(
         explanation.incident,
-        replay=replay_command.command_of(origin, case["seed"]),
+        _command=origin,
         notices=[*explanation.incident.notices, Finding("saved-files")],
         excerpt=None,  # it would repeat the run in the calling process
     )
     return replace(explanation, incident=incident)
 
 
-def _explain(loaded: Scenario, case: Case, origin: replay_command.Origin, jobs: int | None) -> Explanation:
-    source, flags = origin
-    replay = replay_command.command_of(origin, case["seed"])
+def _explain(loaded: Scenario, case: Case, origin: ReplayCommand, jobs: int | None) -> Explanation:
+    replay = origin.format(case["seed"])
     start_s = work_s()
     incident, finding, signature = _incident(loaded, case)
     run_s = work_s() - start_s
@@ -136,7 +136,7 @@ def _explain(loaded: Scenario, case: Case, origin: replay_command.Origin, jobs: 
         diagnosis,
         blame_for(case, diagnosis),
         replay,
-        ("leadersim", "run", source, *flags),
+        origin,
         changes,
     )
     return Explanation(incident, explained)

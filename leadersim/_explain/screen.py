@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, fields, replace
 from itertools import pairwise
 from typing import Any
 
@@ -23,6 +23,7 @@ from analysis.render import (
     Step,
     Table,
 )
+from analysis.replay_command import ReplayCommand
 from analysis.report.incident import Analysis
 from analysis.result import Result
 from leadersim._explain.ablation import Ablation, Diagnosis
@@ -31,7 +32,6 @@ from leadersim._explain.injected import InjectedFault
 from leadersim._explain.mitigations import FENCING, WEAK_SCENARIO, Mitigation
 from leadersim._explain.step import ChainStep
 from leadersim._explain.story import Story
-from leadersim._run.replay_command import flags, quoted
 from protocols.api import SECOND
 from sim.interface import is_command_line
 from sim.invariants import PROPERTIES
@@ -67,7 +67,7 @@ class Explained:
 
     Attributes:
         replay: The command that repeats the run.
-        command: The arguments of the command with which to try a setting, without a seed.
+        command: The command with which to try a setting.
         overrides: What must change together with any such setting.
     """
 
@@ -76,7 +76,7 @@ class Explained:
     diagnosis: Diagnosis
     blame: Blame | None
     replay: str
-    command: Sequence[str]
+    command: ReplayCommand
     overrides: Sequence[str] = ()
 
     def as_dict(self) -> dict[str, Any]:
@@ -495,7 +495,8 @@ def _advice(explained: Explained) -> Mitigation | None:
 def _steps(explained: Explained) -> Iterator[Step]:
     if advice := _advice(explained):
         changes = [*explained.overrides, *advice.settings]
-        command = quoted([*explained.command, *flags(None, changes), "--seeds", str(CHECKING_SEEDS)])
+        changed = replace(explained.command, overrides=(*explained.command.overrides, *changes))
+        command = changed.format(None, "--seeds", str(CHECKING_SEEDS))
         call = f"leadersim.sweep(explanation.incident.scenario, overrides={changes}, seeds={CHECKING_SEEDS})"
         yield Step("try", command=command, call=call)
     else:

@@ -18,12 +18,12 @@ from pathlib import Path
 from typing import Any
 
 from analysis.measures.metrics import METRICS
+from analysis.replay_command import ReplayCommand
 from leadersim._cases.editing import Case
 from leadersim._cases.oracle import DEADLINE_FACTOR, STEPS, STEPS_MAX, Trial
 from leadersim._fuzz.random_parameters import timeouts_of
 from leadersim._fuzz.scenarios.generate import case_name, is_shrunk
 from leadersim._run.current_test import current_test
-from leadersim._run.replay_command import quoted
 from leadersim._steps.replay import load_steps, replay
 from protocols import registry
 from sim.errors import ScenarioError, UserError
@@ -94,7 +94,7 @@ class Corpus:
         """Raise UserError if a step file that was named is inconclusive. This runs the protocol."""
         for path, case in self._named.items():
             if has_steps(case) and replay(case, trusted=[self.protocol]).status == "inconclusive":
-                command = quoted(["leadersim", "run", str(path), "--protocol", self.protocol])
+                command = ReplayCommand(str(path), self.protocol).format(seed=None)
                 raise UserError(f"{path}: its replay is inconclusive; see `{command}`")
 
     def counterexamples(self) -> list[Path]:

@@ -30,12 +30,12 @@ from leadersim._fuzz.search import CASES_MIN, Counterexample, FuzzStats, FuzzTar
 from leadersim._fuzz.services.screen import covered, failure_sections, not_failures
 from leadersim._fuzz.services.search import Coverage, Failure
 from leadersim._run.current_test import current_test
-from leadersim._run.replay_command import quoted
 from leadersim._steps.replay import Replay
 from protocols import registry
 from sim.attempt import EXCEPTION
 from sim.errors import UserError
 from sim.interface import Argument, is_command_line
+from sim.shell import path_argument, quoted
 from sim.steps.file import has_steps
 from sim.syntax.yaml_document import to_yaml
 from sim.trace.wording import join_words
@@ -155,11 +155,11 @@ class FuzzResult(Judged, Displayed):
     @property
     def command(self) -> str:
         """The command that continues the search, or that finds and shrinks the counterexample again."""
-        arguments = ["leadersim", "fuzz", self.protocol, *map(str, self.scenarios)]
+        arguments = ["leadersim", "fuzz", self.protocol, *map(path_argument, self.scenarios)]
         for option, names in (("--keep", self.target.keep), ("--ignore", self.target.ignore)):
             arguments += [option, ",".join(names)] if names else []
         arguments += ["--lose-state"] if self.target.lose_state else []
-        arguments += ["--corpus", str(self.corpus)] if self.corpus else []
+        arguments += ["--corpus", path_argument(self.corpus)] if self.corpus else []
         arguments += ["--trust"] if self._needs_trust else []
         return quoted(
             [*arguments, "--from", str(self.first + (0 if self.counterexample else self.stats.cases))]
@@ -347,7 +347,7 @@ class FuzzResult(Judged, Displayed):
         return Section("The scenario that fails", [Code(to_yaml(shown))])
 
     def _next_steps(self) -> list[Step]:
-        arguments = [str(self.file or "FILE")]
+        arguments = [path_argument(self.file or "FILE")]
         source = repr(str(self.file)) if self.file else "result.scenario"
         if ":" in self.protocol or self._needs_trust:  # a scenario runs no code by itself
             arguments.append("--trust")

@@ -13,7 +13,7 @@ from subprocess import PIPE, CompletedProcess, Popen
 
 import pytest
 
-from leadersim._run import replay_command
+from sim.shell import quoted
 from tests.support.program import COMMAND, leadersim, python, script
 
 WITHOUT_POSIX = """\
@@ -114,9 +114,10 @@ def test_commands_are_quoted_for_the_shell_of_the_system(monkeypatch: pytest.Mon
     arguments = ["run", r"C:\my runs\a.yaml", r"C:\b.yaml", "expect.downtime=<1s"]
 
     monkeypatch.setattr(sys, "platform", "win32")
-    assert replay_command.quoted(arguments) == r'run "C:\my runs\a.yaml" C:\b.yaml "expect.downtime=<1s"'
+    assert quoted(arguments) == r'run "C:\my runs\a.yaml" C:\b.yaml "expect.downtime=<1s"'
+    assert quoted(['a" & calc', "my runs\\"]) == r'"a"" & calc" "my runs\\"'
     monkeypatch.setattr(sys, "platform", "darwin")
-    assert replay_command.quoted(arguments) == r"run 'C:\my runs\a.yaml' 'C:\b.yaml' 'expect.downtime=<1s'"
+    assert quoted(arguments) == r"run 'C:\my runs\a.yaml' 'C:\b.yaml' 'expect.downtime=<1s'"
 
 
 def test_output_folders_have_names_that_windows_allows(tmp_path: Path) -> None:

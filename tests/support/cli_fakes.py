@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from leadersim import Result
-from leadersim._run.replay_command import command
+from leadersim._run.replay_command import find_command
 from sim.faults import FAULTS
 from sim.scenario.model import File
 from sim.trace.client_stats import Costs, OperationTally
@@ -169,7 +169,7 @@ def install(
         return replace(files[path], _file=File(str(path), protocol, tuple(overrides)))
 
     def run(scenario: Any, seed: int, trace: str) -> Result:
-        return replace(execute(scenario, seed), replay=command(scenario, seed))
+        return replace(execute(scenario, seed), _command=find_command(scenario))
 
     # First, because this imports a module that would keep the replaced `load` for good.
     patch.setattr("leadersim._run.single.run", run)

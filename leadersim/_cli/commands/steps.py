@@ -7,10 +7,10 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from analysis.render import Answer, Step
+from analysis.replay_command import ReplayCommand
 from leadersim._cli.options import SAFETY_ONLY, Request
 from leadersim._cli.output.console import OF_VERDICT, Exit, json_of, rendered, warn, worst
 from leadersim._cli.output.documents import check_out, write_answers
-from leadersim._run.replay_command import flags, quoted
 from leadersim._steps.replay import Replay, Replayer, load_steps
 from sim.errors import UserError
 from sim.steps.file import StepFile
@@ -67,8 +67,10 @@ def _verdict(result: Replay, request: Request) -> str:
     """Return the name of a file and its verdict, with the command that draws it unless it passed."""
     steps = []
     if not result.ok:
-        options = flags(request.protocol, _overrides(request), request.trusted is True)
-        steps.append(Step("replay", command=quoted(["leadersim", "run", result.name, *options])))
+        command = ReplayCommand(
+            result.name, request.protocol or "", _overrides(request), request.trusted is True
+        )
+        steps.append(Step("replay", command=command.format(seed=None)))
     return rendered(Answer(result.name)) + rendered(
         Answer(conclusion=result._answer().conclusion, steps=steps)
     )

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from leadersim._cli.output.console import import_matplotlib
 from sim.errors import UserError
+from sim.shell import path_argument, quoted
 from sim.untrusted.files import check_writable, write_atomically, write_text
 
 if TYPE_CHECKING:
@@ -42,7 +43,8 @@ def check_out(out: Path | None) -> None:
         if suffix == ".json":
             message += "; --json prints JSON"
         elif suffix in _EXPORTS:
-            message += f"; save a directory, and then: leadersim report DIRECTORY -o {out}"
+            command = quoted(["leadersim", "report", "DIRECTORY", "-o", path_argument(out)])
+            message += f"; save a directory, and then: {command}"
         raise UserError(message)
 
 

@@ -1,0 +1,56 @@
+"""The command that repeats a run: `leadersim run my.yaml --seed 7 --set network.loss=5%`."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from sim.shell import path_argument, quoted
+
+
+@dataclass(frozen=True, slots=True)
+class ReplayCommand:
+    """The arguments that select a scenario on the command line.
+
+    Saved results store these fields instead of a command line. Whoever edits such a file can change which
+    scenario is run, but cannot name another program or option.
+
+    Attributes:
+        source: The path of a file, or the name of an example.
+        protocol: The value of `--protocol`, or "".
+        overrides: The values of `--set`.
+        trust: Whether the command needs `--trust`.
+    """
+
+    source: str
+    protocol: str = ""
+    overrides: Sequence[str] = ()
+    trust: bool = False
+
+    def format(self, seed: int | None, *options: str, verb: str = "run") -> str:
+        """Return the command for one seed, or for the scenario's own, quoted for a shell.
+
+        >>> ReplayCommand("my.yaml", overrides=["nodes=3"]).format(7, "-v", verb="explain")
+        'leadersim explain my.yaml --seed 7 --set nodes=3 -v'
+        """
+        arguments = ["leadersim", verb, path_argument(self.source)]
+        if seed is not None:
+            arguments += ["--seed", str(seed)]
+        if self.protocol:
+            arguments += ["--protocol", self.protocol]
+        for override in self.overrides:
+            arguments += ["--set", override]
+        if self.trust:
+            arguments.append("--trust")
+        return quoted([*arguments, *options])
+
+
+def read_command(saved: object) -> ReplayCommand | None:
+    """Return the command whose fields were saved as JSON, or raise ValueError if they are invalid."""
+    match saved:
+        case None:
+            return None
+        case {"source": str(source), "protocol": str(protocol), "overrides": list(overrides)}:
+            if all(isinstance(override, str) for override in overrides):
+                return ReplayCommand(source, protocol, tuple(overrides), saved.get("trust") is True)
+    raise ValueError("invalid replay command")
