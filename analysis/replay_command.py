@@ -50,7 +50,11 @@ def read_command(saved: object) -> ReplayCommand | None:
     match saved:
         case None:
             return None
-        case {"source": str(source), "protocol": str(protocol), "overrides": list(overrides)}:
-            if all(isinstance(override, str) for override in overrides):
-                return ReplayCommand(source, protocol, tuple(overrides), saved.get("trust") is True)
+        case {
+            "source": str(source),
+            "protocol": str(protocol),
+            "overrides": list(overrides),
+            "trust": bool(trust),
+        } if all(isinstance(override, str) for override in overrides):
+            return ReplayCommand(source, protocol, tuple(overrides), trust)
     raise ValueError("invalid replay command")

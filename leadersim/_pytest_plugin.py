@@ -318,7 +318,8 @@ class ScenarioItem(pytest.Item):
         """Return the report of a failed run, or the traceback of an unexpected exception."""
         if isinstance(excinfo.value, pytest.fail.Exception):
             return str(excinfo.value)
-        return f"{_failure(self, excinfo)}\nreplay: {replay_command.find_command(self._scenario).format(self._seed)}"
+        command = replay_command.find_command(self._scenario).format(self._seed)
+        return f"{_failure(self, excinfo)}\nreplay: {command}"
 
     def reportinfo(self) -> tuple[Path, int, str]:
         """Return the location and the name of the test."""

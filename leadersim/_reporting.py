@@ -35,7 +35,8 @@ def read(
         A `Result` for one run, and otherwise a `Sweep`, with the summary that the command printed.
 
     Raises:
-        TraceError: There is no run at that path, or a file is corrupt, truncated or from another version.
+        TraceError: There is no run at that path, the directory holds different kinds of results, or a file is
+            corrupt, truncated or from another version.
 
     Example:
         >>> import tempfile

@@ -40,6 +40,7 @@ from analysis.sweep import Sweep
 from protocols.api import SECOND
 from sim.errors import UserError
 from sim.escaping import escape_lines
+from sim.untrusted.files import expand_home
 
 COLORS: dict[str, str] = dict(re.findall(r"--([\w-]+): light-dark\((#[0-9a-f]{6})", asset("lanes.css")))
 """The colours of the light theme, by name."""
@@ -165,6 +166,8 @@ def save(ax: Axes, path: str | PathLike[str] | IO[bytes], kind: str | None = Non
         >>> b"<svg" in file.getvalue()
         True
     """
+    if isinstance(path, str | PathLike):
+        path = expand_home(path)
     metadata = {"Date": None} if str(kind or path).endswith("svg") else None
     with matplotlib.rc_context(_choose_style()):
         figure_of(ax).savefig(path, format=kind, metadata=metadata)

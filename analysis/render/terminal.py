@@ -46,6 +46,8 @@ _HEADING = "\ue001"
 _UNBREAKABLE = re.compile(r"(?<=\d) (?=m?s\b)|(?<=[<>]) (?=\d)|(?<=seed) (?=\d)|(?<=seeds) (?=\d)")
 _SHELL_WORD = re.compile(r"""(?:--?[\w-]+ (?!-))?(?:[^\s'"]|'[^']*'|"[^"]*")+""")
 """An argument of a command, together with the option whose value it is."""
+_COMMAND_IN_TEXT = re.compile(r"((?<=\S: )|(?<=\S )`)(leadersim [a-z]+|helm template|kubectl kustomize) .*")
+"""A command that a message suggests, after a colon or in backticks, with the rest of its line."""
 _ASCII_BARS = str.maketrans("▁▂▃▄▅▆▇█", "..::||##")
 
 
@@ -136,7 +138,12 @@ class _Writer:
         if not self._look.watched or _width(line) <= self._look.width:
             return self._line((line, ""))
         indent = " " * (len(line) - len(line.lstrip()))
-        first, *rest = _wrap(line, self._look.width - len(indent) - _INDENT)
+        # If a command were broken and then pasted, the shell would run its second line as a program.
+        command = _COMMAND_IN_TEXT.search(line)
+        text = line[: command.start()] if command else line
+        first, *rest = _wrap(text, self._look.width - len(indent) - _INDENT)
+        if command:
+            rest.append(command[0])
         lines = [indent + first, *(indent + " " * _INDENT + part for part in rest)]
         return "".join(self._line((part, "")) for part in lines)
 

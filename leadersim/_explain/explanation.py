@@ -44,7 +44,7 @@ from sim.scenario.model import write_warm_up
 from sim.syntax.trust import Trusted
 from sim.syntax.yaml_document import to_yaml
 from sim.trace.expectation import VIOLATION_PREFIX
-from sim.untrusted.files import write_text
+from sim.untrusted.files import expand_home, write_text
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -277,4 +277,4 @@ def page_or_scenario(path: Path | str) -> Path:
     """Return the path, or raise UserError if `Explanation.write` cannot write that kind of file."""
     if Path(path).suffix not in (".html", ".md", ".yaml", ".yml"):
         raise UserError(f"{path}: expected a name that ends with .html, .md or .yaml")
-    return Path(path)
+    return Path(expand_home(path))

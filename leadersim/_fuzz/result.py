@@ -39,7 +39,7 @@ from sim.shell import path_argument, quoted
 from sim.steps.file import has_steps
 from sim.syntax.yaml_document import to_yaml
 from sim.trace.wording import join_words
-from sim.untrusted.files import read_file, write_text
+from sim.untrusted.files import expand_home, read_file, write_text
 
 DRAWN_MAX = 150
 """The most steps that are drawn. A longer counterexample is only saved."""
@@ -232,7 +232,7 @@ class FuzzResult(Judged, Displayed):
         """
         if self.counterexample is None:
             raise UserError(f"{path} was not written: there is no counterexample")
-        write_text(Path(path), to_yaml(self.scenario))
+        write_text(Path(expand_home(path)), to_yaml(self.scenario))
 
     def _saved(self, path: Path | str | None) -> FuzzResult:
         """Write the counterexamples, and return the result with their files. Only `path` is overwritten.

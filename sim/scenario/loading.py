@@ -43,7 +43,7 @@ from sim.syntax.vocabulary import find_meant, find_synonyms
 from sim.syntax.yaml_document import Document, Path, Place, parse_value
 from sim.trace.expectation import MetricInfo
 from sim.untrusted.file_kinds import FileKind, kind_of, mismatch
-from sim.untrusted.files import entries, read_file, resolve, walk
+from sim.untrusted.files import entries, expand_home, keep_tilde, read_file, resolve, walk
 from sim.workloads import registry as workloads
 
 S = TypeVar("S", bound=Scenario)
@@ -479,7 +479,8 @@ def find(paths: str | FilePath | Sequence[str | FilePath]) -> list[FilePath]:
     problems: list[Problem] = []
     for path in [paths] if isinstance(paths, str | FilePath) else paths:
         try:
-            files |= dict.fromkeys(_find(os.fspath(path).replace(os.sep, "/")))
+            for file in _find(expand_home(path).replace(os.sep, "/")):
+                files[FilePath(keep_tilde(file))] = None
         except (OSError, ValueError, UserError) as error:
             problems.append(Problem(str(path), 1, 1, "", getattr(error, "strerror", None) or str(error)))
     if problems:

@@ -19,7 +19,7 @@ from pydantic import ConfigDict, TypeAdapter, ValidationError, with_config
 
 from sim.errors import TraceError
 from sim.trace.records import BY_KIND, Record, RunEnded, RunStarted, as_dict
-from sim.untrusted.files import open_file, write_atomically
+from sim.untrusted.files import open_file
 
 FORMAT = "leadersim-trace"
 VERSION = 11
@@ -36,14 +36,10 @@ def in_order(records: Iterable[Record]) -> list[Record]:
 _encode = json.JSONEncoder(separators=(",", ":")).encode
 
 
-def write_jsonl(path: Path, records: Iterable[Record]) -> None:
-    """Write a trace as JSON lines; UserError if the file cannot be written."""
-
-    def write(file: BinaryIO) -> None:
-        file.write(json.dumps({"format": FORMAT, "version": VERSION}).encode() + b"\n")
-        file.writelines(f"{_encode(as_dict(record))}\n".encode() for record in in_order(records))
-
-    write_atomically(path, write)
+def write_jsonl(file: BinaryIO, records: Iterable[Record]) -> None:
+    """Write a trace as JSON lines."""
+    file.write(json.dumps({"format": FORMAT, "version": VERSION}).encode() + b"\n")
+    file.writelines(f"{_encode(as_dict(record))}\n".encode() for record in in_order(records))
 
 
 def read(path: Path, leave_out: Collection[str] = ()) -> list[Record]:

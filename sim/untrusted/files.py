@@ -20,7 +20,7 @@ import re
 import stat
 import sys
 import tempfile
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
 from fnmatch import fnmatchcase
 from pathlib import Path
@@ -29,6 +29,21 @@ from typing import BinaryIO
 from sim.errors import UserError
 
 # Paths ----------------------------------------------------------------------------------------------
+
+
+def expand_home(path: str | os.PathLike[str]) -> str:
+    """Return a path that the user gave as an argument, with `~` or `~name` replaced by the home directory.
+
+    The result is text, because a `Path` would drop the `./` or the last slash that tells a folder from the
+    name of an example. Expanding it again changes nothing.
+    """
+    return keep_tilde(os.path.expanduser(path))
+
+
+def keep_tilde(path: str | os.PathLike[str]) -> str:
+    """Return a path in a form that `expand_home` leaves alone, even if it is in a folder named `~`."""
+    is_mistakable = str(Path(path)).startswith("~")
+    return str(Path(path).absolute()) if is_mistakable else os.fspath(path)
 
 
 def resolve(path: Path, root: Path | None = None) -> Path:
@@ -205,6 +220,19 @@ def write_atomically(path: Path, write: Callable[[BinaryIO], object]) -> None:
     Raises:
         UserError: The folder cannot be written, or the disk is full.
     """
+    write_together({path: write})
+
+
+def write_together(writers: Mapping[Path, Callable[[BinaryIO], object]]) -> None:
+    """Write several files as `write_atomically` does, but replace none until all have been written."""
+    with ExitStack() as replacements:
+        for path, write in writers.items():
+            replacements.enter_context(_replace_on_exit(path, write))
+
+
+@contextmanager
+def _replace_on_exit(path: Path, write: Callable[[BinaryIO], object]) -> Iterator[None]:
+    """Write a temporary file, which takes the place of `path` unless the block raises an exception."""
     with _prepare_change(path) as real:
         _make_folder(real.parent)
         temporary = real.with_name(f".{real.name}.{os.getpid()}.part")
@@ -214,6 +242,7 @@ def write_atomically(path: Path, write: Callable[[BinaryIO], object]) -> None:
                 write(file)
                 file.flush()
                 os.fsync(file.fileno())
+            yield
             os.replace(temporary, real)
         finally:
             with suppress(OSError):

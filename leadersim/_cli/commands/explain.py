@@ -9,7 +9,15 @@ import click
 
 from analysis.formatting import format_value
 from leadersim._cli.options import Request
-from leadersim._cli.output.console import Exit, color_option, import_matplotlib, json_of, read_seed, rendered
+from leadersim._cli.output.console import (
+    Exit,
+    UserPath,
+    color_option,
+    import_matplotlib,
+    json_of,
+    read_seed,
+    rendered,
+)
 from leadersim._cli.output.progress import Line
 from sim.untrusted.files import check_writable
 
@@ -24,7 +32,7 @@ from sim.untrusted.files import check_writable
 @click.option("--protocol", metavar="NAME", help="Use another protocol; mine:SPEC is in mine.py.")
 @click.option("--trust", is_flag=True, help="Allow the scenario to run its own code and to read any file.")
 @click.option(
-    "--out", "-o", metavar="FILE", type=click.Path(path_type=Path),
+    "--out", "-o", metavar="FILE", type=UserPath(),
     help="Write the explanation as .html or .md, or the scenario without needless faults (.yaml).",
 )  # fmt: skip
 @click.option("--verbose", "-v", is_flag=True, help="Also show the messages and timers behind each step.")

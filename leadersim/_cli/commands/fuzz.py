@@ -14,6 +14,7 @@ from analysis.formatting import format_value
 from leadersim._cli.output.console import (
     OF_VERDICT,
     Exit,
+    UserPath,
     color_option,
     find_modules_here,
     json_of,
@@ -26,6 +27,7 @@ from leadersim._cli.output.console import (
 )
 from leadersim._cli.output.progress import Line
 from sim.errors import UserError, list_user_places
+from sim.untrusted.files import expand_home
 
 if TYPE_CHECKING:
     from leadersim._fuzz import FuzzResult
@@ -34,9 +36,9 @@ if TYPE_CHECKING:
 
 @click.command()
 @click.argument("protocol")
-@click.argument("scenarios", nargs=-1, type=Path, metavar="[SCENARIO]...")
+@click.argument("scenarios", nargs=-1, type=UserPath(), metavar="[SCENARIO]...")
 @click.option(
-    "--corpus", metavar="FOLDER", type=click.Path(path_type=Path),
+    "--corpus", metavar="FOLDER", type=UserPath(),
     help="Keep counterexamples here, and run them first next time.",
 )  # fmt: skip
 @click.option(
@@ -62,7 +64,7 @@ if TYPE_CHECKING:
     "--out",
     "-o",
     metavar="FILE",
-    type=click.Path(path_type=Path),
+    type=UserPath(),
     help="Write the counterexample here (default: fuzz-PROTOCOL.yaml, numbered if that is taken).",
 )
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
@@ -70,7 +72,9 @@ if TYPE_CHECKING:
 @click.option(
     "--jobs", type=click.IntRange(1, 1000), metavar="N", help="Number of processes (default: one per core)."
 )
-@click.option("--scheduler", metavar="ADDRESS|FILE", help="Run the test cases on this Dask cluster.")
+@click.option(
+    "--scheduler", type=expand_home, metavar="ADDRESS|FILE", help="Run the test cases on this Dask cluster."
+)
 @click.option("--trust", is_flag=True, help="Allow each SCENARIO to import code and read any file.")
 @color_option
 def fuzz(

@@ -16,9 +16,10 @@ from analysis.render.lanes import build_drawing, first_anomalies, outages, parts
 from analysis.render.lanes.messages import HIDDEN, messages
 from leadersim import run
 from protocols.api import MS
-from sim.trace.files import read, write_jsonl
+from sim.trace.files import read
 from sim.trace.records import AnomalyDetected, Message, Record, Saved, Synced, TimerFired
 from tests.support.paths import ROOT
+from tests.support.trace_files import write_trace
 
 
 def test_a_lane_has_the_colour_of_the_leader_that_a_node_knows() -> None:
@@ -146,7 +147,7 @@ def victims(drawn: dict[str, Any], code: str) -> list[tuple[str, int]]:
 def test_each_lost_write_is_marked_at_its_client(tmp_path: Path) -> None:
     """Only the client beside the old master loses writes, and a saved run still says so."""
     result = run("sentinel-partition")
-    write_jsonl(tmp_path / "trace.jsonl", result.records)
+    write_trace(tmp_path / "trace.jsonl", result.records)
     drawn = build_drawing(result.metrics)
     lost = victims(drawn, "lost-write")
 

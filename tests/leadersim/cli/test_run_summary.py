@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from analysis.render.terminal import Look, render
+from analysis.replay_command import ReplayCommand
 from leadersim import Result
 from leadersim._cli.output.screens import of_only_run
 from sim.trace.expectation import Condition
@@ -26,7 +27,7 @@ REPLAY = "leadersim run toy.yaml --seed 7"
 
 def shown(of: Result, look: Look | None = None, verbose: bool = True) -> list[str]:
     """Return the lines of a report."""
-    of.replay = REPLAY
+    of._command = ReplayCommand("toy.yaml")
     return render(of_only_run(of, verbose), look or Look()).splitlines()
 
 

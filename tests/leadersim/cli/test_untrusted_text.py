@@ -24,11 +24,12 @@ from analysis.render import (
     markdown,
 )
 from analysis.render.terminal import Look, render
-from leadersim import run
+from leadersim import Summary, read, run, sweep
 from leadersim._cli import status
 from leadersim._cli.output.console import json_of
 from leadersim._run.loading import from_dict, loads
 from sim.errors import ScenarioError, UserError
+from sim.shell import quoted
 from tests.support.paths import ROOT
 
 TOY = {
@@ -178,3 +179,45 @@ def test_records_that_contradict_each_other_are_damage(
 
     assert status(["report", str(tmp_path / "trace.jsonl"), "-o", str(tmp_path / "x.png")]) == 2
     assert ": its records contradict each other (IndexError: " in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("shell", ["bash", "sh"])
+def test_a_quoted_command_is_one_line_that_runs_no_other(shell: str, tmp_path: Path) -> None:
+    """A shell that lacks $'...', as dash does, gets the wrong text, but must not run it."""
+    names = ["a b", "$(touch X)", "`touch X`", "'\";touch X", "~", "", "\\'\ntouch X\n'", "\té\u202e1\udcff"]
+    command = quoted(["printf", "%s\\0", *names])
+    printed = subprocess.run([shell, "-c", command], cwd=tmp_path, capture_output=True, check=True).stdout
+
+    assert command.isprintable()
+    assert list(tmp_path.iterdir()) == []
+    if shell == "bash":
+        assert printed.split(b"\0")[:-1] == [os.fsencode(name) for name in names]
+
+
+def test_a_terminal_does_not_break_the_command_in_a_message() -> None:
+    command = "leadersim check 'a folder/with a very long name/deployment.yaml'"
+    screen = render(Answer(blocks=[Code(f"is a manifest; use: {command}")]), Look(width=40, watched=True))
+
+    assert screen.splitlines()[-1].strip() == command
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("file", ["result.json", "sweep.json"])
+def test_a_saved_result_chooses_only_the_scenario_of_its_replay_command(file: str, tmp_path: Path) -> None:
+    if file == "result.json":
+        run(TOY).write(tmp_path)
+    else:
+        sweep(TOY, seeds=2, jobs=1, out=tmp_path)
+    saved = json.loads((tmp_path / file).read_text())
+    owner = saved if file == "result.json" else saved["configurations"][0]
+
+    owner["replay"] |= {"source": "-o;x", "overrides": ["$(y)"], "program": "rm"}
+    (tmp_path / file).write_text(json.dumps(saved))
+    summary = read(tmp_path).summary
+    assert isinstance(summary, Summary)
+    assert summary.replay(1) == "leadersim run './-o;x' --seed 1 --set '$(y)'"
+
+    owner["replay"] = "rm x"
+    (tmp_path / file).write_text(json.dumps(saved))
+    with pytest.raises(UserError, match="invalid replay command"):
+        read(tmp_path)

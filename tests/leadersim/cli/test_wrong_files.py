@@ -11,7 +11,7 @@ import leadersim
 from leadersim._cli import status
 from leadersim.errors import ScenarioError
 from sim.scenario.loading import library
-from sim.untrusted.file_kinds import FileKind, kind_of
+from sim.untrusted.file_kinds import FileKind, kind_of, mismatch
 from tests.leadersim.check.test_readers import NOT_READ
 
 DATA = Path(__file__).parents[2] / "data"
@@ -103,3 +103,20 @@ def test_a_faulty_scenario_is_left_to_the_loader(text: str, tmp_path: Path) -> N
     (tmp_path / "faulty.yaml").write_text(text)
 
     assert kind_of(tmp_path / "faulty.yaml") is None
+
+
+@pytest.mark.parametrize(
+    ("name", "command"),
+    [
+        ("a$(b).yaml", "leadersim check 'a$(b).yaml'"),
+        ("-o.yaml", "leadersim check ./-o.yaml"),
+        ("a;b.py", "--protocol 'a;b:SPEC'"),
+    ],
+)
+def test_the_right_command_quotes_the_name(
+    name: str, command: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    shutil.copy("deploy.yaml", tmp_path / name)
+    monkeypatch.chdir(tmp_path)
+
+    assert mismatch(name, FileKind.SCENARIO).endswith(command)

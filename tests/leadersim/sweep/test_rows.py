@@ -97,6 +97,28 @@ def test_what_identifies_no_run_is_refused(sweep: Sweep) -> None:
             sweep.result(each)
 
 
+@pytest.mark.parametrize("name", ["runs", "leader_changes", "outages", "configurations", "checks"])
+def test_a_row_of_another_sweep_is_refused(name: str) -> None:
+    ours = leadersim.sweep(CRASH, seeds=[4], jobs=1)
+    theirs = leadersim.sweep(CRASH, seeds=[4], overrides={"timeout": "2s"}, jobs=1)
+
+    assert ours.result(getattr(ours, name).iloc[0]).seed == 4
+    with pytest.raises(UserError, match="not from this sweep"):
+        ours.result(getattr(theirs, name).iloc[0])
+
+
+@pytest.mark.slow
+def test_a_failed_save_can_be_repeated(sweep: Sweep, tmp_path: Path) -> None:
+    obstacle = tmp_path / "outages" / "0001-000000000-000000001.parquet"  # of the second configuration
+    obstacle.mkdir(parents=True)
+    with pytest.raises(UserError, match="cannot write"):
+        sweep.save(tmp_path)
+    obstacle.rmdir()
+    sweep.save(tmp_path)
+
+    pd.testing.assert_frame_equal(runs(tmp_path), runs(sweep))
+
+
 @pytest.mark.slow
 def test_a_saved_sweep_is_read_unchanged_and_never_overwritten(sweep: Sweep, tmp_path: Path) -> None:
     sweep.save(tmp_path / "saved")

@@ -18,6 +18,7 @@ from sim.errors import Problem, ScenarioError
 from sim.faults.base import TimeRange
 from sim.trace import files
 from sim.trace.records import get_start
+from tests.support.trace_files import write_trace
 
 HEAD = "protocol: raft\nduration: 6min\n"
 
@@ -140,7 +141,7 @@ def test_a_saved_trace_has_the_users_words_and_the_same_digest(tmp_path: Path) -
     }
     words = {"title": "INC-1", "description": "It broke.", "start": "00:01"}
     told = leadersim.run(plain | words | {"faults": [{"at": "00:01:01", "crash": "n1"}]})
-    files.write_jsonl(tmp_path / "trace.jsonl", told.records)
+    write_trace(tmp_path / "trace.jsonl", told.records)
 
     start = get_start(files.read(tmp_path / "trace.jsonl"))
 

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from sim.errors import TraceError, UserError
-from sim.trace.files import FORMAT, VERSION, in_order, read, write_jsonl
+from sim.trace.files import FORMAT, VERSION, in_order, read
 from sim.trace.records import (
     BY_KIND,
     AnomalyDetected,
@@ -72,6 +72,7 @@ from sim.trace.records import (
     WriteJudged,
     WritePending,
 )
+from tests.support.trace_files import write_trace
 
 # One of every kind, in order of time, with what JSON might spoil: nested tuples, quotes, letters of all
 # alphabets, line separators, integers beyond 2**53 and a float.
@@ -134,7 +135,7 @@ SAMPLE: list[Record] = [
 def written(tmp_path: Path) -> Path:
     """Return a file with the sample, as JSON lines."""
     path = tmp_path / "trace.jsonl"
-    write_jsonl(path, SAMPLE)
+    write_trace(path, SAMPLE)
     return path
 
 
@@ -149,7 +150,7 @@ def test_the_sample_has_every_kind() -> None:
 def test_every_kind_of_record_comes_back_as_it_was(tmp_path: Path) -> None:
     """Equal records, tuples as tuples, numbers to the last digit."""
     path = tmp_path / "new" / "directory" / "trace.jsonl"
-    write_jsonl(path, SAMPLE)
+    write_trace(path, SAMPLE)
 
     assert read(path) == SAMPLE
     assert list(path.parent.iterdir()) == [path]
@@ -158,7 +159,7 @@ def test_every_kind_of_record_comes_back_as_it_was(tmp_path: Path) -> None:
 def test_records_are_written_in_order_of_time(tmp_path: Path) -> None:
     """`run_started` first and `run_ended` last, simultaneous ones in the order given."""
     first, *middle, last = SAMPLE
-    write_jsonl(tmp_path / "trace.jsonl", [last, *middle[10:], *middle[:10], first])
+    write_trace(tmp_path / "trace.jsonl", [last, *middle[10:], *middle[:10], first])
 
     records = read(tmp_path / "trace.jsonl")
     assert sorted(records, key=lambda record: record.at_ns) == records
@@ -269,7 +270,7 @@ def test_a_file_that_is_no_trace_or_newer_is_refused(tmp_path: Path, content: by
 @pytest.mark.parametrize("pair", [("name",), 5])
 def test_a_malformed_pair_in_a_record_is_refused(tmp_path: Path, pair: Any) -> None:
     path = tmp_path / "x.jsonl"
-    write_jsonl(path, [SAMPLE[0], RunEnded(1, "duration", deviations=(pair,))])
+    write_trace(path, [SAMPLE[0], RunEnded(1, "duration", deviations=(pair,))])
 
     assert _error(path).startswith(f"{path}:3: not a record: run_ended.deviations.0")
 
@@ -289,7 +290,7 @@ def test_a_directory_that_cannot_be_written_is_one_user_error(tmp_path: Path, be
     path = file / below / "trace.jsonl"
 
     with pytest.raises(UserError) as caught:
-        write_jsonl(path, SAMPLE)
+        write_trace(path, SAMPLE)
     assert str(caught.value).startswith(f"cannot write {path}: ")
     assert "\n" not in str(caught.value)
 
@@ -299,5 +300,5 @@ def test_a_target_that_is_a_directory_is_one_user_error(tmp_path: Path) -> None:
     (tmp_path / "trace.jsonl").mkdir()
 
     with pytest.raises(UserError, match="cannot write"):
-        write_jsonl(tmp_path / "trace.jsonl", SAMPLE)
+        write_trace(tmp_path / "trace.jsonl", SAMPLE)
     assert [entry.name for entry in tmp_path.iterdir()] == ["trace.jsonl"]

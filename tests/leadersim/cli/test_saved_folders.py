@@ -1,0 +1,106 @@
+"""Where results are saved, and what happens to those that a folder holds already."""
+
+from __future__ import annotations
+
+import errno
+import shutil
+from collections.abc import Callable
+from itertools import permutations
+from pathlib import Path
+from unittest.mock import Mock
+
+import pytest
+
+import leadersim
+from analysis.tables import runs
+from leadersim._cli import status
+from sim.errors import UserError
+
+SCENARIO = "{duration: 2s, protocol: raft}"
+COMMANDS = {
+    "run": "run a.yaml -o out",
+    "runs": "run a.yaml b.yaml -o out",
+    "sweep": "run a.yaml --seeds 2 --jobs 1 -o out",
+}
+CALLS: dict[str, Callable[[], object]] = {
+    "run": lambda: leadersim.run("a.yaml").write("out"),
+    "sweep": lambda: leadersim.sweep("a.yaml", seeds=2, jobs=1).save("out"),
+}
+
+
+@pytest.fixture(autouse=True)
+def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """Work in a folder with two scenarios, and return a home directory with a third."""
+    for name in ("work/a.yaml", "work/b.yaml", "home/c.yaml"):
+        (tmp_path / name).parent.mkdir(exist_ok=True)
+        (tmp_path / name).write_text(SCENARIO)
+    monkeypatch.chdir(tmp_path / "work")
+    monkeypatch.setenv("HOME", str(tmp_path / "home"))
+    return tmp_path / "home"
+
+
+def read_files() -> dict[Path, bytes]:
+    """Return the contents of all files below `out`."""
+    return {path: path.read_bytes() for path in Path("out").rglob("*") if path.is_file()}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("old", "new"), list(permutations(COMMANDS, 2)))
+def test_one_kind_of_result_is_never_saved_over_another(old: str, new: str) -> None:
+    status(COMMANDS[old].split())
+    before = read_files()
+
+    assert status(COMMANDS[new].split()) == 2
+    if new in CALLS:
+        with pytest.raises(UserError, match="use another directory"):
+            CALLS[new]()
+    assert read_files() == before
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("reader", [leadersim.read, runs])
+@pytest.mark.parametrize("place", ["out", "out/newer"])
+def test_a_folder_with_two_kinds_of_results_is_not_read(place: str, reader: Callable[[str], object]) -> None:
+    CALLS["sweep"]()
+    leadersim.run("a.yaml").write("run")
+    shutil.copytree("run", place, dirs_exist_ok=True)
+
+    with pytest.raises(UserError, match="unclear which result"):
+        reader("out")
+
+
+def test_a_run_that_cannot_be_written_leaves_the_earlier_one(monkeypatch: pytest.MonkeyPatch) -> None:
+    CALLS["run"]()
+    before = read_files()
+    monkeypatch.setattr("sim.trace.files.write_jsonl", Mock(side_effect=OSError(errno.ENOSPC, "full")))
+
+    with pytest.raises(UserError, match=r"trace\.jsonl: full"):
+        leadersim.run("a.yaml", overrides={"nodes": 7}).write("out")
+    assert read_files() == before
+
+
+@pytest.mark.slow
+def test_paths_expand_the_home_directory(home: Path) -> None:
+    result = leadersim.run("~/c.yaml")
+    result.write(Path("~/run"))
+    leadersim.sweep("~/c.yaml", seeds=2, jobs=1, out="~/sweep").save("~/copy")
+    leadersim.plots.save(leadersim.plots.lanes(result), "~/lanes.svg")
+    status(["run", "~/c.yaml", "--out=~/command"])
+    status(["report", "~/command", "--out=~/runs.csv"])
+
+    assert leadersim.find("~") == [home / "c.yaml"]
+    assert leadersim.read("~/run").status == result.status
+    assert len(runs("~/copy")) == 2
+    for name in ("run", "sweep", "copy", "lanes.svg", "command", "runs.csv"):
+        assert (home / name).exists()
+    assert not Path("~").exists()
+
+
+def test_a_folder_that_is_named_like_the_home_directory_does_not_lead_there() -> None:
+    Path("~").mkdir()
+    Path("~/c.yaml").write_text("{duration: 2s, protocol: bully}")
+    result = leadersim.run(leadersim.find(".")[-1], seed=0)
+
+    assert result.protocol == leadersim.run("./~/c.yaml").protocol == "bully"
+    assert result.replay == "leadersim run './~/c.yaml' --seed 0"
+    assert status(["run", "~/c.yaml"]) == 2  # as a shell would expand */*.yaml
