@@ -17,6 +17,7 @@ from leadersim._cli.output.console import (
     json_of,
     read_seed,
     rendered,
+    warn,
 )
 from leadersim._cli.output.progress import Line
 from sim.untrusted.files import check_writable
@@ -32,8 +33,9 @@ from sim.untrusted.files import check_writable
 @click.option("--protocol", metavar="NAME", help="Use another protocol; mine:SPEC is in mine.py.")
 @click.option("--trust", is_flag=True, help="Allow the scenario to run its own code and to read any file.")
 @click.option(
-    "--out", "-o", metavar="FILE", type=UserPath(),
-    help="Write the explanation as .html or .md, or the scenario without needless faults (.yaml).",
+    "--out", "-o", "outs", metavar="FILE", multiple=True, type=UserPath(),
+    help="Write the explanation as .html or .md, or the scenario without needless faults (.yaml). "
+    "May be repeated.",
 )  # fmt: skip
 @click.option("--verbose", "-v", is_flag=True, help="Also show the messages and timers behind each step.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
@@ -47,7 +49,7 @@ def explain(
     overrides: tuple[str, ...],
     protocol: str | None,
     trust: bool,
-    out: Path | None,
+    outs: tuple[Path, ...],
     verbose: bool,
     as_json: bool,
     jobs: int | None,
@@ -56,7 +58,7 @@ def explain(
 
     \b
     leadersim explain my.yaml --seed 7
-    leadersim explain my.yaml -o page.html
+    leadersim explain my.yaml -o page.html -o ticket.md
 
     If nothing failed, the longest outage is explained. The scenario is rerun under several seeds, without
     each fault and with each candidate setting.
@@ -65,7 +67,7 @@ def explain(
 
     protocols = () if protocol is None else (protocol,)
     request = Request.of(trust, paths=(scenario,), protocols=protocols, overrides=overrides)
-    if out is not None:
+    for out in outs:
         check_writable(explanation.page_or_scenario(out))
     with Line(_elapsed, as_json):
         explained = explanation.explain(
@@ -73,10 +75,14 @@ def explain(
         )
     sys.stdout.write(json_of(explained.as_dict()) if as_json else rendered(explained._answer(verbose)))
     if explained.finding is None:
+        for out in outs:
+            warn(f"{out} was not written: there is nothing to explain")
         return Exit.INCONCLUSIVE
-    if out is not None:  # last, so that a full disk does not cost the explanation
+    sys.stdout.flush()
+    for out in outs:  # last, so that a full disk does not cost the explanation
         import_matplotlib()
         explained.write(out)
+        request.say_written(out)
     return Exit.PASS
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -22,6 +23,7 @@ from leadersim._cli.output.console import (
     read_names,
     read_seed,
     rendered,
+    say,
     warn,
     worst,
 )
@@ -63,9 +65,12 @@ if TYPE_CHECKING:
 @click.option(
     "--out",
     "-o",
+    "outs",
     metavar="FILE",
+    multiple=True,
     type=UserPath(),
-    help="Write the counterexample here (default: fuzz-PROTOCOL.yaml, numbered if that is taken).",
+    help="Write the counterexample here (default: fuzz-PROTOCOL.yaml, numbered if that is taken). "
+    "May be repeated.",
 )
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 @click.option("--quiet", "-q", is_flag=True, help="Print nothing if the search passes.")
@@ -88,7 +93,7 @@ def fuzz(
     keep: tuple[str, ...],
     ignore: tuple[str, ...],
     lose_state: bool,
-    out: Path | None,
+    outs: tuple[Path, ...],
     as_json: bool,
     quiet: bool,
     jobs: int | None,
@@ -140,7 +145,7 @@ def fuzz(
     result = campaign.result()
     if stopped and campaign.counterexample:
         stopped += " while shrinking: the counterexample fails, but is larger than it needs to be"
-    result = _saved(result, out)
+    result = _saved(result, outs)
     if stopped:
         warn(stopped)
     if as_json:
@@ -159,9 +164,16 @@ def _announce(line: Line, quiet: bool, found: Counterexample) -> None:
             warn(f"Shrinking a counterexample: {found.finding.evidence}")
 
 
-def _saved(result: FuzzResult, path: Path | None) -> FuzzResult:
+def _saved(result: FuzzResult, outs: Sequence[Path]) -> FuzzResult:
+    """Save the counterexample. The answer names the first file, and the others are copies of that."""
+    for copy in outs[1:] if result.counterexample else ():
+        try:
+            result.write(copy)
+            say(f"wrote {copy}")
+        except UserError as error:
+            warn(str(error))
     try:
-        return result._saved(path)
+        return result._saved(outs[0] if outs else None)
     except UserError as error:
         warn(
             f"{error}; the counterexample is printed instead"

@@ -33,16 +33,20 @@ def _overrides(request: Request) -> list[str]:
     return [each for each in request.overrides if each not in SAFETY_ONLY]
 
 
+def _check_outs(request: Request, with_scenarios: bool) -> None:
+    """Raise UserError if --out names something that cannot be written for step files."""
+    for out in request.outs:
+        if out in request.documents:
+            if with_scenarios:
+                raise UserError(f"--out {out}: one report cannot have both step files and scenarios")
+            check_out(out)
+        elif not with_scenarios:
+            raise UserError(f"--out {out}: a step file has no trace; name a file that ends in .html or .md")
+
+
 def replay_all(paths: Sequence[Path], request: Request, with_scenarios: bool) -> Exit:
     """Replay each file once. Only a single one gets its diagram, unless the request is verbose."""
-    document = request.document
-    if document is not None and with_scenarios:
-        raise UserError(f"--out {request.out}: one report cannot have both step files and scenarios")
-    if request.folder and not with_scenarios:
-        raise UserError(
-            f"--out {request.out}: a step file has no trace; name a file that ends in .html or .md"
-        )
-    check_out(document)
+    _check_outs(request, with_scenarios)
     files = {path: load(path, request) for path in paths}
     is_brief = request.quiet or ((with_scenarios or len(paths) > 1) and not request.verbose)
     results = []
@@ -57,7 +61,7 @@ def replay_all(paths: Sequence[Path], request: Request, with_scenarios: bool) ->
             sys.stdout.write(_verdict(result, request))
     if with_scenarios and not (request.quiet or request.as_json):
         sys.stdout.write("\n")
-    if document is not None:
+    for document in request.documents:
         write_answers(document, [result._answer() for result in results])
         request.say_written(document)
     return worst(OF_VERDICT[result.status] for result in results)

@@ -31,9 +31,9 @@ def is_document(out: Path, suffixes: Sequence[str] = DOCUMENTS) -> bool:
     return out.suffix.lower() in suffixes and not out.is_dir()
 
 
-def check_out(out: Path | None) -> None:
+def check_out(out: Path) -> None:
     """Raise UserError if a document cannot be written, or if the name of a file would become a directory."""
-    if out is None or out.is_dir():
+    if out.is_dir():
         return
     suffix = out.suffix.lower()
     if suffix in DOCUMENTS:

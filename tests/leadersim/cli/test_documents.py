@@ -66,3 +66,39 @@ def test_a_directory_may_have_a_dot(folder: Path) -> None:
     leadersim("run", "toy.yaml", "-o", "etcd-3.5", folder=folder)
 
     assert (folder / "etcd-3.5" / "result.json").is_file()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("command", "files"),
+    [
+        ("run toy.yaml", "a.md b.md"),
+        ("run toy.yaml --seeds 2 --jobs 1", "a.md b.md"),
+        ("compare toy.yaml --protocol raft,bully --jobs 1", "a.svg b.svg"),
+        ("check kubernetes --findings-only", "a.md b.html"),
+        ("report saved --kind cdf", "a.md b.svg"),
+    ],
+)
+def test_every_file_of_a_repeated_out_is_written_and_named(command: str, files: str, folder: Path) -> None:
+    first, second = files.split()
+    leadersim("run", "toy.yaml", "-o", "saved", folder=folder)
+    done = leadersim(*command.split(), "-o", first, "-o", second, folder=folder)
+
+    assert done.stderr == f"wrote {first}\nwrote {second}\n"
+    assert (folder / first).stat().st_size
+    assert (folder / second).stat().st_size
+
+
+def test_a_run_writes_a_document_beside_its_directory(folder: Path) -> None:
+    leadersim("run", "toy.yaml", "-o", "x.md", "-o", "saved", folder=folder)
+
+    assert (folder / "x.md").is_file()
+    assert (folder / "saved" / "result.json").is_file()
+
+
+@pytest.mark.parametrize("command", ["run toy.yaml", "run toy.yaml --seeds 2"])
+def test_two_directories_are_refused_before_anything_runs(command: str, folder: Path) -> None:
+    done = leadersim(*command.split(), "-o", "a", "-o", "b", folder=folder)
+
+    assert (done.returncode, done.stdout) == (2, "")
+    assert "two directories" in done.stderr

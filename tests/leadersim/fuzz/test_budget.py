@@ -85,13 +85,15 @@ def test_a_counterexample_is_announced_and_saved_without_time_to_shrink_it(
 ) -> None:
     """Standard error is no terminal here, so it has no progress line."""
     monkeypatch.setattr(fuzzer, "time_limit", lambda _: time_limit(0))
-    out = tmp_path / "found.yaml"
+    out, copy = tmp_path / "found.yaml", tmp_path / "copy.yaml"
+    options = ["--jobs", "1", "--out", str(out), "--out", str(copy)]
 
-    assert status(["fuzz", f"{looping.__name__}:IN_CONSTRUCTOR", "--jobs", "1", "--out", str(out)]) == 1
+    assert status(["fuzz", f"{looping.__name__}:IN_CONSTRUCTOR", *options]) == 1
     said = capsys.readouterr()
     assert _loop("IN_CONSTRUCTOR") in said.err
     assert "[counterexample-not-shrunk]" in said.out
     assert "(not shrunk)" in out.read_text()
+    assert copy.read_text() == out.read_text()
 
 
 @pytest.mark.slow
