@@ -71,6 +71,7 @@ class Analysis:
     Attributes:
         finding: What it explains.
         cause: The sentences that name the faults that were needed for it.
+        mechanism: The steps that led to it, as the terminal shows them.
         prevention: What would have prevented it, at which price.
         details: Folded sections with the evidence.
         steps: What the reader can do next.
@@ -79,6 +80,7 @@ class Analysis:
 
     finding: Finding
     cause: str
+    mechanism: Sequence[Block]
     prevention: Sequence[Block]
     details: Sequence[Block]
     steps: Sequence[Step]
@@ -103,14 +105,16 @@ def incident_page(
         command: The command that repeats the run, if there is one.
     """
     metrics, facts, findings = picture.metrics, picture.metrics.facts, answer.findings
+    happened = events_table(facts, _EVENTS_MAX, brief=True)
+    happened = happened or [Paragraph("No fault struck, and no leader was replaced.")]
     if analysis is None:
         prevention = list(_without_search(facts, findings, command))
     else:
+        happened = [*happened, Section("Step by step", analysis.mechanism)]
         prevention = list(analysis.prevention)
         details = [*analysis.details, *details]
-    happened = events_table(facts, _EVENTS_MAX, brief=True)
     blocks = [
-        Section("What happened", happened or [Paragraph("No fault struck, and no leader was replaced.")]),
+        Section("What happened", happened),
         Section("For how long", [*_downtime(metrics), *_notes(findings, _NOTES_ON_DOWNTIME)]),
         Section("What was harmed", [*_harm(metrics, findings), *_notes(findings, _NOTES_ON_HARM)]),
         Section("What would have prevented it", prevention),

@@ -6,7 +6,7 @@ Each passes the protocol's validation, breaks none of its rules, and does not na
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import Field, dataclass, fields, replace
 from math import ceil, inf
 from typing import Any
@@ -34,6 +34,7 @@ from protocols.api import (
 from protocols.common.validation import round_up
 from sim.cluster.topology import Topology
 from sim.errors import ScenarioError
+from sim.faults.base import Fault
 from sim.faults.process import Pause
 from sim.monitors.assumptions import PPB_PER_PPM, combine, strictest_assumptions
 from sim.rng.distributions import Distribution
@@ -60,6 +61,7 @@ class Mitigation:
         is_likely: Whether it suits what happened so well that it is tried even if time is short.
         failover_s: The median failover time after a failure of the leader's machine, in seconds, without and
             with the change. It is None until `priced` has measured it.
+        remark: A sentence that says why it changes a setting that the user might not expect, or "".
     """
 
     settings: tuple[str, ...]
@@ -70,6 +72,7 @@ class Mitigation:
     outage_s: float = 0
     is_likely: bool = False
     failover_s: tuple[float, float] | None = None
+    remark: str = ""
 
     def __str__(self) -> str:
         return join_words(self.settings)
@@ -85,7 +88,9 @@ HALF, TWICE = 0.5, 2
 _LONGER = (2, 3, 4, 6, 8)
 """The factors by which a timeout may be lengthened."""
 _FAR_LONGER = (12, 16, 32, 64)
-"""The further factors that are tried against a slow environment."""
+"""The further factors that are tried against a slow environment or a long fault."""
+_OUTLASTING_MAX = 16
+"""The highest factor that is tried against a long fault. Nobody would accept a still slower failover."""
 _TIMEOUTS_PER_RUN = 4
 """How often such a timeout must fit into the run. One that has no time to expire would pass untested."""
 WEAK_SCENARIO = (
@@ -162,6 +167,8 @@ def choose_stretch(mitigation: Mitigation, scenario: Scenario, needed: Collectio
             before, after = max(before), max(after)
         if before and after != before:
             growth = max(growth, ceil(after / before))
+    if hasattr(old, "lease_cap"):  # the lease that is granted may grow although the requested one does not
+        growth = max(growth, ceil(new.lease_cap[1] / old.lease_cap[1]))
     # More frequent renewals, or a higher bound on pauses, also let a leader survive a slightly longer fault.
     timers = {f"protocol.{field.name}" for field in fields(old) if field.metadata["unit"] == "duration"}
     if growth > 1 or (timers.intersection(mitigation.paths) and any(fault.duration_ns for fault in faults)):
@@ -243,7 +250,10 @@ def _changes(scenario: Scenario) -> Iterator[Mitigation]:
     for field, new, cost in _candidates(parameters):
         if new != getattr(parameters, field.name) and _is_allowed(scenario, {field.name: new}):
             is_timeout = field.metadata["kind"] in ("election_timeout", "lease", "timeout")
-            yield Mitigation(as_settings(parameters, {field.name: new}), cost, hastens_failover=is_timeout)
+            # An operator thinks of a safeguard such as pre-vote first, so it must not be left untried.
+            is_safeguard = field.metadata["kind"] == "safeguard"
+            settings = as_settings(parameters, {field.name: new})
+            yield Mitigation(settings, cost, hastens_failover=is_timeout, is_likely=is_safeguard)
 
 
 def _candidates(parameters: Any) -> Iterator[tuple[Field[Any], Any, str]]:
@@ -264,7 +274,6 @@ def _candidates(parameters: Any) -> Iterator[tuple[Field[Any], Any, str]]:
 def _longer_timeouts(scenario: Scenario, needed: Collection[int]) -> Iterator[Mitigation]:
     """Yield longer values for each timeout, and then for all together, since one may limit another.
 
-    A timeout survives only a part of its length, so two values that outlast the needed faults are tried.
     Delays have tails and add up in queues, so against these it grows for as long as the run can test it.
     """
     parameters = scenario.protocol.parameters
@@ -273,21 +282,64 @@ def _longer_timeouts(scenario: Scenario, needed: Collection[int]) -> Iterator[Mi
     if len(timeouts) > 1:
         groups.append(timeouts)
     faults = [fault for index, fault in enumerate(scenario.faults) if index in needed]
-    length_ns = max((_longest_ns(fault.duration_ns) for fault in faults), default=0)
+    length_ns = max((_measure_fault_ns(fault, scenario) for fault in faults), default=0)
     # A cause without a length, such as clock drift, gives no hint at the right value.
     guesses = 3 if len(faults) < len(needed) else 1
     is_slow = _is_caused_by_delays(scenario, needed)
-    factors = _LONGER + _FAR_LONGER if is_slow else _LONGER
+    factors = _LONGER + _FAR_LONGER
     for group in groups:
         durations = [getattr(parameters, each.name) for each in group if each.metadata["unit"] == "duration"]
         present_ns = max(durations, default=0) or timeout_ns(scenario)
         scaled = {by: {field.name: _scaled(parameters, field, by) for field in group} for by in factors}
         allowed = [factor for factor, values in scaled.items() if _is_allowed(scenario, values)]
-        outlasting = [factor for factor in allowed if factor * present_ns > length_ns > 0]
+        outlasting = _choose_outlasting(allowed, present_ns, length_ns)
         testable = sum(_TIMEOUTS_PER_RUN * factor * present_ns <= scenario.duration_ns for factor in allowed)
         reach = max(guesses, testable) if is_slow else guesses
-        for factor in outlasting[:2] or allowed[:reach]:
-            yield _delaying(as_settings(parameters, scaled[factor]), is_likely=is_slow or bool(outlasting))
+        for factor in outlasting or allowed[:reach]:
+            yield _lengthen(parameters, scaled[factor], is_likely=is_slow or bool(outlasting))
+
+
+def _measure_fault_ns(fault: Fault, scenario: Scenario) -> int:
+    """Return how long a fault lasts, by its `for` or until the next `heal`, or 0 if that is not known."""
+    if fault.duration_ns or fault.category != "partition" or not isinstance(fault.at, int):
+        return _longest_ns(fault.duration_ns)
+    lengths_ns = []
+    for later in scenario.faults:
+        if later.category == "heal" and isinstance(later.at, int) and later.at > fault.at:
+            lengths_ns.append(later.at - fault.at)
+    return min(lengths_ns, default=0)
+
+
+def _choose_outlasting(factors: Sequence[int], timeout_ns: int, fault_ns: int) -> list[int]:
+    """Return the factors with which a timeout may outlast a fault, the smallest first.
+
+    A leader survives only a part of its timeout: two thirds of a lease that is renewed after a third, or half
+    of the upper end of Raft's range. So they reach from just above the fault's length to just above twice it.
+    """
+    chosen: list[int] = []
+    for factor in factors:
+        if factor <= _OUTLASTING_MAX and factor * timeout_ns > fault_ns > 0:
+            chosen.append(factor)
+        if len(chosen) > 1 and factor * timeout_ns > 2 * fault_ns:
+            break
+    return chosen
+
+
+def _lengthen(parameters: Any, values: Mapping[str, Any], is_likely: bool) -> Mitigation:
+    """Return a change to longer timeouts. It also raises the servers' cap on a lease, if that is too low."""
+    settings = as_settings(parameters, values)
+    if not hasattr(parameters, "lease_cap"):
+        return _delaying(settings, is_likely)
+    cap, cap_ns = parameters.lease_cap
+    lease = fields_of_kind(parameters, "lease")[0].name
+    if values.get(lease, 0) <= cap_ns:
+        return _delaying(settings, is_likely)
+    settings += as_settings(parameters, {cap: values[lease]})
+    remark = (
+        f"The servers cap {lease} at {format_duration(cap_ns)}, so a longer value only takes effect if you "
+        f"also raise {cap} on the servers."
+    )
+    return replace(_delaying(settings, is_likely), remark=remark)
 
 
 def _shorter_timeouts(scenario: Scenario) -> Iterator[Mitigation]:

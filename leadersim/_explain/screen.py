@@ -174,7 +174,7 @@ def for_page(incident: Result, explained: Explained) -> Analysis:
         causes.append(_too_few(diagnosis))
     if explained.blame not in (None, Blame.ASSUMPTION):  # a fault beyond the assumptions is the usual case
         causes.append(_BLAMES[explained.blame].format(protocol=incident.summary.protocol))
-    details = [Section("Step by step", list(_what_happened(incident, explained, False)), folded=True)]
+    details = []
     if story.traced is not None:
         raw: list[Block] = [_chain(incident, story.steps), Lanes(story.traced)]
         details.append(Section("The steps with their messages and timers", raw, folded=True))
@@ -183,6 +183,7 @@ def for_page(incident: Result, explained: Explained) -> Analysis:
     return Analysis(
         finding,
         " ".join(causes),
+        list(_what_happened(incident, explained, False)),
         list(_remedies(incident, explained)),
         details,
         list(_steps(explained)),
@@ -345,8 +346,8 @@ def _short(mitigation: Mitigation) -> str:
     return join_words([setting.removeprefix("protocol.") for setting in mitigation.settings])
 
 
-def _describe_attempts(diagnosis: Diagnosis, is_outage: bool) -> Iterator[Block]:
-    """Yield the changes that helped without being a cure, and then the others that were tried."""
+def _describe_improvements(diagnosis: Diagnosis, is_outage: bool) -> Iterator[Block]:
+    """Yield the changes that helped without being a cure."""
     for change, (failures, runs) in diagnosis.improvements.items():
         text = (
             f"Setting {_short(change)} helps, but this or other harm remains in {_of_runs(failures, runs)}."
@@ -354,9 +355,17 @@ def _describe_attempts(diagnosis: Diagnosis, is_outage: bool) -> Iterator[Block]
         if is_outage and not change.remaining:
             text += f" The longest outage of this run is then {format_seconds(change.outage_s)}."
         yield Paragraph(f"{text} The cost: {change.cost}.")
-    described = {change.settings for change in (*diagnosis.improvements, *diagnosis.stopgaps)}
-    if others := "; ".join(_short(change) for change in diagnosis.tried if change.settings not in described):
-        yield Paragraph(f"These changes were not enough, or did other harm: {others}.")
+
+
+def _list_failed_attempts(diagnosis: Diagnosis) -> Iterator[Paragraph]:
+    """Yield the changes that did not help. Beside a cure, only the longer timeouts are worth the space."""
+    helpful = (*diagnosis.mitigations, *diagnosis.improvements, *diagnosis.stopgaps)
+    described = {change.settings for change in helpful}
+    failed = [change for change in diagnosis.tried if change.settings not in described]
+    if diagnosis.mitigations:
+        failed = [change for change in failed if change.delays_failover]
+    if listed := "; ".join(map(_short, failed)):
+        yield Paragraph(f"These changes were not enough, or did other harm: {listed}.")
 
 
 def _prevention(incident: Result, explained: Explained) -> Iterator[Section]:
@@ -379,7 +388,7 @@ def _prevention(incident: Result, explained: Explained) -> Iterator[Section]:
     elif is_bug:
         return
     elif diagnosis.tried:
-        blocks += _describe_attempts(diagnosis, is_outage)
+        blocks += _describe_improvements(diagnosis, is_outage)
     else:
         blocks.append(Paragraph("No change of a setting was tested."))
     for stopgap, factor in diagnosis.stopgaps.items():
@@ -388,6 +397,9 @@ def _prevention(incident: Result, explained: Explained) -> Iterator[Section]:
             f"{factor} times as long or as large, and less may do. The cost: {stopgap.cost}."
         )
         blocks.append(Paragraph(text))
+    blocks += _list_failed_attempts(diagnosis)
+    remarks = dict.fromkeys(change.remark for change in diagnosis.tried if change.remark)
+    blocks += map(Paragraph, remarks)
     if diagnosis.signature.needs_unfenced and not incident.summary.checks_writes:
         text = (
             "Fencing protects the data during an overlap, but no workload writes here. To try it, add "

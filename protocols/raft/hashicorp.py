@@ -147,7 +147,8 @@ def _multiplier(default: int, key: str, limits: str) -> Any:
 
 def _pre_vote(product: str, release: str) -> Any:
     doc = f"{product} has pre-vote since {release}, and no setting for it. false simulates an older release."
-    return parameter(True, "flag", doc)
+    cost = f"it needs {product} {release} or later"
+    return parameter(True, "flag", doc, kind="safeguard", mitigation=(True, cost))
 
 
 def _cleanup_dead_servers() -> Any:
@@ -206,6 +207,8 @@ class ConsulParameters(_Product):
         "flag",
         "raft_prevote_disabled: elections have no pre-vote, and a failover takes about half as long again. "
         "true also simulates releases from before June 2024, which have neither pre-vote nor this setting.",
+        kind="safeguard",
+        mitigation=(False, "it needs a release from June 2024 or later"),
     )
     cleanup_dead_servers: bool = _cleanup_dead_servers()
     min_quorum: int = _min_quorum()

@@ -188,6 +188,11 @@ class ZooKeeperParameters(EnsembleParameters):
         return self.min_session_timeout or 2 * self.tick_time, self.max_session_timeout or 20 * self.tick_time
 
     @property
+    def lease_cap(self) -> tuple[str, int]:
+        """Return the setting that `explain` raises along with the session timeout, and its value in ns."""
+        return "max_session_timeout", self.session_bounds[1]
+
+    @property
     def safe_session(self) -> int:
         """Return the shortest session that outlasts a server's loss of its quorum, in ns.
 

@@ -282,3 +282,48 @@ def test_the_timeout_is_shortened_if_the_tick_that_it_sets_keeps_the_session_lon
     zookeeper = from_dict({"duration": "10s", "protocol": {"name": "zookeeper", "timeout": "4s"}})
 
     assert {"protocol.timeout=2s", "protocol.timeout=500ms"} <= {*settings(mitigations(zookeeper))}
+
+
+@pytest.mark.parametrize(
+    ("protocol", "safeguard"),
+    [
+        ({"name": "raft"}, "pre_vote=true"),
+        ({"name": "raft"}, "check_quorum=true"),
+        ({"name": "etcd-cluster", "preset": "etcd-3.4"}, "pre_vote=true"),
+        ({"name": "consul-cluster", "raft_prevote_disabled": True}, "raft_prevote_disabled=false"),
+        ({"name": "consul-lock", "raft_prevote_disabled": True}, "raft_prevote_disabled=false"),
+        ({"name": "nomad-cluster", "pre_vote": False}, "pre_vote=true"),
+        ({"name": "vault-cluster", "pre_vote": False}, "pre_vote=true"),
+        ({"name": "redis-sentinel"}, "min_replicas_to_write=1"),
+    ],
+)
+def test_a_safeguard_that_is_off_is_tried_whatever_the_budget(
+    protocol: dict[str, Any], safeguard: str
+) -> None:
+    found = mitigations(scenario(workload=False, **protocol))
+    assert f"protocol.{safeguard}" in settings([each for each in found if each.is_likely])
+
+
+@pytest.mark.parametrize(
+    ("protocol", "faults", "longer"),
+    [
+        # The default of 1 s has to grow more than tenfold.
+        ("etcd-cluster", [{"at": "9s", "pause": "leader", "for": "10s"}], "election_timeout=12s"),
+        # Followers wait for sync_limit ticks of 2 s, so 15 ticks are too few.
+        ("zookeeper-ensemble", [{"at": "9s", "pause": "leader", "for": "32s"}], "sync_limit=20"),
+        ("lease", [{"at": "9s", "isolate": "leader"}, {"at": "109s", "heal": "all"}], "ttl=3min"),
+    ],
+)
+def test_a_timeout_that_outlasts_the_fault_is_offered(
+    protocol: str, faults: list[dict[str, str]], longer: str
+) -> None:
+    incident = from_dict({"duration": "10min", "protocol": protocol, "faults": faults})
+    assert f"protocol.{longer}" in settings(mitigations(incident, needed=[0]))
+
+
+def test_the_servers_cap_is_raised_only_for_a_session_that_exceeds_it() -> None:
+    """The cap is 20 ticks of 2 s."""
+    found = settings(mitigations(scenario(name="zookeeper", session_timeout="30s"), needed=[0]))
+    assert "protocol.session_timeout=1min and protocol.max_session_timeout=1min" in found
+    assert "protocol.session_timeout=1min" not in found
+    assert "protocol.session_timeout=30s" in settings(mitigations(scenario(name="zookeeper"), needed=[0]))

@@ -12,6 +12,7 @@ import leadersim
 from leadersim._explain.failure import FailureSignature
 from leadersim._explain.story import story_of
 from sim.trace.expectation import Condition
+from tests.support import program
 from tests.support.paths import ROOT
 from tests.support.screens import command, visible
 
@@ -203,3 +204,40 @@ def test_a_setting_that_shortens_most_outages_is_shown_although_a_split_vote_can
     assert 0 < best["failures"] <= best["runs"] / 2
     assert "[75ms," in str(explanation).partition("CONCLUSION")[2]
     assert "75ms" not in str(explanation).split("were not enough")[1].partition("CONCLUSION")[0]
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("few_reruns")
+def test_the_open_part_of_each_page_has_the_expired_session_and_the_servers_cap(tmp_path: Path) -> None:
+    """A pause of 47 s outlasts a session of 30 s, and servers grant at most 20 ticks of 2 s."""
+    scenario = str(DATA / "expired-session.yaml")
+    done = program.leadersim("explain", scenario, "--jobs=1", "-o", "x.html", "-o", "x.md", folder=tmp_path)
+
+    assert done.stderr == "wrote x.html\nwrote x.md\n"
+    page, ticket = ((tmp_path / name).read_text("utf-8") for name in ("x.html", "x.md"))
+    for shown in (done.stdout, visible(page.partition("<details>")[0]), ticket.partition("<details>")[0]):
+        text = " ".join(shown.lower().split())
+        assert "expired the session of payouts-2" in text
+        assert "max_session_timeout=1min only outlasts" in text
+        assert "cap session_timeout at 40.0 s" in text
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("few_reruns")
+def test_pre_vote_keeps_a_returning_consul_server_from_deposing_the_leader() -> None:
+    """Without pre-vote, the isolated server raises its term with each election that it loses."""
+    settings = {
+        "nodes": 5,
+        "raft_multiplier": 1,
+        "raft_prevote_disabled": True,
+        "cleanup_dead_servers": False,
+    }
+    explanation = leadersim.explain(
+        {
+            "duration": "40s",
+            "protocol": {"name": "consul-cluster", **settings},
+            "faults": [{"at": "5s", "isolate": "a follower", "for": "6s"}],
+        }
+    )
+
+    assert explanation.mitigations == ["protocol.raft_prevote_disabled=false"]
