@@ -51,8 +51,8 @@ bench: .venv/.installed-dev ## measure the speed, as ratios and counts (a quarte
 
 # Independent parts of the soak. Each takes ten to twenty minutes on two cores.
 SOAK_results := tests/property
-SOAK_models := tests/validation tests/repository tests/sim tests/leadersim/hosted
-SOAK_commands := tests/leadersim --ignore=tests/leadersim/hosted
+SOAK_models := tests/validation tests/repository tests/sim tests/addons/hosted
+SOAK_commands := tests/leadersim --ignore=tests/addons/hosted
 SOAK_rest := tests $(addprefix --ignore=,$(SOAK_results) $(SOAK_models) tests/leadersim)
 
 soak: .venv/.installed-dev ## run the long random tests (an hour), or only PART=results, models, commands or rest

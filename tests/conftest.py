@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from hypothesis import settings
 
-from leadersim._hosted import fork_server
+from leadersim._addons.hosted import fork_server
 from leadersim._run.current_test import current_test
 
 ROOT = Path(__file__).parents[1]

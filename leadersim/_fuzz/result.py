@@ -26,9 +26,9 @@ from analysis.render import (
     Table,
 )
 from analysis.verdict import Judged, decide
+from leadersim._addons.hosted.fuzz.screen import covered, failure_sections, not_failures
+from leadersim._addons.hosted.fuzz.search import Coverage, Failure
 from leadersim._fuzz.search import CASES_MIN, Counterexample, FuzzStats, FuzzTarget
-from leadersim._fuzz.services.screen import covered, failure_sections, not_failures
-from leadersim._fuzz.services.search import Coverage, Failure
 from leadersim._run.current_test import current_test
 from leadersim._steps.replay import Replay
 from protocols import registry

@@ -91,7 +91,7 @@
   notice: >-
     The names differ, so every key is new, and every node leads. etcd was consistent both times, but only the first
     recipe asks it a question that singles out one node. Use the election that comes with the client library.
-  code: [protocols/etcd/election.py]
+  code: [protocols/products/etcd/election.py]
 
 06-crashes:
   part: What goes wrong

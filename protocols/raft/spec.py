@@ -36,7 +36,7 @@ class ProductParameters(Protocol):
 
 P = TypeVar("P", bound=ProductParameters)
 Rejoin = Callable[[Raft, Any], Observer]
-"""Takes a server whose disk was wiped and the parameters of its protocol; see `protocols.raft.rejoin`."""
+"""Takes a server whose disk was wiped and the parameters of its protocol; see `protocols.products.rejoin`."""
 
 
 def server_role(

@@ -40,7 +40,7 @@ EVENTS: dict[str, str] = {
     "saving": "saving",  # a record was handed to the disk, and is not durable yet
     "saved": "saved",  # a record became durable
     "received": "received",  # a message from another node reached the process
-    REQUEST_SENT: REQUEST_SENT,  # a hosted program sends a request; see `leadersim._hosted.requests`
+    REQUEST_SENT: REQUEST_SENT,  # a hosted program sends a request; see `leadersim._addons.hosted.requests`
     **{kind: kind for kind in NOTES},  # what protocols report
 }
 """Maps each event name in a scenario to its kind in `sim.engine.recorder`."""

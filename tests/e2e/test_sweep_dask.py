@@ -23,8 +23,8 @@ import pytest
 
 import leadersim as api
 from leadersim._sweep import dispatch, pools
+from tests.addons.library import specs
 from tests.e2e.test_sweep import TOY, content, environment, wait_until
-from tests.leadersim.library import specs
 from tests.support.paths import ROOT
 from tests.support.program import leadersim
 

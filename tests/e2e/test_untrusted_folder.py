@@ -76,7 +76,7 @@ def test_commands_with_workers(theirs: Path, tmp_path: Path, arguments: str) -> 
         "with PlayServer(ground := Playground(Path('s.yaml')), '') as server:\n"
         "    server.answer('glance', '', ground.start()['setup'])",
         pytest.param(
-            "import leadersim\nleadersim.run('s.yaml', protocol='tests.leadersim.hosted.lock:THREAD')",
+            "import leadersim\nleadersim.run('s.yaml', protocol='tests.addons.hosted.lock:THREAD')",
             marks=pytest.mark.skipif(sys.platform != "linux", reason="hosted services need Linux"),
         ),
     ],

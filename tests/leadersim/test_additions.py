@@ -18,7 +18,7 @@ from leadersim._run.loading import from_dict
 from leadersim.faults import ActiveFault, Fault, Targets
 from protocols import registry
 from protocols.api import SECOND, Assumptions, parameter
-from protocols.lease import lock_server
+from protocols.classic import lock_server
 from sim.faults import FAULTS, fault_name
 from sim.trace.records import FaultStarted
 

@@ -9,9 +9,9 @@ import pytest
 
 import leadersim
 from analysis.render import Finding
-from leadersim._check.deployment import deployments_of
-from leadersim._check.election import Options
-from leadersim._check.readers import read
+from leadersim._addons.check.deployment import deployments_of
+from leadersim._addons.check.election import Options
+from leadersim._addons.check.readers import read
 from leadersim._explain.ablation import diagnose
 from leadersim._explain.failure import signature_of
 from leadersim._explain.mitigations import mitigations

@@ -6,11 +6,11 @@ limit on drift. T06 and T07 were written afterwards, and nothing was tuned on th
 
 from __future__ import annotations
 
-from protocols.etcd.parameters import EtcdParameters
-from protocols.lease.lock_server import LockServerParameters
-from protocols.lease.redlock import RedlockContender
+from protocols.classic.lock_server import LockServerParameters
+from protocols.products.etcd.parameters import EtcdParameters
+from protocols.products.redlock import RedlockContender
+from protocols.products.sentinel.sentinel import Sentinel
 from protocols.raft.reads import Reads
-from protocols.sentinel.sentinel import Sentinel
 from protocols.zookeeper.client import ZooKeeperClient
 from tests.mutants.patching import SourceMutant
 

@@ -6,10 +6,10 @@ tune the fuzzer on them. `test_held_out.py` shows that each breaks a safety prop
 
 from __future__ import annotations
 
+from protocols.classic.lock_server import LockServer, LockTable
 from protocols.common.client_sessions import KeyValue
-from protocols.etcd.election import wait_deletes
-from protocols.lease.lock_server import LockServer, LockTable
-from protocols.lease.redlock import RedisNode
+from protocols.products.etcd.election import wait_deletes
+from protocols.products.redlock import RedisNode
 from protocols.raft.membership import Membership
 from protocols.raft.reads import Reads
 from protocols.raft.server import Raft

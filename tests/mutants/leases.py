@@ -2,7 +2,7 @@
 
 A mutant is a process class, or a setting that the protocol rejects unless `unsafe` is set. L02, L06, L07, L13
 and L28 are hazards of the environment, not of a protocol, and are tested in `test_leases.py`. L08 concerns
-the store. L21 needs only one server, and is in `tests/protocols/lease/test_database_row.py`.
+the store. L21 needs only one server, and is in `tests/protocols/lease/test_lease.py`.
 """
 
 from __future__ import annotations
@@ -13,15 +13,7 @@ from typing import Any, ClassVar
 
 from protocols import registry
 from protocols.api import SECOND, Group, Host, NodeId
-from protocols.common.script import Script, Sleep
-from protocols.lease.kubernetes import (
-    KubernetesParameters,
-    LeaderElectionRecord,
-    LeaderElector,
-    StoredLease,
-    UpdateLease,
-)
-from protocols.lease.lock_server import (
+from protocols.classic.lock_server import (
     LockContender,
     LockServer,
     LockServerParameters,
@@ -29,7 +21,15 @@ from protocols.lease.lock_server import (
     Renew,
     RenewReply,
 )
-from protocols.lease.redlock import NO_KEY, DeleteIfEqual, Key, RedisNode, RedlockContender, SetIfAbsent
+from protocols.common.script import Script, Sleep
+from protocols.products.kubernetes import (
+    KubernetesParameters,
+    LeaderElectionRecord,
+    LeaderElector,
+    StoredLease,
+    UpdateLease,
+)
+from protocols.products.redlock import NO_KEY, DeleteIfEqual, Key, RedisNode, RedlockContender, SetIfAbsent
 from sim.workloads.fencing import ByOrder
 from tests.support.lease import Outcome, outcome, world_of
 

@@ -16,12 +16,12 @@ from analysis.result import Result
 from leadersim import run
 from leadersim._run.loading import load
 from protocols.api import MS
-from protocols.etcd import election
-from protocols.etcd.client import Changed, Deleted, Do, Script
-from protocols.etcd.election import Election, Mutex, ask, wait_deletes
-from protocols.etcd.leases import NOT_FOUND, Answer, Lessor, Renewals
-from protocols.etcd.messages import Compact, Delete, Get, LeaseId, LeaseRevoke, Put
-from protocols.etcd.parameters import EtcdParameters
+from protocols.products.etcd import election
+from protocols.products.etcd.client import Changed, Deleted, Do, Script
+from protocols.products.etcd.election import Election, Mutex, ask, wait_deletes
+from protocols.products.etcd.leases import NOT_FOUND, Answer, Lessor, Renewals
+from protocols.products.etcd.messages import Compact, Delete, Get, LeaseId, LeaseRevoke, Put
+from protocols.products.etcd.parameters import EtcdParameters
 from tests.mutants.patching import mutant
 from tests.support.etcd import EtcdBench, Played, S, campaign, store
 from tests.support.scenarios import scenario_file

@@ -16,7 +16,7 @@ import pytest
 import yaml
 
 from analysis.measures.metrics import Metrics
-from leadersim._hosted import patroni
+from leadersim._addons.hosted import patroni
 from leadersim._run.loading import from_dict
 from sim.faults import FAULTS
 from sim.run import simulate

@@ -130,7 +130,7 @@ def test_the_result_names_the_store(protocol: str, external: bool, store: str) -
 def test_the_result_says_that_a_service_replaces_the_workload() -> None:
     scenario = {
         "duration": "1s",
-        "protocol": "tests.leadersim.hosted.lock:PAYING",
+        "protocol": "tests.addons.hosted.lock:PAYING",
         "workload": "job-scheduler",
     }
 

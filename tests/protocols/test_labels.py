@@ -9,7 +9,7 @@ import pytest
 
 import leadersim
 from protocols.api import label_of, message
-from protocols.etcd import messages as etcd
+from protocols.products.etcd import messages as etcd
 from protocols.registry import BUILT_IN
 from protocols.zookeeper import messages as zookeeper
 from sim.trace.records import Message

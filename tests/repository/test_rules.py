@@ -18,7 +18,7 @@ from tests.support.repository_rules import (
 from tests.support.repository_rules_data import message_classes, messages_stay_as_sent, sets_decide_no_order
 
 LIBRARY = ("leadersim", "sim", "protocols", "analysis")
-ENGINE = ("sim", "protocols", "leadersim/_hosted")
+ENGINE = ("sim", "protocols", "leadersim/_addons/hosted")
 EVERYTHING = (*LIBRARY, "tests", "tools", "validation")
 
 # Where each rule holds, a snippet on which it fires, and the closest correct code, on which it must not.
@@ -116,14 +116,18 @@ def test_command_line_may_time_its_progress_bar() -> None:
 
 
 def test_the_patches_for_hosted_services_may_name_banned_functions() -> None:
-    """leadersim/_hosted/stdlib/patches.py replaces clocks and dice; the rest of the services' engine may not
+    """`stdlib/patches.py` replaces clocks and dice; the rest of the services' engine may not
     use them."""
     assert (
-        lines(nothing_but_the_seed_decides, "import time\ntime.time()", "leadersim/_hosted/stdlib/patches.py")
+        lines(
+            nothing_but_the_seed_decides,
+            "import time\ntime.time()",
+            "leadersim/_addons/hosted/stdlib/patches.py",
+        )
         == []
     )
     assert lines(
-        nothing_but_the_seed_decides, "import time\ntime.time()", "leadersim/_hosted/scheduler.py"
+        nothing_but_the_seed_decides, "import time\ntime.time()", "leadersim/_addons/hosted/scheduler.py"
     ) == [2]
 
 

@@ -17,8 +17,8 @@ import yaml
 import leadersim
 from analysis.measures.columns import Row
 from leadersim import Scenario, Summary
+from leadersim._addons.hosted import patroni
 from leadersim._cli.output.console import Exit
-from leadersim._hosted import patroni
 from protocols.api import MS, SECOND
 from tests.support.paths import ROOT
 from tests.support.screens import command

@@ -6,13 +6,13 @@ from collections.abc import Collection
 from typing import Any
 
 from protocols.api import NodeId, ProtocolSpec, Refused
-from protocols.etcd import SPEC
-from protocols.etcd.client import Do
-from protocols.etcd.election import Contender, Election, ElectionError
-from protocols.etcd.messages import Get, LeaseGrant, LeaseId
-from protocols.etcd.parameters import EtcdParameters
-from protocols.etcd.service import EtcdService
-from protocols.etcd.store import EtcdMachine
+from protocols.products.etcd import SPEC
+from protocols.products.etcd.client import Do
+from protocols.products.etcd.election import Contender, Election, ElectionError
+from protocols.products.etcd.messages import Get, LeaseGrant, LeaseId
+from protocols.products.etcd.parameters import EtcdParameters
+from protocols.products.etcd.service import EtcdService
+from protocols.products.etcd.store import EtcdMachine
 from protocols.testing import FollowedNow, LedNow, TimerCancelled, TimerSet
 from sim.steps.bench import Bench
 from tests.support.raft import member_of

@@ -98,21 +98,21 @@ BANNED = {
 ALLOWED = {
     "leadersim/_cli": {"time.monotonic"},
     "sim/engine/run_limits.py": {"time.process_time"},
-    "leadersim/_hosted/fork_server.py": {"time.process_time"},
+    "leadersim/_addons/hosted/fork_server.py": {"time.process_time"},
     # The time zone of a hosted process, and servers that run on its simulated clocks and randomness.
-    "leadersim/_hosted/isolation.py": {"time.tzset"},
-    "leadersim/_hosted/conditions.py": {"time.timezone", "time.altzone"},
-    "leadersim/_hosted/servers": {
+    "leadersim/_addons/hosted/isolation.py": {"time.tzset"},
+    "leadersim/_addons/hosted/conditions.py": {"time.timezone", "time.altzone"},
+    "leadersim/_addons/hosted/servers": {
         "datetime.datetime.now",
         "time.monotonic",
         "time.time_ns",
         "uuid.UUID",
         "uuid.uuid4",
     },
-    "leadersim/_hosted/writes.py": {"id"},  # only to drop duplicates from an ordered list
+    "leadersim/_addons/hosted/writes.py": {"id"},  # only to drop duplicates from an ordered list
 }
 # It replaces all of them for the services that it runs, and has to name them.
-ANSWERS = "leadersim/_hosted/stdlib/patches.py"
+ANSWERS = "leadersim/_addons/hosted/stdlib/patches.py"
 
 
 def nothing_but_the_seed_decides(source: Source) -> Iterator[Finding]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from leadersim._hosted import patroni
+from leadersim._addons.hosted import patroni
 from sim.scenario import find, library
 from tests.support.paths import ROOT
 

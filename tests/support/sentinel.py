@@ -8,8 +8,8 @@ from typing import Any
 
 from protocols.api import SECOND, Reply, Request, Stop
 from protocols.common.tcp import PACKETS, Segment
-from protocols.sentinel import SPEC
-from protocols.sentinel.parameters import SentinelParameters
+from protocols.products.sentinel import SPEC
+from protocols.products.sentinel.parameters import SentinelParameters
 from protocols.testing import Sent, TimerCancelled, TimerSet
 from sim.steps.bench import Bench
 

@@ -18,10 +18,18 @@ from pathlib import Path
 import leadersim
 import leadersim.protocol
 from protocols.api import MS, SECOND, Group, Handler, Host, Storage
-from protocols.etcd.client import EtcdClient
-from protocols.etcd.messages import NO_LEASE, Get, GetResponse, KeepAlive, KeepAliveReply, LeaseGrant, Put
-from protocols.etcd.parameters import EtcdParameters
-from protocols.etcd.spec import make_spec
+from protocols.products.etcd.client import EtcdClient
+from protocols.products.etcd.messages import (
+    NO_LEASE,
+    Get,
+    GetResponse,
+    KeepAlive,
+    KeepAliveReply,
+    LeaseGrant,
+    Put,
+)
+from protocols.products.etcd.parameters import EtcdParameters
+from protocols.products.etcd.spec import make_spec
 from sim.trace.records import ServiceLed
 from validation.calibration.measure_etcd_stall import AFTERWARDS_S, EXPERIMENTS, RENEWAL_INTERVAL_S, TTL_S
 

@@ -12,11 +12,11 @@ from typing import TYPE_CHECKING, Any
 from filelock import FileLock
 
 from protocols.api import Group, Host, ProtocolSpec, Role, parameter
-from protocols.etcd.cluster import ClusterParameters, check_timers
-from protocols.lease import kubernetes
-from protocols.lease.kubernetes import KubernetesParameters
+from protocols.products import kubernetes
+from protocols.products.etcd.cluster import ClusterParameters, check_timers
+from protocols.products.hashicorp.servers import LIBRARY, LibraryParameters
+from protocols.products.kubernetes import KubernetesParameters
 from protocols.quorum_rules import QuorumRules
-from protocols.raft.hashicorp import LIBRARY, LibraryParameters
 from protocols.raft.parameters import inherit
 from sim.errors import UserError
 from validation.conformance.build import BUILT, build, numbers

@@ -12,8 +12,8 @@ from typing import Any
 
 from protocols.api import MS, ProtocolSpec
 from protocols.common.client_sessions import NOOP
-from protocols.etcd import cluster
-from protocols.raft.hashicorp import LIBRARY, LibraryParameters
+from protocols.products.etcd import cluster
+from protocols.products.hashicorp.servers import LIBRARY, LibraryParameters
 from protocols.raft.parameters import RaftParameters
 from protocols.raft.service import Member, Service, add_service
 

@@ -1,7 +1,7 @@
 """Record what the real servers answer, for the tests of the simulated ones.
 
 `make -C validation servers` starts each server on loopback, runs its dialogue (`NAME_calls.py` here)
-and writes the answers to `answers/`. `tests/leadersim/hosted/servers` runs the same dialogues in the
+and writes the answers to `answers/`. `tests/addons/hosted/servers` runs the same dialogues in the
 simulator. The programs must be on PATH: Debian has postgresql and etcd-server, and conda-forge has
 kubernetes-server and redis-server=7.4. Give names as arguments to record only those servers.
 """

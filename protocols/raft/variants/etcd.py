@@ -1,7 +1,7 @@
 """What etcd's Raft library does differently: it has ticks and a Ready loop, and announces commits at once.
 
 Source: etcd-io/raft, `raft.go` and `node.go`; etcd, `server/etcdserver/raft.go`. The settings of the etcd
-server are in `protocols.etcd.cluster`.
+server are in `protocols.products.etcd.cluster`.
 """
 
 from __future__ import annotations

@@ -1,6 +1,7 @@
 """What hashicorp/raft does differently: a polled election timer, a leader lease, and separate heartbeats.
 
-Source: hashicorp/raft, `raft.go` and `replication.go`. Its settings are in `protocols.raft.hashicorp`.
+Source: hashicorp/raft, `raft.go` and `replication.go`. Its settings are in
+`protocols.products.hashicorp.servers`.
 """
 
 from __future__ import annotations

@@ -17,10 +17,10 @@ from leadersim._explain.subjects import subject_of
 from leadersim._run.loading import load, loads
 from leadersim.examples import lease
 from protocols.api import MS, SECOND
-from protocols.etcd import election
-from protocols.etcd.client import Deleted
-from protocols.etcd.messages import Get
-from protocols.lease.database_row import Row, Surrender
+from protocols.lease.lease import Row, Surrender
+from protocols.products.etcd import election
+from protocols.products.etcd.client import Deleted
+from protocols.products.etcd.messages import Get
 from protocols.raft.reads import Reads
 from protocols.raft.server import Raft
 from sim.errors import UserError

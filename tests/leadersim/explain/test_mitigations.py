@@ -13,7 +13,7 @@ from leadersim._explain.mitigations import Mitigation, likely_mitigations, mitig
 from leadersim._run.loading import from_dict
 from protocols import registry
 from protocols.api import SECOND, Assumptions, parameter
-from protocols.lease.lock_server import SPEC as LOCK_SERVER
+from protocols.classic.lock_server import SPEC as LOCK_SERVER
 from protocols.registry import BUILT_IN
 from sim.scenario import Scenario
 

@@ -8,10 +8,10 @@ from typing import Any
 import pytest
 
 import leadersim
+from leadersim._addons.hosted.fuzz import screen
 from leadersim._fuzz.evidence import Evidence, collect_evidence
 from leadersim._fuzz.passed import describe_pass
 from leadersim._fuzz.search import FuzzStats, FuzzTarget
-from leadersim._fuzz.services import screen
 from leadersim.protocol import SECOND
 from sim.run import simulate
 from sim.trace.records import Led, Message, Started

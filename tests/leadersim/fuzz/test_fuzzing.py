@@ -33,7 +33,7 @@ from leadersim._fuzz.scenarios.probe import probe
 from leadersim._run.loading import from_dict
 from leadersim.examples import raft
 from protocols import registry
-from protocols.lease import lock_server
+from protocols.classic import lock_server
 from protocols.lease.base import contender_role
 from protocols.raft import make_spec
 from protocols.raft.server import Raft

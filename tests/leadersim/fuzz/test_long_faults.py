@@ -98,9 +98,11 @@ SPEC = leadersim.service(main, {"redis": leadersim.servers.redis})
 def test_a_service_gets_long_faults_too(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "gives_up.py").write_text(SERVICE)
     monkeypatch.syspath_prepend(tmp_path)
-    monkeypatch.setattr("leadersim._fuzz.services.search.LONG_AFTER", 0)
-    monkeypatch.setattr("leadersim._fuzz.services.cases.ServiceCases.at_requests", lambda *_: (0, []))
-    monkeypatch.setattr("leadersim._fuzz.services.search.ServiceSearch._try_recovery_cases", lambda *_: None)
+    monkeypatch.setattr("leadersim._addons.hosted.fuzz.search.LONG_AFTER", 0)
+    monkeypatch.setattr("leadersim._addons.hosted.fuzz.cases.ServiceCases.at_requests", lambda *_: (0, []))
+    monkeypatch.setattr(
+        "leadersim._addons.hosted.fuzz.search.ServiceSearch._try_recovery_cases", lambda *_: None
+    )
 
     failures = leadersim.fuzz("gives_up:SPEC", cases=6).failures
     assert [failure.cause.property for failure in failures] == ["progress", "exclusive_leadership"]

@@ -136,7 +136,7 @@ SPEC = leadersim.service(main, {"redis": leadersim.servers.redis}, lease=3)
 def test_the_back_off_of_a_service_needs_a_cap_too(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "backs_off.py").write_text(SERVICE)
     monkeypatch.syspath_prepend(tmp_path)
-    monkeypatch.setattr("leadersim._fuzz.services.cases.ServiceCases.at_requests", lambda *_: (0, []))
+    monkeypatch.setattr("leadersim._addons.hosted.fuzz.cases.ServiceCases.at_requests", lambda *_: (0, []))
     monkeypatch.setenv("CAP", "inf")
 
     (failure,) = leadersim.fuzz("backs_off:SPEC", cases=3).failures

@@ -11,7 +11,7 @@ import yaml
 import leadersim
 from analysis.compare.comparison import Comparison
 from analysis.result import Result
-from leadersim._hosted.patroni import SPEC as PATRONI
+from leadersim._addons.hosted.patroni import SPEC as PATRONI
 from leadersim.errors import ScenarioError
 
 

@@ -69,7 +69,7 @@ def test_a_bound_of_zero_changes_nothing() -> None:
 
 @pytest.mark.slow
 def test_a_hosted_program_is_safe_within_its_margin_and_not_blamed_beyond_it() -> None:
-    program = "tests.leadersim.hosted.cases.drift_margin:SPEC"
+    program = "tests.addons.hosted.cases.drift_margin:SPEC"
     within, beyond = (run(drift, {"at": "3s", **CUT_OFF}, protocol=program) for drift in ("10%", "15%"))
     violations = [record for record in beyond.records if type(record) is Violated]
 

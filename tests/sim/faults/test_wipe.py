@@ -10,7 +10,7 @@ import leadersim
 from leadersim._run.loading import from_dict
 from protocols import registry
 from protocols.api import SECOND
-from protocols.raft.autopilot import AUTOPILOT_INTERVAL, STABILIZATION_TIME
+from protocols.products.hashicorp.autopilot import AUTOPILOT_INTERVAL, STABILIZATION_TIME
 from sim.errors import UserError
 from sim.trace.records import Led, MembersChanged, Operation, Started, StateLost, Violated
 from tests.support.faults import at, of, scenario, times_ms, world

@@ -13,8 +13,8 @@ import pytest
 import leadersim
 from protocols.api import MS, Refused
 from protocols.common import tcp
-from protocols.etcd.messages import KeepAliveBroken, UnaryReply
-from protocols.lease.consul_rpc import Failed
+from protocols.products.etcd.messages import KeepAliveBroken, UnaryReply
+from protocols.products.hashicorp.consul_rpc import Failed
 from protocols.quorum_rules import IndependentServers, QuorumRules
 from sim.cluster.cluster import Cluster
 from sim.engine.network.contact import Contact

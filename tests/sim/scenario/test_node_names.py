@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 
 import leadersim
+from leadersim._addons.hosted import patroni
 from leadersim._cases.shrink import shrink
-from leadersim._hosted import patroni
 from leadersim._play.close_up import close_up
 from leadersim.faults import Crash
 from protocols.api import MS

@@ -7,10 +7,10 @@ from typing import Any
 
 import pytest
 
-from leadersim._hosted.patroni.parameters import PatroniParameters
-from leadersim._hosted.patroni.quorum_rules import PatroniRules
+from leadersim._addons.hosted.patroni.parameters import PatroniParameters
+from leadersim._addons.hosted.patroni.quorum_rules import PatroniRules
+from protocols.products.sentinel.quorum_rules import SentinelRules
 from protocols.quorum_rules import IndependentServers, NoQuorum
-from protocols.sentinel.quorum_rules import SentinelRules
 from sim.trace.cluster_state import State
 from sim.trace.records import FaultEnded, Led, LinksCut, Paused, Record, Resumed, Served, Started, get_start
 from tests.support.handmade_runs import TO_ELECT, crash, elected, fault, isolation, recorded

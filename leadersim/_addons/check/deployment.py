@@ -1,0 +1,164 @@
+"""An election together with what its files leave open: its network, its disks and its clients."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Any
+
+from analysis.formatting import format_count, format_duration
+from leadersim._addons.check.election import (
+    ConfiguredElection,
+    EtcdMetrics,
+    FileFinding,
+    FileSetting,
+    ParsedFiles,
+    translated,
+)
+from leadersim._addons.check.systems.base import PERIODS_MAX, FigureName, System
+from leadersim._addons.check.systems.database import DatabaseSystem
+from leadersim._addons.check.systems.kubernetes import Kubernetes
+from leadersim._addons.check.systems.registry import system_of
+from leadersim._addons.check.systems.sentinel import RedisSentinel
+from leadersim._addons.check.systems.zookeeper import ZooKeeperClients
+from protocols.api import Remark
+from sim.errors import ScenarioError
+from sim.interface import Argument
+
+MEMBERS_MAX = 15
+
+
+@dataclass(frozen=True)
+class Deployment:
+    """An election that could be read, with all that its simulation needs.
+
+    Attributes:
+        election: The election as it was read.
+        system: The configuration that is simulated.
+        settings: The election's settings, and those of its clients.
+        assumed: The assumptions of the simulation, in words.
+        notes: What else the user should know.
+        skip_reason: Why it cannot be simulated, or "".
+    """
+
+    election: ConfiguredElection
+    system: System
+    settings: Mapping[str, FileSetting]
+    assumed: tuple[str, ...]
+    notes: tuple[str, ...]
+    skip_reason: str = ""
+
+    @property
+    def is_simulated(self) -> bool:
+        """Whether the election is simulated, so that it has figures."""
+        return self.system.can_fail_over and not self.skip_reason
+
+    @property
+    def size_text(self) -> str:
+        """The number of members in the product's words. The simulation has at most `MEMBERS_MAX`."""
+        return format_count(self.election.members, self.system.member_noun)
+
+    def assumed_behind(self, figure: FigureName) -> tuple[str, ...]:
+        """Return the keys of the settings on which a figure depends, although they are only assumed."""
+        return tuple(
+            key for key in self.system.switches_behind(figure) if self.settings[key].origin == "assumed"
+        )
+
+    def finding(self, code: str, *at: str, missing: tuple[str, ...] = (), **fields: Any) -> FileFinding:
+        """Return a finding at the line of the first written setting among `at`, or else of the election."""
+        written = (self.settings[key].location for key in at if key in self.settings)
+        location = next(filter(None, written), self.election.location)
+        return FileFinding(code, fields, location=location, election=self.election.name, missing=missing)
+
+    def changes(self, other: System) -> list[str]:
+        """Return the settings that turn this configuration into another, in the syntax of the user's file."""
+        keys = {key for key, value in other.settings if value != self.system.values[key]}
+        keys.difference_update(other.derived)
+        return [self.settings[key].spelled(value) for key, value in other.settings if key in keys]
+
+
+def deployments_of(files: ParsedFiles) -> list[Deployment | None]:
+    """Return the deployment of each election in the files, or None where the status is not `ok`."""
+    return [
+        deployment_of(election, files.metrics) if election.status == "ok" else None
+        for election in files.elections
+    ]
+
+
+def deployment_of(election: ConfiguredElection, metrics: Sequence[EtcdMetrics]) -> Deployment:
+    """Complete an election of the status `ok` with its options and etcd's metrics."""
+    product, options = system_of(election), election.options
+    metrics = metrics if election.system == "etcd" else ()
+    settings, notes = dict(election.settings), [*election.notes, *(n for m in metrics for n in m.notes)]
+    if product is ZooKeeperClients and options.session_timeout:
+        settings["session_timeout"] = FileSetting(
+            "sessionTimeout", options.session_timeout, "ms", origin="stated"
+        )
+    values = {key: setting.value for key, setting in settings.items()}
+    numbers = {key: min(size.value, MEMBERS_MAX) for key, size in election.sizes.items()}
+    for size in election.sizes.values():
+        if size.value > MEMBERS_MAX:
+            notes.append(f"only {MEMBERS_MAX} of the {size.value} {size.name} are simulated")
+    system = product(tuple(values.items()), election.variant, numbers["members"])
+    if "servers" in numbers:
+        system = replace(system, servers=numbers["servers"])
+    system, assumed = _on_its_network(system, election, metrics)
+    if isinstance(system, Kubernetes):
+        system = replace(system, only_timer=election.only_timer)
+    if isinstance(system, DatabaseSystem):
+        system = replace(system, health_check_ns=options.health_check or 0, config=election.config)
+    if election.system == "sentinel":
+        system = system.changed({"replicas": numbers["replicas"]})
+    assumed.append("each process has a machine and an identity of its own")
+    if election.location.line:
+        assumed.append("nothing overrides the files")
+    return _validated(Deployment(election, system, settings, tuple(assumed), tuple(notes)))
+
+
+def _on_its_network(
+    system: System, election: ConfiguredElection, metrics: Iterable[EtcdMetrics]
+) -> tuple[System, list[str]]:
+    """Return the configuration with the user's network and disks, and a description of each.
+
+    If the metrics cover several peers or members, the slowest is used.
+    """
+    options = election.options
+    trips = [(rtt_ns, str(scrape.location)) for scrape in metrics for rtt_ns in scrape.round_trip_ns.values()]
+    rtt_ns, source = (
+        max(trips) if trips and not options.rtt else (options.rtt or system.rtt_ns, str(Argument.RTT))
+    )
+    network = f"a round trip of {format_duration(rtt_ns)} ({source})"
+    disks = [(scrape.fsync, scrape.location) for scrape in metrics if scrape.fsync]
+    if disks and not options.fsync:
+        histogram, file = max(disks, key=lambda disk: disk[0].edges[disk[0].counts.index(disk[0].counts[-1])])
+        return replace(system, rtt_ns=rtt_ns, fsync=histogram), [network, f"the fsync times of {file}"]
+    p99_ns = options.fsync or system.fsync
+    assert isinstance(p99_ns, int)
+    disk = f"an fsync p99 of {format_duration(p99_ns)} ({Argument.FSYNC})"
+    return replace(system, rtt_ns=rtt_ns, fsync=p99_ns), [network, disk]
+
+
+def _validated(deployment: Deployment) -> Deployment:
+    """Add the protocol's notices, or the reason why it cannot simulate this configuration."""
+    system, settings = deployment.system, deployment.settings
+    election = deployment.election
+    if election.absent:
+        return replace(deployment, skip_reason="some of its voters do not run; start or remove them")
+    if election.has_no_candidate:
+        return replace(deployment, skip_reason="no standby may be promoted")
+    if isinstance(system, RedisSentinel) and system.values["replicas"] <= system.replicas_to_write:
+        return replace(deployment, skip_reason="a new master would accept no writes")
+    if not system.can_fail_over:
+        return deployment
+    if lack := system.unavailable():
+        return replace(deployment, skip_reason=lack)
+    try:
+        notices = list(system.spec.notices(system.parameters))
+    except ScenarioError as error:
+        return replace(deployment, skip_reason=translated(error.problems[0].message, settings))
+    if system.timeout_ns > PERIODS_MAX * system.period_ns:
+        reason = f"a timeout of over {PERIODS_MAX:,} heartbeats takes too long to check; write a scenario"
+        return replace(deployment, skip_reason=reason)
+    notes = [translated(notice, settings) for notice in notices if not isinstance(notice, Remark)]
+    assumed = (*deployment.assumed, *system.assumptions())
+    return replace(deployment, notes=(*deployment.notes, *notes), assumed=assumed)

@@ -1,0 +1,118 @@
+"""etcd: its configuration file, and its Prometheus metrics."""
+
+from __future__ import annotations
+
+import re
+from bisect import bisect_left
+from collections.abc import Iterator
+
+from leadersim._addons.check.election import EtcdMetrics, FileSetting, Location, Unit
+from leadersim._addons.check.readers.documents import (
+    KEYED,
+    ConfigDocument,
+    ConfigEntry,
+    ConfigNode,
+    Unreadable,
+)
+from leadersim._addons.check.readers.draft import Draft, parse_host, value_of
+from protocols.products.etcd.cluster import SPEC, ClusterParameters
+from sim.rng.distributions import Histogram
+from sim.syntax import histograms
+
+UNITS: dict[str, Unit] = {"heartbeat-interval": "ms", "election-timeout": "ms", "pre-vote": "flag"}
+_LISTENERS = ("listen-peer-urls", "listen-client-urls", "advertise-client-urls")
+_FILE_KEYS = {*UNITS, *_LISTENERS, "initial-cluster", "initial-cluster-state"}
+_RELEASE = next(preset for preset in SPEC.presets if preset.name == "etcd-3.5")
+"""A file does not name its release, so the screen lists this one as an assumption."""
+
+
+def read(documents: list[ConfigDocument]) -> Iterator[Draft]:
+    """Yield a draft for each member of the cluster."""
+    for document in documents:
+        if document.root.keys.keys() & _FILE_KEYS:
+            yield read_member(Draft.of("etcd", document))
+
+
+def read_member(draft: Draft) -> Draft:
+    """Fill a draft from its document, which may be empty."""
+    # Go's decoder of JSON, through which etcd reads YAML, ignores case.
+    root = ConfigNode(keys={name.lower(): node for name, node in draft.document.root.keys.items() if node})
+    entries = {name: ConfigEntry(name, node, KEYED) for name, node in root.keys.items()}
+    draft.ignore_misspelled(entries.values(), UNITS)
+    defaults = ClusterParameters(**_RELEASE.values())
+    for name, unit in UNITS.items():
+        key = name.replace("-", "_")
+        draft.take(key, entries.get(name), FileSetting(name, getattr(defaults, key), unit, KEYED))
+    _count_members(draft, root["initial-cluster"], root["initial-cluster-state"])
+    draft.identities = {name: root[name] for name in ("name", "initial-advertise-peer-urls")}
+    draft.listeners = {name: root[name] for name in _LISTENERS}
+    if (forced := entries.get("force-new-cluster")) and value_of(forced, "flag") != 0:
+        draft.refuse(
+            "unsupported", "with force-new-cluster, each start removes all other members", forced.location
+        )
+    draft.variant, draft.verify = _RELEASE.name, _verify
+    return draft
+
+
+def _verify(draft: Draft) -> None:
+    draft.validate(lambda **values: SPEC.check(ClusterParameters(**values)))
+    if draft.status == "ok":
+        raft = ClusterParameters(**draft.values).raft
+        draft.adjust("election_timeout", raft.election_ticks * raft.tick)
+
+
+def _count_members(draft: Draft, listed: ConfigNode, state: ConfigNode) -> None:
+    """Count the names in `initial-cluster`. A member with several addresses is listed once for each."""
+    parts = sorted(filter(None, map(str.strip, listed.text.split(","))))
+    draft.voters = list({part.partition("=")[0]: parse_host(part) for part in parts}.items())
+    is_literal = parts and all(re.match(r"[\w.-]+=", part) for part in parts)
+    draft.count("members", "members", len(draft.voters) if is_literal else None, listed.location)
+    if draft.document.root and not listed:  # a member with data takes its peers from there
+        draft.notes.append("the file lists no peers, so a member without data runs alone")
+    if state.text == "existing":
+        draft.require(
+            ["members"], "initial-cluster shows the cluster only as this member joined it", state.location
+        )
+
+
+def metrics(text: str, file: str) -> EtcdMetrics | None:
+    """Return the latencies in a scrape of `/metrics`, which may be pasted into other text."""
+    if histograms.ETCD_FSYNC not in text and histograms.ETCD_ROUND_TRIP not in text:
+        return None
+    lines, notes = histograms.find_bucket_lines(text), list[str]()
+    peers: dict[str, list[str]] = {}
+    for line in lines.get(histograms.ETCD_ROUND_TRIP, ()):
+        if peer := re.search(r'To="([0-9a-f]{1,16})"', line):
+            peers.setdefault(peer[1], []).append(line)
+    if not peers and histograms.ETCD_FSYNC not in lines:
+        return None
+
+    def read_histogram(name: str, samples: list[str], notices: list[str]) -> Histogram | None:
+        try:
+            buckets = histograms.add_up_series(samples, name, file)
+            return histograms.from_buckets(buckets, None, notices) if any(buckets.values()) else None
+        except ValueError as error:
+            problem = str(error).removeprefix(f"{file} ")
+            raise Unreadable(Location(file), f"{problem}; pass the whole output of etcd's /metrics") from None
+
+    samples = lines.get(histograms.ETCD_FSYNC)
+    fsync = read_histogram(histograms.ETCD_FSYNC, samples, notes) if samples else None
+    trips = {
+        peer: found
+        for peer in peers
+        if (found := read_histogram(histograms.ETCD_ROUND_TRIP, peers[peer], []))
+    }
+    if fsync is None and not trips:
+        raise Unreadable(
+            Location(file), "the histograms are empty; scrape a member that has been running for a while"
+        )
+    quartiles = {peer: _lower_quartile(histogram) for peer, histogram in trips.items()}
+    notes = [note.removesuffix(" (set `maximum`)") for note in notes]
+    return EtcdMetrics(Location(file), fsync, quartiles, tuple(notes))
+
+
+def _lower_quartile(histogram: Histogram) -> int:
+    edges, counts = histogram.edges, histogram.counts
+    upper = bisect_left(counts, rank := counts[-1] / 4)
+    share = (rank - counts[upper - 1]) / (counts[upper] - counts[upper - 1])
+    return round(edges[upper - 1] + share * (edges[upper] - edges[upper - 1]))

@@ -1,0 +1,284 @@
+"""The Raft of Consul, Nomad and Vault (or OpenBao), and Vault's lock in Consul, in HCL or JSON."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from leadersim._addons.check.election import FileSetting, Unit
+from leadersim._addons.check.readers.documents import ConfigDocument, ConfigEntry, printable
+from leadersim._addons.check.readers.draft import Draft, value_of
+from protocols.products.hashicorp import consul as lock
+from protocols.products.hashicorp.servers import CONSUL, NOMAD, VAULT
+from sim.untrusted.files import entries
+
+SPECS = {"consul": CONSUL, "nomad": NOMAD, "vault": VAULT}
+WITHOUT_ELECTION = ("file", "inmem", "s3", "azure", "cassandra", "couchdb", "mssql", "swift")
+OTHER_LOCKS = ("dynamodb", "etcd", "gcs", "mysql", "postgresql", "spanner", "zookeeper")
+"""Vault's storage backends other than Raft and Consul."""
+
+
+_HCL = "{name} = {value}"
+_NO_PRE_VOTE = "raft_prevote_disabled"
+_AUTOPILOT: dict[tuple[str, ...], Unit] = {
+    ("autopilot", "cleanup_dead_servers"): "flag",
+    ("autopilot", "min_quorum"): "count",
+}
+_OPTIONAL: dict[str, dict[tuple[str, ...], Unit]] = {
+    "consul": {(_NO_PRE_VOTE,): "flag", ("leave_on_terminate",): "flag", **_AUTOPILOT},
+    "nomad": _AUTOPILOT,
+    "vault": {},
+}
+"""The settings that are passed on to the model only if a file has them, each with its path and its unit."""
+_OF_SERVERS: dict[tuple[str, ...], Unit] = {
+    ("raft_multiplier",): "count",
+    (_NO_PRE_VOTE,): "flag",
+    **_AUTOPILOT,
+}
+_IDENTITIES: dict[str, list[tuple[str, ...]]] = {
+    "consul": [("node_name",), ("node_id",)],
+    "nomad": [("name",)],
+    "vault": [("storage", "raft", "node_id"), ("ha_storage", "raft", "node_id"), ("cluster_addr",)],
+}
+_LISTENERS = (
+    ("bind_addr",),
+    ("advertise_addr",),
+    ("advertise", "rpc"),
+    ("api_addr",),
+    ("listener", "tcp", "address"),
+)
+_OF_NOMAD_AND_CONSUL = {"autopilot", "leave_on_terminate"}
+_CHECKED = 'only "raft" and "consul" can be checked'
+_CLIENT = "this agent is not a server; pass the configuration of a server"
+
+
+def read(documents: list[ConfigDocument]) -> Iterator[Draft]:
+    """Yield a draft for each server's configuration."""
+    files = [document for document in documents if document.syntax == "hcl" or _is_json(document)]
+    files.sort(key=lambda document: document.name)  # the order in which an agent merges those of a folder
+    vaults = [draft for document in files for draft in _read_vault(document)]
+    drafts = [*vaults, *_read_nomad(files), *_read_consul(files)]
+    for draft in drafts:
+        _account_for_folder(draft, documents)
+        _read_identities(draft, _find_own_files(draft, drafts, files))
+        yield draft
+
+
+def take_defaults(draft: Draft) -> Draft:
+    """Fill the draft of a cluster without a file. Vault then has its integrated storage."""
+    _count(draft, None)
+    return _read(draft, [])
+
+
+def _account_for_folder(draft: Draft, documents: list[ConfigDocument]) -> None:
+    """Count the named files beside an agent's as its own. Of a folder such as consul.d, all are needed."""
+    folder = draft.document.folder
+    named = {folder / document.name: document for document in documents if document.folder == folder}
+    for path in entries(folder) if folder.suffix == ".d" else named:
+        if path.suffix not in (".hcl", ".json"):
+            continue
+        if path in named:
+            named[path].used = True
+        else:
+            draft.refuse(
+                "unresolved", f"the program also reads {printable(path.name)} in this folder; pass that too"
+            )
+
+
+def _find_own_files(draft: Draft, drafts: list[Draft], files: list[ConfigDocument]) -> list[ConfigDocument]:
+    """Return the files that can name an agent: all in its folder, unless several agents share the folder."""
+    folder = draft.document.folder
+    agents = [other for other in drafts if other.system == draft.system and other.document.folder == folder]
+    if len(agents) > 1:
+        return [draft.document]
+    return [file for file in files if file.folder == folder]
+
+
+def _read_identities(draft: Draft, documents: list[ConfigDocument]) -> None:
+    if draft.variant == "vault":  # the holders of a lock in Consul are told apart by their sessions
+        return
+    for path in _IDENTITIES[draft.system]:
+        if entry := _find_last(documents, *path):
+            draft.identities[entry.name] = entry.node
+    for path in _LISTENERS:
+        if entry := _find_last(documents, *path):
+            draft.listeners[".".join(path)] = entry.node
+
+
+def _find_last(documents: list[ConfigDocument], *path: str) -> ConfigEntry | None:
+    """Return the last value at a path, as later files override earlier ones."""
+    found = [(document, node) for document in documents for node in document.root.all(*path) if node.text]
+    return ConfigEntry(path[-1], found[-1][1], _choose_template(found[-1][0])) if found else None
+
+
+def _is_json(document: ConfigDocument) -> bool:
+    return document.syntax == "tree" and "".join(document.lines[:100]).lstrip().startswith("{")
+
+
+def _choose_template(document: ConfigDocument) -> str:
+    return '"{name}": {value}' if _is_json(document) else _HCL
+
+
+def _read(draft: Draft, documents: list[ConfigDocument], *block: str) -> Draft:
+    for document in documents:
+        document.used = True
+    spec = SPECS[draft.system]
+    key = "performance_multiplier" if draft.system == "vault" else "raft_multiplier"
+    entry = _find_last(documents, *block, key)
+    if entry and entry.node.text == "0" and draft.system == "nomad":
+        entry = None
+    template = _choose_template(draft.document)
+    draft.take(key, entry, FileSetting(key, getattr(spec.parameters(), key), "count", template))
+    if whole := _find_last(documents, *block):  # text in place of the block
+        draft.require([key], f"the value of {whole.name} is not literal", whole.location)
+    if draft.system == "vault":  # no file has this, so only `--set` can
+        draft.optional["setup_time"] = FileSetting(
+            "setup_time", spec.parameters().setup_time, "duration", _HCL
+        )
+    for path, unit in _OPTIONAL[draft.system].items():
+        name = path[-1]
+        draft.optional[name] = FileSetting(name, getattr(spec.parameters(), name), unit, template)
+        if written := _find_last(documents, *path):
+            draft.take(name, written, draft.optional[name], may_be_zero=True)
+    leaves = _find_last(documents, "leave_on_terminate")
+    if draft.system == "nomad" and leaves and value_of(leaves, "flag"):
+        draft.report("leaves-on-terminate", leaves.location)
+    if misplaced := _find_last(documents, key):
+        draft.ignore(misplaced, f"it is outside the {' '.join(block)} block")
+    site = _find_last(documents, "region" if draft.system == "nomad" else "datacenter")
+    draft.cluster = site and site.node.text
+    draft.verify = lambda draft: draft.validate(lambda **values: spec.check(spec.parameters(**values)))
+    return draft
+
+
+def _merge(
+    main: ConfigDocument, mains: list[ConfigDocument], files: list[ConfigDocument]
+) -> list[ConfigDocument]:
+    """Return the files of one agent: its main file, and those that are nearer to no other main file."""
+    parts = [file for file in files if file not in mains]
+    return [
+        file for file in files if file is main or (file in parts and main in file.nearest(mains or [main]))
+    ]
+
+
+def _read_vault(document: ConfigDocument) -> Iterator[Draft]:
+    """Yield the election of the storage backend that decides it, if the document has one."""
+    kinds = ("raft", "consul", *OTHER_LOCKS, *WITHOUT_ELECTION)
+    paths = [(key, kind) for key in ("ha_storage", "ha_backend", "storage", "backend") for kind in kinds]
+    if not (written := [path for path in paths if document.root.all(*path)]):
+        return
+    key, kind = written[0]
+    block = document.root.all(key, kind)[0]
+    draft = Draft.of("vault", document, at=block.location)
+    if kind == "raft":
+        _count(draft, None)
+        yield _read(draft, [document], key, kind)
+    elif kind == "consul":
+        yield _read_vault_on_consul(draft, document, key)
+    elif kind in WITHOUT_ELECTION:
+        yield draft.refuse("disabled", f'{key} "{kind}" has no election; {_CHECKED}')
+    else:
+        yield draft.refuse("unsupported", f'Vault on {key} "{kind}" is not supported yet; {_CHECKED}')
+
+
+def _read_vault_on_consul(draft: Draft, document: ConfigDocument, key: str) -> Draft:
+    """Read the options of the lock. The optional settings are those of Consul's servers."""
+    draft.variant, draft.cluster = "vault", key
+    draft.count("members", "Vault servers")
+    draft.count("servers", "Consul servers")
+    usual, template = lock.ConsulLockParameters(), _choose_template(document)
+    for name in ("session_ttl", "lock_wait_time"):
+        entry = _find_last([document], key, "consul", name)
+        # Vault reads a bare number as seconds, but passes session_ttl on as text, and the lock refuses it.
+        is_bare = name == "lock_wait_time" and entry and entry.node.text.isdigit()
+        draft.take(
+            name, entry, FileSetting(name, getattr(usual, name), "s" if is_bare else "duration", template)
+        )
+        if misplaced := _find_last([document], name):
+            draft.ignore(misplaced, f"it is outside the {key} consul block")
+    for (*_, name), unit in _OF_SERVERS.items():
+        draft.optional[name] = FileSetting(name, getattr(usual, name), unit, template)
+    draft.settings["raft_multiplier"] = draft.optional["raft_multiplier"]
+    draft.require(
+        ["raft_multiplier", "servers"], "Vault's file does not show which servers of Consul it uses"
+    )
+    draft.optional["grace_period"] = FileSetting("grace_period", 0, "duration", template)  # only from `--set`
+    draft.verify = lambda draft: draft.validate(lambda **values: lock.check(replace(usual, **values)))
+    draft.verify(draft)  # the rules for the lock need not wait for the values of Consul
+    return draft
+
+
+def _read_nomad(files: list[ConfigDocument]) -> Iterator[Draft]:
+    keys = ("enabled", "raft_multiplier", "bootstrap_expect")
+    own = [file for file in files if any(_find_last([file], "server", key) for key in keys)]
+    mains = [file for file in own if _find_last([file], "server", "enabled")] or own[:1]
+    folders = {file.folder for file in own}
+    files = [
+        file
+        for file in files
+        if file in own
+        or (
+            file.folder in folders
+            and file.root.keys.keys() & _OF_NOMAD_AND_CONSUL
+            and not file.root["server"]
+        )
+    ]
+    for main in mains:
+        documents, draft = _merge(main, mains, files), Draft.of("nomad", main)
+        expected, enabled = (_find_last(documents, "server", key) for key in ("bootstrap_expect", "enabled"))
+        _count(draft, expected)
+        if enabled and enabled.node.text == "false":
+            yield draft.refuse("disabled", _CLIENT)
+        else:
+            yield _read(draft, documents, "server")
+
+
+def _read_consul(files: list[ConfigDocument]) -> Iterator[Draft]:
+    """Yield the servers. Consul merges the files of a folder, so those without `server` apply to all."""
+    paths = ("server",), ("bootstrap_expect",), ("performance", "raft_multiplier"), (_NO_PRE_VOTE,)
+    own = [document for document in files if any(_find_last([document], *path) for path in paths)]
+    # Nomad has these settings too, so a file with nothing else only adds to a server of Consul.
+    files = [
+        document
+        for document in files
+        if document in own
+        or (
+            not document.root.all("server")
+            and any(
+                _find_last([document], *path)
+                for path in (*_OPTIONAL["consul"], ("performance",), ("raft_multiplier",))
+            )
+        )
+    ]
+    mains = [document for document in files if _find_last([document], "server")]
+    for document in sorted(own, key=lambda document: document not in mains):
+        draft = Draft.of("consul", document)
+        role = _find_last([document], "server")
+        if role and role.node.text == "false":
+            if not document.used:
+                yield draft.refuse("disabled", _CLIENT)
+        elif not document.used:
+            if not role:
+                draft.notes.append("the file does not say `server = true`; it is read as a server's")
+            yield _read_consul_server(draft, _merge(document, mains, files))
+
+
+def _read_consul_server(draft: Draft, documents: list[ConfigDocument]) -> Draft:
+    expected = _find_last(documents, "bootstrap_expect")
+    _count(draft, expected)
+    alone = _find_last(documents, "bootstrap")
+    expects_others = expected and (expected.node.count or 0) > 1
+    if alone and value_of(alone, "flag") and expects_others:  # agent/config/builder.go
+        draft.refuse(
+            "invalid", "bootstrap and bootstrap_expect exclude each other; remove bootstrap", alone.location
+        )
+    return _read(draft, documents, "performance")
+
+
+def _count(draft: Draft, expected: ConfigEntry | None) -> None:
+    """Take the size from `bootstrap_expect`, if that is written. More servers may join later."""
+    if expected and expected.node.count:
+        draft.count("members", "servers", expected.node.count, expected.location)
+        draft.may_grow = expected.node.count > 1  # several servers that expect one may each elect themselves
+    else:
+        draft.count("members", "servers")

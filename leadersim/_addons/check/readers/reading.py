@@ -1,0 +1,124 @@
+"""Passes the files to the reader of each system, and accounts for every one of them."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterable
+
+from leadersim._addons.check.election import ACCEPT, EtcdMetrics, FileFinding, Location, Options, ParsedFiles
+from leadersim._addons.check.readers import etcd, hashicorp, kubernetes, patroni, sentinel, zookeeper
+from leadersim._addons.check.readers.completion import assign_statements, complete, group_members
+from leadersim._addons.check.readers.documents import (
+    Budget,
+    ConfigDocument,
+    Unreadable,
+    suggest_system,
+)
+from leadersim._addons.check.readers.draft import Draft
+from leadersim._addons.check.readers.files import STDIN, InputFile, read_files
+from leadersim._addons.check.readers.manifests import Manifests
+from leadersim._addons.check.readers.unread import find_unread
+from leadersim._addons.check.statements import Statement
+from leadersim._addons.check.symptoms import symptoms_in_file
+from sim.errors import UserError
+from sim.shell import path_argument, quoted
+from sim.trace.wording import join_words
+from sim.untrusted.file_kinds import FileKind, mismatch
+
+SYSTEMS: dict[str, Callable[[Draft], Draft]] = {
+    "kubernetes": kubernetes.take_defaults,
+    "etcd": etcd.read_member,
+    "zookeeper": zookeeper.take_defaults,
+    "consul": hashicorp.take_defaults,
+    "nomad": hashicorp.take_defaults,
+    "vault": hashicorp.take_defaults,
+    "patroni": patroni.take_defaults,
+    "sentinel": sentinel.take_defaults,
+}
+"""The names that can stand in place of a file, each with the function that fills an empty draft."""
+_READERS = (etcd.read, zookeeper.read, hashicorp.read, patroni.read, sentinel.read)
+
+
+def read(
+    paths: Iterable[str | os.PathLike[str]],
+    options: Options = Options(),  # noqa: B008
+) -> ParsedFiles:
+    """Return the elections and metrics in the files of one deployment. The path `-` is standard input.
+
+    A bad configuration raises nothing: it is a finding, of a file or of an election.
+
+    Raises:
+        UserError: One of `options.settings` is invalid, or applies to no election. Or a system is named
+            beside a file.
+    """
+    statements = [Statement.parse(text) for text in options.settings if not text.startswith(ACCEPT)]
+    names = [os.fspath(path) for path in paths]
+    # Whoever means a folder `kubernetes` must not get a pass on the defaults.
+    systems = [name for name in names if name in SYSTEMS and not os.path.lexists(name)]
+    files = read_files(name for name in names if name not in systems)
+    metrics = {file: scrape for file in files if (scrape := _read_metrics(file))}
+    files = [file for file in files if file not in metrics]
+    if systems and files:
+        raise UserError(f"the name {systems[0]} stands in place of a file; pass one or the other")
+    try:
+        drafts, errors = _read_drafts(files)
+    except Unreadable as error:  # without this file, the others would be misread
+        drafts, errors = [], [error]
+    for name in systems:
+        empty = ConfigDocument(name, Location(name), [], Budget(name), path=name)
+        drafts.append(SYSTEMS[name](Draft.of(name, empty)))
+    clusters = group_members(drafts)
+    assign_statements(clusters, statements, is_strict=not errors)
+    findings = [
+        FileFinding("unreadable-file", {"reason": f"{reason}."}, location=location)
+        for location, reason in (error.args for error in errors)
+    ]
+    elections = tuple(complete(members, options) for members in clusters)
+    return ParsedFiles(elections, tuple(metrics.values()), tuple(findings), options)
+
+
+def _read_metrics(file: InputFile) -> EtcdMetrics | None:
+    try:
+        return etcd.metrics(file.text, file.name)
+    except Unreadable as error:
+        file.errors.insert(0, error)
+        return None
+
+
+def _read_drafts(files: list[InputFile]) -> tuple[list[Draft], list[Unreadable]]:
+    """Return the members of all elections in the order of the files, and what was not read."""
+    documents = [document for file in files for document in file.documents]
+    objects = [document for document in documents if document.root["kind"] and document.syntax == "tree"]
+    others = [document for document in documents if document not in objects]
+    manifests = Manifests(objects)
+    controllers = kubernetes.read(manifests)
+    errors = list(find_unread(manifests, controllers))
+    drafts = [*controllers.values(), *(draft for reader in _READERS for draft in reader(others))]
+    used = [draft.document for draft in drafts] + [document for document in documents if document.used]
+    if controllers or errors:  # any object may belong to a workload, as a role or a Service does
+        used += objects
+    errors += [_explain_file(file) for file in files if file.errors or set(used).isdisjoint(file.documents)]
+    order = [file.name for file in files]
+    drafts.sort(key=lambda draft: (order.index(draft.document.location.file), draft.location.line))
+    return drafts, errors
+
+
+def _explain_file(file: InputFile) -> Unreadable:
+    """Return the error for a file that cannot be read, or that has no election."""
+    if wrong := mismatch(file.name, FileKind.CONFIGURATION, FileKind.MANIFEST):
+        reason = f"this {wrong}"
+    elif symptoms_in_file(file.name, file.text):
+        argument = "-" if file.name == STDIN else path_argument(file.name)
+        command = quoted(["leadersim", "show", argument])
+        reason = f"this is a log, not a configuration; `{command}` explains its messages"
+    elif file.name.isalnum() and not os.path.lexists(file.name):
+        reason = f"there is no such file or system; the systems are {join_words(list(SYSTEMS))}"
+    elif file.name in SYSTEMS:
+        reason = "a path has this name; name configuration files, or check the system from another folder"
+    elif file.errors:
+        return file.errors[0]
+    elif file.root["kind"]:
+        reason = f"no container shows an election; {suggest_system('kubernetes')}"
+    else:
+        reason = f"no election can be read from this file; leave it out, {suggest_system()}"
+    return Unreadable(Location(file.name), reason)

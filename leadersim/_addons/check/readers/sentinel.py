@@ -1,0 +1,372 @@
+"""Redis Sentinel: `sentinel.conf` with `redis.conf`, and the files that they include.
+
+Sources: `sentinel.c` and `config.c` of Redis 7.0. Valkey's files are the same.
+"""
+
+from __future__ import annotations
+
+import re
+import shlex
+from collections import defaultdict
+from collections.abc import Container, Iterable, Iterator
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+
+from leadersim._addons.check.election import FileSetting
+from leadersim._addons.check.readers.documents import (
+    ConfigDocument,
+    ConfigEntry,
+    ConfigNode,
+    printable,
+)
+from leadersim._addons.check.readers.draft import Draft, is_placeholder, parse_host
+from protocols.api import SECOND
+from sim.untrusted.files import entries as list_folder
+
+SPACED = "{name} {value}"
+OF_SENTINEL = {
+    "quorum": FileSetting("quorum", 2, "count", origin="missing"),
+    "down_after_milliseconds": FileSetting("down-after-milliseconds", 30 * SECOND, "ms"),
+    "failover_timeout": FileSetting("failover-timeout", 180 * SECOND, "ms"),
+    "parallel_syncs": FileSetting("parallel-syncs", 1, "count"),
+}
+OF_SERVER = {
+    "min_replicas_to_write": FileSetting("min-replicas-to-write", 0, "count", template=SPACED),
+    "min_replicas_max_lag": FileSetting("min-replicas-max-lag", 10 * SECOND, "s", template=SPACED),
+}
+PERSISTENCE = FileSetting(
+    "appendonly",
+    0,
+    "count",
+    SPACED,
+    words=("no", 'no, save ""', "yes", "yes, appendfsync always"),
+)
+"""The words stand for the protocol's values rdb, none, aof-everysec and aof-always, in this order."""
+
+Directives = dict[str, ConfigEntry]
+"""The last of each directive, by its name in lower case and with `replica` for `slave`."""
+
+_SENTINEL = re.compile(
+    r"sentinel\s+(monitor|down-after-milliseconds|failover-timeout|parallel-syncs"
+    r"|known-(sentinel|replica|slave))\s",
+    re.IGNORECASE,
+)
+_ARGUMENT_COUNTS = {
+    **dict.fromkeys((
+        "announce-hostnames", "announce-ip", "announce-port", "current-epoch", "deny-scripts-reconfig",
+        "myid", "resolve-hostnames", "sentinel-pass", "sentinel-user",
+    ), (1,)),
+    **dict.fromkeys((
+        "auth-pass", "auth-user", "client-reconfig-script", "config-epoch", "down-after-milliseconds",
+        "failover-timeout", "leader-epoch", "master-reboot-down-after-period", "notification-script",
+        "parallel-syncs", "primary-reboot-down-after-period",
+    ), (2,)),
+    "known-replica": (3,),
+    "known-sentinel": (3, 4),
+    "monitor": (4,),
+    "rename-command": (3,),
+}  # fmt: skip
+"""The options of `sentinelHandleConfiguration`. Of several arguments, the first is the name of a master."""
+_UNRECOGNIZED = 'Sentinel rejects this line ("Unrecognized sentinel configuration statement")'
+_NO_SUCH_MASTER = 'Sentinel rejects this line ("No such master with specified name")'
+_WRONG_COUNT = f"{_UNRECOGNIZED}: it has the wrong number of arguments, and a comment needs a line of its own"
+_SERVER = re.compile(
+    r"min-replicas-.*|append(only|fsync)|save|include|replica(of|-priority)|masterauth|dbfilename|maxmemory.*|repl-\w+-?\w*"
+)
+_NAMES = {key: usual.name for key, usual in OF_SENTINEL.items()}
+_INCLUDES_MAX = 3
+_DIRECTIVES_OF_SERVER = {
+    "min_replicas_to_write": {"min-replicas-to-write": "0"},
+    "min_replicas_max_lag": {"min-replicas-max-lag": "10"},
+    "persistence": {"appendonly": "no", "appendfsync": "everysec"},
+}
+"""The directives behind each setting of a Redis server, with their defaults."""
+_NOT_SIMULATED = {"replica-priority": "100", "repl-timeout": "60", "repl-ping-replica-period": "10"}
+
+
+def read(documents: list[ConfigDocument]) -> Iterator[Draft]:
+    """Yield a draft for each master that a sentinel monitors. Its members are the sentinels."""
+    texts = {
+        document: list(_include(document, documents)) for document in documents if document.syntax == "text"
+    }
+    texts = {document: lines for document, lines in texts.items() if not document.used}  # not included
+    sentinels = [document for document, lines in texts.items() if any(_find_statements(lines))]
+    servers = {}
+    for document, lines in texts.items():
+        directives = _parse_directives(lines)
+        if document not in sentinels and any(map(_SERVER.fullmatch, directives)):
+            servers[document], document.used = directives, True
+    for document in sentinels:
+        own = [directives for file, directives in servers.items() if document in file.nearest(sentinels)]
+        # A sentinel on a machine of its own watches the same servers as the others.
+        yield from _read_masters(document, texts[document], own or list(servers.values()))
+    if servers and not sentinels:
+        draft = Draft.of("sentinel", next(iter(servers)))
+        yield draft.refuse("unresolved", "Redis elects no master itself; pass sentinel.conf too")
+
+
+def take_defaults(draft: Draft) -> Draft:
+    """Fill the draft of a master and its sentinels without a file."""
+    _count_known(draft, [])
+    _read_sentinel(draft, {}, "NAME")
+    _read_servers(draft, [{}])
+    return draft
+
+
+def _require_if_overridden(draft: Draft, key: str, entry: ConfigEntry | None, include: ConfigEntry) -> None:
+    """Drop a setting unless it is written after an `include` that was not read. The last directive counts."""
+    at = include.location
+    if not (entry and entry.location.file == at.file and entry.location.line > at.line):
+        draft.require([key], "this line includes a file that was not passed", at)
+
+
+def _normalise(name: str) -> str:
+    return name.lower().replace("slave", "replica")
+
+
+def _include(document: ConfigDocument, others: list[ConfigDocument], depth: int = 0) -> Iterator[ConfigNode]:
+    """Yield the lines of a file with those of the files that it includes. An unread `include` remains."""
+    others = [other for other in others if other is not document]
+    for line in document.line_nodes:
+        # Even the name of a directive may be quoted.
+        line.text = re.sub(r"""(?<!\S)(["'])([\w-]+)\1(?!\S)""", r"\2", line.text.strip())
+        words = _split(line) if re.match(r"(?i)include\s", line.text) else []
+        matches = _find_included(document, words[-1].text, others) if words and depth < _INCLUDES_MAX else []
+        for included in filter(None, matches):
+            others.remove(included)  # so that the work is limited
+            document.budget.spend(len(included.lines) + 50 * len(others))
+            included.used = True
+            yield from _include(included, others, depth + 1)
+        if not matches or None in matches:
+            yield line
+
+
+def _find_included(
+    document: ConfigDocument, path: str, others: list[ConfigDocument]
+) -> list[ConfigDocument | None]:
+    """Return the files of an `include` in their order. None stands for one that was not named."""
+    pattern = Path(path)
+    if not re.search(r"[*?[]", pattern.name):
+        return [document.find_file(path, others)]
+    named = {other.folder / other.name: other for other in others}
+    folders = {file.parent for file in named if file.parent.name == (document.folder / path).parent.name}
+    folders = {folder for folder in folders if folder.is_relative_to(document.folder)} or folders
+    if len(folders) > 1:
+        raise document.ask_for_copies(pattern.parent.name)
+    return [named.get(file) for folder in folders for file in list_folder(folder, pattern.name)]
+
+
+def _split(line: ConfigNode) -> list[ConfigNode]:
+    with suppress(ValueError):  # an unbalanced quote
+        return [line.with_text(word) for word in shlex.split(line.text[:1000])]
+    return []
+
+
+def _parse_directives(lines: Iterable[ConfigNode]) -> Directives:
+    split = (_split(line) for line in lines if re.match(r"[A-Za-z-]+\s", line.text))
+    return {
+        _normalise(words[0].text): ConfigEntry(words[0].text.lower(), words[1], SPACED)
+        for words in split
+        if words[1:]
+    }
+
+
+def _find_statements(lines: list[ConfigNode]) -> Iterator[list[ConfigNode]]:
+    """Yield the words after `sentinel` of each directive."""
+    for line in lines:
+        if _SENTINEL.match(line.text) and len(words := _split(line)) > 2:
+            yield words[1:]
+
+
+def _group_by_master(
+    statements: list[list[ConfigNode]],
+) -> tuple[dict[str, list[list[ConfigNode]]], list[ConfigNode]]:
+    """Return the directives of each master, and apart from them the names that are surely not monitored."""
+    masters: dict[str, list[list[ConfigNode]]] = {}
+    for words in statements:
+        masters.setdefault(words[1].text, []).append(words)
+    monitored = {words[1].text for words in statements if words[0].text.lower() == "monitor"}
+    if not monitored or any(is_placeholder(words[1]) for words in statements):
+        return masters, []
+    strays = [masters.pop(master)[0][1] for master in list(masters) if master not in monitored]
+    return masters, strays
+
+
+def _read_masters(
+    document: ConfigDocument, text: list[ConfigNode], servers: list[Directives]
+) -> Iterator[Draft]:
+    statements = list(_find_statements(text))
+    directives = _parse_directives(text)
+    masters, strays = _group_by_master(statements)
+    knows_masters = "include" not in directives and not any(is_placeholder(words[1]) for words in statements)
+    rejections = [
+        (reason, line.location)
+        for line in text
+        if (reason := _explain_rejection(line, masters if knows_masters else None))
+    ]
+    for master, lines in masters.items():
+        name = printable(master).strip(".")
+        draft = Draft.of("sentinel", document, name, lines[0][0].location)
+        # Sentinels find each other through their master, so one name for two servers is two clusters.
+        address = next((words[2:4] for words in lines if words[0].text.lower() == "monitor"), [])
+        draft.cluster = (master, *(word.text for word in address))
+        entries = _read_options(draft, lines)
+        if strays:
+            fix = f"replace {printable(strays[0].text)} with a name that is monitored, such as {name}"
+            draft.refuse("invalid", f"{_NO_SUCH_MASTER}; {fix}", strays[0].location)
+        elif sum(words[0].text.lower() == "monitor" for words in lines) > 1:
+            draft.refuse("invalid", 'Sentinel rejects a second `sentinel monitor` ("Duplicate master name")')
+        elif rejections:
+            draft.refuse("invalid", *rejections[0])
+        _refuse_repeated_ids(draft, lines)
+        _count_known(draft, lines)
+        if not draft.voters and "bind" in directives:
+            port = directives["port"].node.text if "port" in directives else "26379"
+            draft.voters = [(port, parse_host(directives["bind"].node.text))]
+        _read_identities(draft, text, directives)
+        _read_sentinel(draft, entries, name or "NAME")
+        _read_servers(draft, servers)
+        if include := directives.get("include"):
+            # Only `sentinel monitor` sets the quorum, and Sentinel rejects a second one.
+            for key in OF_SENTINEL.keys() - {"quorum"}:
+                _require_if_overridden(draft, key, entries.get(key), include)
+        yield draft
+
+
+def _explain_rejection(line: ConfigNode, masters: Container[str] | None) -> str:
+    """Return why Sentinel does not start with a line, or "". No word is quoted, as any may be a password."""
+    words = [word.text for word in _split(line)]
+    if len(words) < 2 or is_placeholder(line.with_text(" ".join(words[1:]))):
+        return ""
+    directive, option, arguments = words[0].lower(), _normalise(words[1]), words[2:]
+    if directive in _NAMES.values():
+        return 'Sentinel rejects this line ("Bad directive"); its options begin with the word `sentinel`'
+    if directive != "sentinel":
+        return ""
+    if option not in _ARGUMENT_COUNTS:
+        return f"{_UNRECOGNIZED}: a file has no such option; correct or remove it"
+    if len(arguments) not in _ARGUMENT_COUNTS[option]:
+        return _WRONG_COUNT
+    if masters and len(arguments) > 1 and arguments[0] not in masters:
+        return f"{_NO_SUCH_MASTER}; use a name that is monitored"
+    return ""
+
+
+def _read_options(draft: Draft, lines: list[list[ConfigNode]]) -> dict[str, ConfigEntry]:
+    entries: dict[str, ConfigEntry] = {}
+    for option, _, *arguments in lines:
+        word = _normalise(option.text)
+        if word.startswith("known-"):
+            continue
+        if len(arguments) != (3 if word == "monitor" else 1) and not any(map(is_placeholder, arguments)):
+            draft.refuse("invalid", _WRONG_COUNT, option.location)
+        elif arguments:
+            key = "quorum" if word == "monitor" else word.replace("-", "_")
+            entries[key] = ConfigEntry(word, arguments[-1])
+    return entries
+
+
+def _read_identities(draft: Draft, text: list[ConfigNode], directives: Directives) -> None:
+    draft.listeners = {name: directives[name].node for name in ("bind", "port") if name in directives}
+    for line in text:
+        words = _split(line) if line.text.lower().startswith("sentinel") else []
+        option = words[1].text.lower() if len(words) == 3 else ""
+        if option == "myid":
+            draft.identities["sentinel myid"] = words[2]
+        elif option in ("announce-ip", "announce-port"):
+            draft.listeners[option] = words[2]
+
+
+def _refuse_repeated_ids(draft: Draft, lines: list[list[ConfigNode]]) -> None:
+    """Refuse a list of known sentinels in which two have the same ID."""
+    seen = set()
+    for words in lines:
+        if words[0].text.lower() != "known-sentinel" or len(words) != 5 or is_placeholder(words[4]):
+            continue
+        if words[4].text in seen:
+            reason = 'Sentinel rejects this line ("Duplicate runid for sentinel"); remove it'
+            draft.refuse("invalid", reason, words[4].location)
+        seen.add(words[4].text)
+
+
+def _count_known(draft: Draft, lines: list[list[ConfigNode]]) -> None:
+    """Count the other sentinels and the replicas that a sentinel has recorded."""
+    known: dict[str, dict[tuple[str, str], ConfigNode]] = defaultdict(dict)
+    for option, _, host, port, *_ in (words for words in lines if len(words) > 3):
+        if "$" not in host.text + port.text:
+            known[_normalise(option.text)][host.text, port.text] = host
+    draft.voters = [(port, parse_host(host)) for host, port in known["known-sentinel"]]
+    draft.count("members", "sentinels")
+    draft.count("replicas", "Redis replicas")
+    if others := list(known["known-sentinel"].values()):
+        draft.count("members", "sentinels", len(others) + 1, others[0].location)
+    if replicas := list(known["known-replica"].values()):
+        draft.count("replicas", "Redis replicas", len(replicas), replicas[0].location)
+
+
+def _read_sentinel(draft: Draft, entries: dict[str, ConfigEntry], master: str) -> None:
+    for key, usual in OF_SENTINEL.items():
+        entry = entries.get(key)
+        if entry and (number := re.fullmatch(r"(\d+)([a-z]+)", entry.node.text)):
+            if number[2] != "ms":
+                draft.report("unit-ignored", entry.location, setting=printable(entry.name))
+            entry = entry._replace(node=entry.node.with_text(number[1]))
+        draft.take(key, entry, usual)
+        name = key if key == "quorum" else f"sentinel {usual.name} {master}"
+        draft.settings[key] = replace(draft.settings[key], name=name, template=SPACED)
+
+
+def _read_servers(draft: Draft, servers: list[Directives]) -> None:
+    server = {name: entry for found in reversed(servers) for name, entry in found.items()}
+    for key, usual in OF_SERVER.items():
+        draft.take(key, server.get(usual.name), usual, may_be_zero=True)
+    _read_persistence(draft, server)
+    for key, defaults in _DIRECTIVES_OF_SERVER.items():
+        if not servers:
+            draft.settings[key] = draft.settings[key].as_assumed()
+        for name, stock in defaults.items():
+            _compare_servers(draft, servers, key, name, stock)
+    priorities = [found["replica-priority"] for found in servers if "replica-priority" in found]
+    draft.barred = sum(priority.node.text == "0" for priority in priorities)
+    if servers and draft.barred == len(servers):
+        reason = "no server with replica-priority 0 is promoted; also pass the file of one that may be"
+        draft.refuse("unsupported", reason, priorities[0].location)
+    for name, stock in _NOT_SIMULATED.items():
+        if name in server and server[name].node.text != stock:
+            draft.report("setting-not-simulated", server[name].location, setting=name, value=stock)
+
+
+def _compare_servers(draft: Draft, servers: list[Directives], key: str, name: str, stock: str) -> None:
+    """Report the servers that have, or may have, another value of a directive than the simulated one."""
+    used = next((server[name].node.text.lower() for server in servers if name in server), stock)
+    others = {}
+    for server in servers:
+        entry, include = server.get(name), server.get("include")
+        if include:
+            _require_if_overridden(draft, key, entry, include)
+        if include and (name, used) == ("appendonly", "no"):  # the persistence then depends on `save`
+            _require_if_overridden(draft, key, server.get("save"), include)
+        if entry and is_placeholder(entry.node):
+            draft.require([key], f"the value of {name} is not literal", entry.location)
+        elif entry:
+            others[entry.node.text.lower()] = entry.location
+        elif not include:
+            others[stock] = next((directive.location for directive in server.values()), draft.location)
+    for value, location in others.items():
+        if value != used:
+            draft.report(
+                "members-differ", location, setting=f"{name} {printable(value)}", usual=printable(used)
+            )
+
+
+def _read_persistence(draft: Draft, server: Directives) -> None:
+    texts = {name: entry.node.text.lower() for name, entry in server.items()}
+    if texts.get("appendonly") in ("yes", "true"):
+        value = 3 if texts.get("appendfsync") == "always" else 2
+    else:
+        value = int(texts.get("save") == "")
+    if entry := server.get("appendonly") or (server["save"] if value else None):
+        draft.choose("persistence", entry._replace(name=PERSISTENCE.name), PERSISTENCE, value)
+    else:
+        draft.settings["persistence"] = PERSISTENCE

@@ -1,0 +1,85 @@
+"""Finds the servers in Kubernetes manifests. They are not read, so no check may pass beside them.
+
+An image, an operator or an init container makes the configuration of a server only when it starts.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterator
+
+from leadersim._addons.check.readers.documents import ConfigNode, Unreadable, printable, suggest_system
+from leadersim._addons.check.readers.manifests import Container, Manifests, Resource, mentions
+
+
+def _compile_signs(image: str, setting: str) -> re.Pattern[str]:
+    return re.compile(
+        rf"^image: (\S*[-_/])?({image})([-_](server|cluster|node|enterprise|amd64|arm64))?($|[:@])|{setting}"
+    )
+
+
+_SIGNS = {
+    "etcd": _compile_signs("etcd", "initial-cluster|ETCD_INITIAL_CLUSTER|listen-peer-urls|election-timeout"),
+    "zookeeper": _compile_signs("zookeeper", "tickTime|ZOO_SERVERS"),
+    "nomad": _compile_signs("nomad", r"nomad agent|^nomad\.hcl"),
+    "consul": _compile_signs("consul", "bootstrap[-_]expect|raft_multiplier"),
+    "vault": _compile_signs("vault|openbao", r'storage"?[\s:{]+"(raft|consul)"'),
+    "patroni": _compile_signs(r"patroni|spilo[\w-]{0,20}", "PATRONI_(SCOPE|CONFIG)|loop_wait|restapi:"),
+    "sentinel": _compile_signs(
+        "sentinel", r"sentinel monitor|--sentinel($|\s)|^(command|args): \S*(redis|valkey)-sentinel($|\s)"
+    ),
+}
+"""The images of each system, and words that only the configuration of its servers has."""
+
+_CHARTS = ("HelmRelease", "HelmChart", "HelmChartConfig", "Application", "ApplicationSet")
+_CLUSTERS = (
+    "ClusterConfiguration", "Etcd", "EtcdCluster", "PerconaPGCluster", "PostgresCluster", "postgresql",
+    "RedisFailover", "RedisSentinel", "SGCluster", "Vault", "VaultService", "ZooKeeper", "Zookeeper",
+    "ZookeeperCluster",
+)  # fmt: skip
+"""The resources from which an operator or an installer creates a cluster."""
+
+
+def explain_installer(resource: Resource) -> str:
+    """Return why an object is not read if another program installs what it describes, or else ""."""
+    kind, node = resource.kind, resource.node
+    if kind in _CHARTS:
+        return f"this {kind} was not checked; pass what it installs, as `helm template` prints it"
+    is_postgres = (node["apiVersion"].text, kind) == ("postgresql.cnpg.io/v1", "Cluster")
+    has_sentinels = kind.startswith(("Redis", "Valkey")) and node["spec"]["sentinel"]
+    if kind in _CLUSTERS or is_postgres or has_sentinels:
+        return (
+            f"this {printable(kind)} was not checked; leave it out, and pass the files that are made from it"
+        )
+    return ""
+
+
+def find_unread(manifests: Manifests, controllers: Collection[ConfigNode]) -> Iterator[Unreadable]:
+    """Yield each installer, and the first sign of each system outside the containers of `controllers`."""
+    unseen = dict(_SIGNS)
+    for resource in manifests.resources:
+        if reason := explain_installer(resource):
+            yield Unreadable(resource.location, reason)
+            continue
+        parts = [
+            container.node
+            for container in resource.read_containers()
+            if not resource.is_job and not _is_vault_agent(container)
+        ]
+        if resource.kind == "ConfigMap":
+            parts = [resource.node]
+        for part in parts:
+            system = next((name for name, signs in unseen.items() if mentions(part, signs)), None)
+            if system and part not in controllers:
+                del unseen[system]
+                yield Unreadable(
+                    part.location,
+                    f"this looks like {system}, which was not checked: a manifest is read only for "
+                    "controllers. "
+                    f"Leave it out, and {suggest_system(system)}",
+                )
+
+
+def _is_vault_agent(container: Container) -> bool:
+    """Return whether a container is the client of Vault, a common sidecar with the image of the server."""
+    return "vault" in container.image and container.subcommand == "agent"

@@ -1,0 +1,301 @@
+"""`leadersim.check`: read configuration files, measure each election, and judge it."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import closing
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from analysis.formatting import format_count
+from analysis.render import (
+    LABELS,
+    Answer,
+    Block,
+    Code,
+    Conclusion,
+    Paragraph,
+    Severity,
+    html,
+    markdown,
+    terminal,
+)
+from analysis.verdict import Judged, decide
+from leadersim._addons.check import formats, replays, screen
+from leadersim._addons.check.assessment import Assessment, Detail, assess, lint
+from leadersim._addons.check.election import FileFinding, Options, ParsedFiles
+from leadersim._addons.check.readers import read
+from leadersim._addons.check.runner import ExperimentRunner
+from leadersim._addons.check.statements import join_settings, suggest_settings
+from leadersim._arguments import Overrides, checked
+from sim.interface import is_command_line
+from sim.shell import quoted
+from sim.syntax.quantities import positive_duration
+from sim.syntax.yaml_document import to_yaml
+from sim.trace.wording import join_words
+from sim.untrusted.files import expand_home, write_text
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+Files = str | Path | Iterable[str | Path]
+
+UNREADABLE = ("unreadable-file", "value-unresolved")
+"""The codes of the findings that are about the input, and not about the system."""
+
+
+@dataclass(frozen=True, repr=False)
+class Check(Judged):
+    """The findings and figures of the elections in some files. `print` shows them as the command does."""
+
+    _files: ParsedFiles
+    _assessments: Sequence[Assessment]
+    _detail: Detail
+    _is_verbose: bool = False
+
+    @classmethod
+    def _of(cls, paths: Iterable[str | Path], options: Options, detail: Detail) -> Check:
+        """Read the files, and return the findings that need no simulation."""
+        files = read(paths, options)
+        return cls(files, lint(files), detail)
+
+    def _simulate(self, runner: ExperimentRunner) -> None:
+        """Add the figures, and the verdicts on the requirements."""
+        assess(runner, self._assessments, self._detail)
+
+    @property
+    def findings(self) -> list[FileFinding]:
+        """The findings about the files, and then those about each election.
+
+        The `place` has the file, line and election. Those of the severity "detail" are not printed.
+        """
+        of_elections = (finding for election in self._files.elections for finding in election.findings)
+        return [*self._files.findings, *of_elections]
+
+    @property
+    def _shown(self) -> list[FileFinding]:
+        if self._is_verbose or all(election.status == "disabled" for election in self._files.elections):
+            return self.findings  # the details say why there is no election
+        return [finding for finding in self.findings if finding.severity is not Severity.DETAIL]
+
+    @property
+    def _verdicts(self) -> list[bool | None]:
+        """Whether each election meets each of its requirements."""
+        return [ok for assessment in self._assessments for ok in assessment.verdicts.values()]
+
+    @property
+    def status(self) -> str:
+        """The verdict, which is the first of these that applies.
+
+        "error": a file cannot be read, or a value is missing. "fail": a finding is an error, such as an
+        unmet requirement. "inconclusive": there is no election, a setting is not supported, or a
+        requirement cannot be decided. "pass".
+        """
+        if any(finding.code in UNREADABLE for finding in self.findings):
+            return "error"
+        is_checked = any(assessment.deployment for assessment in self._assessments)
+        of_findings = [finding.verdict for finding in self.findings]
+        return decide(["pass" if is_checked else "inconclusive", *of_findings, *self._verdicts])
+
+    @property
+    def figures(self) -> pd.DataFrame:
+        """One row for each figure that was measured: `election`, `figure`, `value`, `censored`.
+
+        A value is in seconds, or else in writes. A censored one is a lower bound.
+        """
+        import pandas as pd
+
+        rows = [
+            (assessment.election.name, str(name), figure.value, figure.censored)
+            for assessment in self._assessments
+            if assessment.deployment and assessment.measured
+            for name, figure in assessment.measured.figures.items()
+        ]
+        return pd.DataFrame(rows, columns=["election", "figure", "value", "censored"])
+
+    def as_dict(self) -> dict[str, Any]:
+        """Return what `--json` prints: `status`, `findings`, `elections`, and the options to `set`."""
+        return {
+            "status": self.status,
+            "findings": [finding.as_dict() for finding in self.findings],
+            "elections": list(map(formats.election_as_dict, self._assessments)),
+            "set": _as_options(self._suggest_settings()),
+        }
+
+    def as_markdown(self) -> str:
+        """Return what `print` shows as Markdown, for a pull request."""
+        return "\n".join(map(markdown.render, [self._overview(), *self._screens()]))
+
+    def as_html(self) -> str:
+        """Return what `print` shows as a self-contained HTML page, with a chart of the failover times."""
+        return html.page([self._overview()], self._screens(with_charts=True))
+
+    def save(self, out: str | Path) -> list[Path]:
+        """Write the scenarios that replay the figures, in a directory for each election.
+
+        Args:
+            out: The directory that receives them.
+
+        Returns:
+            The paths of the files.
+
+        Raises:
+            UserError: A file cannot be written.
+        """
+        out = expand_home(out)
+        paths = []
+        simulated = [
+            (assessment, assessment.measured) for assessment in self._assessments if assessment.measured
+        ]
+        for number, (assessment, measured) in enumerate(simulated, start=1):
+            name = re.sub("[^a-z0-9]+", "-", assessment.election.name.lower())[-60:]
+            folder = Path(out, f"{number}-{name.strip('-')}") if len(simulated) > 1 else Path(out)
+            scenarios = [*replays.scenarios(measured)]
+            for prefix, other in {**assessment.alternatives, "proposed": assessment.proposal}.items():
+                if other:
+                    scenarios += [s | {"name": f"{prefix}-{s['name']}"} for s in replays.scenarios(other)]
+            for values in scenarios:
+                paths.append(folder / f"{values['name']}.yaml")
+                write_text(paths[-1], to_yaml(values))
+        return paths
+
+    def _suggest_settings(self) -> list[str]:
+        """Return the settings that the findings ask for."""
+        settings: list[str] = []
+        for election in self._files.elections:
+            keys = (key for finding in election.findings for key in finding.missing)
+            settings += suggest_settings(election, keys, is_only=len(self._files.elections) == 1)
+        return list(dict.fromkeys(settings))
+
+    def _screens(self, with_charts: bool = False) -> list[Answer]:
+        return list(screen.screens(self._assessments, with_charts))
+
+    def _ending(self) -> Answer:
+        """Return the options to add, and the verdict."""
+        blocks = _ask_for_values(self._suggest_settings())
+        status = self.status if self.status in LABELS else "fail"
+        conclusion = Conclusion(status, LABELS.get(self.status, "ERROR"), " ".join(self._totals()))
+        return Answer(blocks=blocks, conclusion=conclusion.qualify(self.findings))
+
+    def _totals(self) -> Iterator[str]:
+        """Yield the sentences behind the verdict."""
+        counts = Counter(finding.severity for finding in self.findings)
+        statuses = Counter(election.status for election in self._files.elections)
+        skipped = statuses["unsupported"]
+        elections = format_count(statuses.total() - statuses["disabled"] - skipped, "election")
+        errors = format_count(counts[Severity.ERROR], "error")
+        yield f"Found {elections}, {errors} and {format_count(counts[Severity.WARNING], 'warning')}."
+        if skipped:
+            yield f"Skipped {format_count(skipped, 'possible election')}."
+        if self._verdicts:
+            met, unmet, unknown = map(self._verdicts.count, (True, False, None))
+            yield f"Requirements: {met} met, {unmet} not met, {unknown} unknown."
+        elif self._files.options.require:
+            yield "No requirement was checked."
+        titles = dict.fromkeys(
+            finding.title for finding in self.findings if finding.verdict == "inconclusive"
+        )
+        if titles and self.status == "inconclusive":
+            yield f"See the findings on {join_words(list(titles))}."
+
+    def _overview(self) -> Answer:
+        return replace(self._ending(), title="leadersim check", findings=self._shown)
+
+    def _after_findings(self, look: terminal.Look | None = None) -> str:
+        """Return what a terminal shows below the findings."""
+        answers = [*self._screens(), self._ending()]
+        text = "\n".join(terminal.render(answer, look) for answer in answers)
+        return f"\n{text}" if self._shown else text
+
+    def __str__(self) -> str:
+        return formats.lines(self._shown) + self._after_findings().rstrip("\n")
+
+    def _repr_html_(self) -> str:
+        return "\n".join(map(html.card, [self._overview(), *self._screens()]))
+
+
+@checked
+def check(
+    files: Files,
+    *,
+    require: str | Iterable[str] = (),
+    settings: Overrides = (),
+    detail: Detail = "summary",
+    members: int | None = None,
+    rtt: str | None = None,
+    fsync: str | None = None,
+    session_timeout: str | None = None,
+    replicas: int | None = None,
+    health_check: str | None = None,
+    jobs: int | None = None,
+) -> Check:
+    """Find the mistakes in configuration files and measure their elections, like `leadersim check`.
+
+    Most findings need no simulation. The figures come from a standard battery of faults with fixed seeds.
+    They take a few seconds for each election, or up to a minute for a database, and are then cached.
+
+    Args:
+        files: The manifest of a Kubernetes controller, or the own configuration files of etcd, ZooKeeper,
+            Consul, Vault, Nomad, Patroni or Redis Sentinel, and scrapes of etcd's `/metrics`. Together they
+            describe one deployment. "-" is standard input. A name such as "kubernetes" or "etcd" stands for
+            that system with its documented defaults.
+        require: Requirements such as "failover_time.p99 < 20s" or "survives.pause >= 5s". If one is not met,
+            the result recommends timers.
+        settings: What the files do not say, like `--set`: `{"lease_duration": "60s"}`, or for one of several
+            elections `{"etcd.members": 5}`.
+        detail: What to measure beyond the requirements: "findings" for nothing, "summary" for the main
+            figures unless there are requirements, or "full" for every fault.
+        members: The number of replicas or voting servers that run. It is short for that key of `settings`.
+        rtt: The round-trip time between nodes, such as "30ms". The default is the metrics' or 1 ms.
+        fsync: The 99th percentile of the duration of an fsync. The default is the metrics' histogram or 8 ms.
+        session_timeout: The session timeout that ZooKeeper's clients request. With it, the figures are those
+            of an election among the clients, and otherwise of that among the servers.
+        replicas: Likewise, the number of Redis replicas. Sentinel's `members` are the sentinels.
+        health_check: The interval at which the clients of Patroni or Sentinel ask for the primary, such as
+            "3s". By default they stay with a primary as long as it confirms their writes.
+        jobs: The number of processes. The default is one for each core.
+
+    Returns:
+        The verdict. A file that cannot be read, or a timer or size that nothing gives, is one of its
+        `findings`, so that it does not hide the others. The status is then "error".
+
+    Raises:
+        UserError: An argument is invalid, or no election has a setting or the figure of a requirement.
+
+    Example:
+        >>> import leadersim, pathlib, tempfile
+        >>> with tempfile.TemporaryDirectory() as folder:
+        ...     file = pathlib.Path(folder, "etcd.conf.yml")
+        ...     _ = file.write_text("election-timeout: 400")
+        ...     result = leadersim.check(file, require="failover_time.p99 < 5s")
+        >>> result.status, result.findings[0].code
+        ('fail', 'would-not-start')
+    """
+    durations = {"rtt": rtt, "fsync": fsync, "session_timeout": session_timeout, "health_check": health_check}
+    given = {name: positive_duration(text) for name, text in durations.items() if text}
+    options = Options(join_settings(settings, members, replicas), require=tuple(require), **given)
+    result = Check._of(_list_paths(files), options, detail)
+    with closing(ExperimentRunner(jobs)) as runner:
+        result._simulate(runner)
+    return result
+
+
+def _ask_for_values(missing: list[str]) -> list[Block]:
+    if not missing:
+        return []
+    if is_command_line():
+        where, code = "command", " \\\n".join(_as_options(missing))
+    else:
+        where, code = "call", f"settings={dict(setting.rsplit('=', 1) for setting in missing)}"
+    return [Paragraph(f"Add to the {where}, with your values:"), Code(code)]
+
+
+def _as_options(settings: list[str]) -> list[str]:
+    return [quoted(["--set", setting]) for setting in settings]
+
+
+def _list_paths(files: Files) -> list[str | Path]:
+    return [files] if isinstance(files, str | Path) else list(files)

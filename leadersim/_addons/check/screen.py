@@ -1,0 +1,320 @@
+"""The figures of an election as an `Answer`. Everything here has been measured already."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
+from itertools import chain
+
+from analysis.formatting import format_count
+from analysis.render import Answer, Block, Column, Paragraph, Section, Table
+from analysis.render.finding import MODEL_LIMIT
+from leadersim._addons.check.assessment import Assessment
+from leadersim._addons.check.deployment import Deployment
+from leadersim._addons.check.measurements import MeasuredFigure, Measurement
+from leadersim._addons.check.systems.base import HARMS, LIMITS, FaultCase, FigureName, LimitKind
+from leadersim._addons.check.systems.coordination import ConsensusSystem, LeaseSystem
+from leadersim._addons.check.systems.database import WITHOUT_LAG, WRITES_PER_SECOND, DatabaseSystem
+from sim.trace.wording import join_words
+
+SAME = 0.05
+"""A smaller relative change is within the sampling error."""
+_COLUMNS: dict[LimitKind, str] = {"survives": "survives", "always": "always lost", "stale": "stale leader"}
+_VERDICTS = {True: "met", False: "not met", None: "unknown"}
+
+
+def screens(assessments: Iterable[Assessment], with_charts: bool) -> Iterator[Answer]:
+    """Yield a screen for each election. Elections with the same settings and results share one."""
+    groups: dict[object, tuple[Answer, Assessment, list[Deployment]]] = {}
+    for found in assessments:
+        if deployment := found.deployment:
+            answer = _results(found, deployment)
+            groups.setdefault((deployment.system, repr(answer)), (answer, found, []))[2].append(deployment)
+    for answer, found, group in groups.values():
+        places = [
+            Paragraph(deployment.election.location.with_name(deployment.election.name), minor=True)
+            for deployment in group
+        ]
+        if with_charts:
+            from leadersim._addons.check.chart import charts  # imported late: it needs matplotlib
+
+            answer = replace(answer, figures=[*answer.figures, *charts(found)])
+        yield replace(answer, subject=places, blocks=[*answer.blocks, _notes(group, found)])
+
+
+def _results(found: Assessment, deployment: Deployment) -> Answer:
+    system, measured = deployment.system, found.measured
+    title = f"{system.title}, {deployment.size_text}"
+    if deployment.election.absent:
+        title += f", {deployment.election.members - deployment.election.absent} running"
+    sentences, blocks = [], list[Block]()
+    if measured and found.detail != "findings":
+        sentences = list(_summary(found, deployment, measured))
+    if measured:
+        blocks = list(_tables(found, deployment, measured))
+    if not (deployment.election.absent or deployment.election.barred):
+        sentences.append(system.prerequisites())
+    paragraphs = [Paragraph(text.strip()) for text in sentences if text.strip()]
+    return Answer(title, figures=paragraphs, blocks=blocks)
+
+
+# Sentences --------------------------------------------------------------------------------------------
+
+
+def _summary(found: Assessment, deployment: Deployment, measured: Measurement) -> Iterator[str]:
+    """Yield paragraphs on the failover time, what the leader survives, and split brain or lost writes."""
+    system = deployment.system
+    yield " ".join(_failover(deployment, measured))
+    yield " ".join(_tolerance(found, deployment, measured))
+    for name in system.concerns:
+        if name.group == "lost_writes":
+            yield " ".join(_loss(found, deployment, measured, name))
+    if isinstance(system, ConsensusSystem):
+        yield "There is no split brain: a stale leader cannot commit without a majority."
+    if isinstance(system, LeaseSystem) and system.has_standby:
+        yield " ".join(_split_brain(deployment, system, measured))
+
+
+def _proviso(deployment: Deployment, figure: FigureName) -> str:
+    """Return the end of a sentence whose figure depends on assumed settings."""
+    assumed = [deployment.settings[key].spelled() for key in deployment.assumed_behind(figure)]
+    return f", assuming {join_words(assumed)}" if assumed else ""
+
+
+def _failover(deployment: Deployment, measured: Measurement) -> Iterator[str]:
+    system = deployment.system
+    typical, slow = system.failover_figures
+    leader, median = system.leader_noun, measured.figures[typical]
+    tail = f"{slow.subject} {measured.figures[slow].text}"
+    if median.censored:
+        yield f"When the {leader}'s machine dies, service does not resume: the outage is {median.text}."
+    elif isinstance(system, DatabaseSystem):
+        yield f"When the {leader}'s machine dies, writes resume after {median.text} (RTO; {tail})."
+    elif isinstance(system, LeaseSystem) and not system.has_standby:
+        yield f"When the only replica is killed, it leads again after {median.text} ({tail})."
+    else:
+        yield f"When the {leader} dies, failover takes {median.text} ({tail})."
+
+
+def _tolerance(found: Assessment, deployment: Deployment, measured: Measurement) -> Iterator[str]:
+    system, leader, figures = deployment.system, deployment.system.leader_noun, measured.figures
+    names = [name for name in system.concerns if name.group == "survives"]
+    survived = [name for name in names if figures[name].value]
+    if limits := [f"{figures[name].text} of {system.noun(name.subject)}" for name in survived]:
+        yield f"The {leader} survives {join_words(limits)}."
+    for name in names:
+        _, beyond, number, _ = measured.limits[name.subject, "survives"]
+        case = FaultCase(name.subject, beyond)
+        if not figures[name].value:
+            yield f"Even {case.size_text} of {system.noun(case.fault)} can cost the {leader} its role."
+        elif number is not None and (sample := measured.samples.get(case)):
+            demoted = sum(outcome.is_demoted for outcome in sample.outcomes)
+            yield f"At {case.size_text}, it lost its role in {demoted} of {len(sample.outcomes)} runs."
+        yield system.explanation(name)
+        for changes, figure in _safeguards(found, deployment, measured, name):
+            yield f"With {join_words(changes)}, it survives {figure.text}."
+
+
+def _safeguards(
+    found: Assessment, deployment: Deployment, measured: Measurement, name: FigureName
+) -> Iterator[tuple[list[str], MeasuredFigure]]:
+    """Yield the settings of each safeguard that is meant for a figure and improves it, and the new figure."""
+    for safeguard in deployment.system.safeguards():
+        figure = found.alternatives[safeguard.name].figures.get(name)
+        if (
+            figure
+            and name == safeguard.figures[0]
+            and _direction(name, measured.figures[name], figure) == "better"
+        ):
+            yield deployment.changes(safeguard.system), figure
+
+
+def _loss(
+    found: Assessment, deployment: Deployment, measured: Measurement, name: FigureName
+) -> Iterator[str]:
+    system, fault = deployment.system, name.subject
+    case = max(case for case in system.cases() if case.fault == fault)
+    sample, leader, size = measured.samples[case], system.leader_noun, case.size_text
+    lost = _writes(sample.figure("lost_writes"))
+    if fault != "replication_lag":
+        lost += _proviso(deployment, name)
+    yield {
+        "replication_lag": f"A failover to replicas that are {size} behind loses {lost}.",
+        "partition": f"A partition of {size} that leaves a client with the {leader} loses {lost}.",
+        "patroni_paused": f"A Patroni that hangs for {size} while PostgreSQL runs loses {lost}.",
+        "process_killed": f"A {leader} that is killed and restarts after {size} loses {lost}.",
+    }[fault]
+    period = sample.figure("lost_write_period")
+    if period.value and fault != "replication_lag":
+        yield f"They span {period.text} (RPO)."
+    yield system.explanation(name)
+    for changes, figure in _safeguards(found, deployment, measured, name):
+        yield f"With {join_words(changes)}, it loses {_writes(figure)}."
+
+
+def _writes(lost: MeasuredFigure) -> str:
+    return f"up to {format_count(int(lost.value), 'confirmed write')}" if lost.value else "no confirmed write"
+
+
+def _split_brain(deployment: Deployment, system: LeaseSystem, measured: Measurement) -> Iterator[str]:
+    name = FigureName("no_split_brain", "pause")
+    if system.margin_ns is None:
+        yield "A single leader is not guaranteed, even without a pause."
+    elif system.margin_ns:
+        yield (
+            "A partitioned leader stops before its successor starts, unless pauses, late replies and clock "
+            f"drift add up to more than {measured.figures[name].text}{_proviso(deployment, name)}."
+        )
+    else:
+        yield (
+            "A partitioned leader stops before its successor starts, unless it is paused, a reply is late "
+            "or its clock is slow."
+        )
+    yield system.explanation(name)
+    stale = measured.limits["pause", "stale"]
+    if stale.number is not None:
+        yield (
+            f"A pause of {FaultCase('pause', stale.beyond).size_text} left a stale leader in some runs. "
+            "Only a fencing token makes that harmless."
+        )
+
+
+# Tables -----------------------------------------------------------------------------------------------
+
+
+def _table(heading: str, titles: Iterable[str], rows: Iterable[Sequence[str]], *legend: str) -> Section:
+    table = Table([Column(), *(Column(title, "number") for title in titles)], list(rows))
+    return Section(heading, [table, *(Paragraph(text, minor=True) for text in legend)])
+
+
+def _tables(found: Assessment, deployment: Deployment, measured: Measurement) -> Iterator[Block]:
+    rows = [
+        [str(requirement), "" if ok is None else measured.figures[requirement.figure].text, _VERDICTS[ok]]
+        for requirement, ok in found.verdicts.items()
+    ]
+    if rows:
+        yield Table([Column(), Column(kind="number"), Column()], rows)
+    if found.proposal:
+        heading = "Settings that meet only some of the requirements"
+        if found.recommended:
+            heading = "Settings that meet the requirements"
+        yield _table(heading, ("now", "then", ""), _difference(deployment, measured, found.proposal))
+    if found.detail != "full":
+        return
+    if isinstance(deployment.system, DatabaseSystem):
+        yield _harms(measured)
+    else:
+        yield _failovers(measured)
+        yield _limits(measured)
+    for name, other in found.alternatives.items():
+        yield _table(f"Other settings: {name}", ("now", "then", ""), _difference(deployment, measured, other))
+
+
+def _failovers(measured: Measurement) -> Section:
+    system = measured.system
+    first = system.cases()[0]
+    rows = (
+        [system.label(case), *(sample.figure("failover", name).text for name in system.statistics(first))]
+        for case, sample in measured.samples.items()
+    )
+    return _table(f"Failover time ({system.runs(first)} runs)", system.statistics(first), rows)
+
+
+def _limits(measured: Measurement) -> Section:
+    system = measured.system
+    faults, kinds = dict.fromkeys(fault for fault, _ in measured.limits), system.limit_kinds("pause")
+    rows = (
+        [system.label(FaultCase(fault)), *(_limit(measured, fault, kind) for kind in kinds)]
+        for fault in faults
+    )
+    legend = (
+        f"Each limit held in {system.runs(FaultCase('pause'))} runs, so up to 3 % may not. "
+        "A leader that survives keeps its role, but may not serve during the fault."
+    )
+    return _table("Limits", (_COLUMNS[kind] for kind in kinds), rows, legend)
+
+
+def _limit(measured: Measurement, fault: str, kind: LimitKind) -> str:
+    if (fault, kind) not in measured.limits:
+        return ""
+    if kind == "survives":
+        return measured.figures[FigureName("survives", fault)].text
+    size, beyond, number, _ = measured.limits[fault, kind]
+    if kind == "stale":
+        size = 0 if number is None else beyond
+    return f"from {FaultCase(fault, size).size_text}" if size else "not seen"
+
+
+def _harms(measured: Measurement) -> Section:
+    rows = []
+    for case, sample in measured.samples.items():
+        replaced = f"{sum(outcome.is_replaced for outcome in sample.outcomes)}/{len(sample.outcomes)}"
+        worst = [sample.figure(measure).text for measure in HARMS]
+        if case.fault in WITHOUT_LAG:
+            worst[1:] = "", ""
+        rows.append([measured.system.label(case), replaced, sample.figure("outage", "p50").text, *worst])
+    titles = ("failovers", "outage\np50", "outage\nmax", "lost\nwrites", "their\nperiod")
+    legend = (
+        f"Lost writes are those of the worst run, at {WRITES_PER_SECOND} a second; a rarer case can be "
+        "worse. An outage lasts as long as any client cannot write. If a partition leads to a failover, it "
+        f"is the failover time, although one client stays with the old {measured.system.leader_noun}."
+    )
+    return _table("Outage (RTO) and lost writes (RPO)", titles, rows, legend)
+
+
+def _difference(deployment: Deployment, old: Measurement, new: Measurement) -> Iterator[list[str]]:
+    """Yield a row for each setting in which two configurations differ, and for each figure of both."""
+    for key, setting in deployment.settings.items():
+        values = [measured.system.values.get(key, setting.value) for measured in (old, new)]
+        if values[0] != values[1] and key not in new.system.derived:
+            yield [setting.name or key, *map(setting.text, values), ""]
+    if not (old.is_stable and new.is_stable):
+        yield ["stable leader", *("yes" if measured.is_stable else "no" for measured in (old, new)), ""]
+    for name, figure in new.figures.items():
+        if earlier := old.figures.get(name):
+            yield [str(name), earlier.text, figure.text, _direction(name, earlier, figure)]
+
+
+def _direction(name: FigureName, old: MeasuredFigure, new: MeasuredFigure) -> str:
+    """Return "better", "worse" or "same", or "" if a lower bound leaves that open."""
+    if min(old, new).censored:
+        return ""
+    if not max(old, new).censored and abs(new.value - old.value) <= SAME * old.value:
+        return "same"
+    return "better" if (new > old) == (name.group in LIMITS) else "worse"
+
+
+# What the figures rest on -----------------------------------------------------------------------------
+
+
+def _attributed(group: Sequence[Deployment], lines: Sequence[Sequence[str]]) -> Iterator[str]:
+    """Yield the lines of each election once. Those that apply only to some begin with their names."""
+    for line in dict.fromkeys(chain(*lines)):
+        names = [
+            deployment.election.name for deployment, own in zip(group, lines, strict=True) if line in own
+        ]
+        yield line if len(names) == len(group) else f"{', '.join(names)}: {line}"
+
+
+def _notes(group: Sequence[Deployment], found: Assessment) -> Table:
+    files = {deployment.election.location.file for deployment in group}
+    sources: dict[str, dict[str, None]] = {}
+    for setting in chain(
+        *((deployment.election.sizes | dict(deployment.settings)).values() for deployment in group)
+    ):
+        source = setting.source
+        if setting.location and {setting.location.file} != files:
+            source = f"{setting.location.file}, {source}"
+        sources.setdefault(setting.spelled(), {})[source] = None
+    parts = {
+        "Settings": [f"{spelled} ({'; '.join(places)})" for spelled, places in sources.items()],
+        "Notes": list(_attributed(group, [deployment.notes for deployment in group])),
+    }
+    if found.measured and found.measured.figures:
+        reported = [
+            finding.fields["name"] for finding in found.election.findings if finding.code == MODEL_LIMIT
+        ]
+        parts["Limits"] = [each.warning for each in found.measured.deviations if each.name not in reported]
+    parts["Assumed"] = ["; ".join(_attributed(group, [deployment.assumed for deployment in group]))]
+    rows = [["" if n else label, line] for label, lines in parts.items() for n, line in enumerate(lines)]
+    return Table([Column(), Column()], rows)

@@ -1,0 +1,457 @@
+"""The public functions for hosted services: `service`, and those that a service calls while it runs."""
+
+from __future__ import annotations
+
+import linecache
+import os
+import sys
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import asdict, dataclass, make_dataclass
+from importlib import import_module
+from inspect import signature
+from itertools import islice
+from typing import TYPE_CHECKING, Any, cast, get_args
+
+from leadersim._addons.hosted import fork_server
+from leadersim._addons.hosted.servers.registry import Ensemble, kind_of
+from leadersim._addons.hosted.write_checker import own_writes
+from leadersim._arguments import checked
+from protocols.api import SECOND, EmptyStorage, Group, Process, ProtocolSpec, Role, parameter
+from protocols.api.spec import Durability, Peers
+from sim.errors import NotSimulated, UserError
+from sim.workloads.registry import WorkloadSpec
+
+if TYPE_CHECKING:
+    from leadersim._addons.hosted.process import Main
+
+
+_ABOUT_CALLS = (
+    "each call of a function in `writes` is assumed to send one request to a store, which a partition can "
+    "delay; list the server to have the real requests checked. Calls that repeat a job without overlapping "
+    "are not detected"
+)
+_TOLERABLE = ("reset", "partition", "pause", "restart")
+_settings: dict[tuple[str, str], type] = {}
+"""The settings dataclass of each `main`, by its module and qualified name."""
+
+
+def _settings_of(main: Main) -> type:
+    """Return a dataclass of the protocol's parameters: `nodes`, and the arguments of `main`."""
+    names = main.__module__, main.__qualname__
+    declared = repr(_defaults(main))
+    # A notebook may have reloaded the module with other defaults. In a run, all nodes must share one class.
+    if names in _settings and (fork_server.inside or vars(_settings[names])["_declared"] == declared):
+        return _settings[names]
+    defaults = _defaults(main)
+    nodes = defaults.pop("nodes", 3)
+    if type(nodes) is not int or nodes < 1:
+        raise UserError("the argument nodes is the number of copies, so it needs a default such as 3")
+    copies = parameter(nodes, "count", "Number of copies of the service.", 1)
+    fields = [(name, type(default), _parameter(name, default)) for name, default in defaults.items()]
+    members = {"_declared": declared, "__reduce__": lambda self: (_restore, (names, asdict(self)))}
+    _settings[names] = make_dataclass(
+        "Settings", [("nodes", int, copies), *fields], namespace=members, frozen=True
+    )
+    return _settings[names]
+
+
+def _defaults(main: Main) -> dict[str, Any]:
+    return {name: argument.default for name, argument in signature(main).parameters.items()}
+
+
+def _parameter(name: str, default: Any) -> Any:
+    """Declare an argument of `main` as a protocol parameter. A float is a duration in seconds."""
+    unit = {bool: "flag", int: "count", str: "text", float: "duration"}.get(type(default))
+    if unit is None:
+        raise UserError(f"the argument {name} needs a default of type bool, int, float or str")
+    value = round(default * SECOND) if unit == "duration" else default
+    return parameter(value, cast(Any, unit), "An argument of the service.")
+
+
+def _restore(names: tuple[str, str], values: dict[str, Any]) -> Any:
+    if names not in _settings:
+        import_module(names[0])
+    if names not in _settings or values.keys() != asdict(_settings[names]()).keys():
+        raise UserError(f"{'.'.join(names)} differs when a node imports the service; reload its module")
+    return _settings[names](**values)
+
+
+def _arguments(main: Main, settings: Any) -> dict[str, Any]:
+    """Return the keyword arguments for `main`, with durations converted back to seconds."""
+    return {
+        name: getattr(settings, name) / SECOND if isinstance(default, float) else getattr(settings, name)
+        for name, default in _defaults(main).items()
+    }
+
+
+@checked
+def service(
+    main: Main,
+    servers: Mapping[str, Main | Ensemble] | None = None,
+    writes: Iterable[str] = (),
+    isolate: Iterable[str] = (),
+    *,
+    lease: float = 10.0,
+    tolerates: Iterable[str] | None = None,
+    storage: Durability = "synced",
+) -> ProtocolSpec:
+    """Wrap an unmodified Python service as a protocol that scenarios can run.
+
+    Each contender node runs its own copy of `main` with simulated time, randomness, threads, signals, sockets
+    and files. A copy that exits or raises is restarted as by a kubelet: after one second, and then with
+    back-off. Assign the result to a module-level name, such as `SPEC` in `my_service.py`, and give
+    `my_service:SPEC` as the protocol.
+
+    Without `servers`, or with only those in `writes`, the copies are peers that elect among themselves. Their
+    host names are n1, n2 and so on. Peers that call `leading(token=...)` guarantee one leader in each term,
+    as Raft does: no two nodes ever lead with the same token, under any fault. They guarantee one leader at a
+    time only if they also state `until` or `tolerates`.
+
+    Args:
+        main: The entry point: a module-level function or coroutine function. It should call `leading`. Each
+            of its arguments needs a bool, int, float or str default and becomes a setting of the protocol. A
+            float is a duration in seconds, so `lease: 10s` passes `lease=10.0`. The setting `nodes`
+            (default 3) is the number of copies, which `main` gets if it has an argument of that name.
+        servers: The servers that the service connects to, by host name. A value is a member of
+            `leadersim.servers` or another module-level function. Each server runs on nodes of its own.
+        writes: What only a leader may do. For the host name of a server, each request that changes its data
+            is checked for being stale. For `module:function` or `module:Class.method`, calls on two nodes
+            must not overlap, and each stands for one write to a store. Functions need no `leading`.
+        isolate: Packages that each copy must import afresh although they are shared by default. Only
+            packages with extension modules, redis, kazoo, kubernetes and what these import are shared. List
+            one if the service keeps its own state in that package's globals, or patches it.
+        lease: The seconds after which the lock or session of a silent holder expires. It scales the faults of
+            `fuzz`, and the time that a recovery may take. `fuzz` uses a longer one if it measures that.
+            For peers, it is the longest election timeout.
+        tolerates: The faults under which the service guarantees at most one leader, besides crashes of its
+            own copies: "reset" of a connection, "partition", "pause", and "restart" of a server. By default
+            "reset", unless a server is PostgreSQL, and "restart", if all servers keep their locks (etcd,
+            Kubernetes and ZooKeeper). Servers in `writes` do not count. A program that calls
+            `leading(until=...)` also tolerates "partition" and "pause", and "reset" unless it takes an
+            advisory lock. A restart includes a reset and a partition.
+            After any other fault, two leaders are beyond the assumptions of the service.
+        storage: How peers keep their term and vote. "synced" guarantees one leader in each term even after
+            power failures, which needs `os.fsync`. "unsynced" guarantees it until a machine loses power, and
+            "none", for a program that keeps them only in memory, until a copy restarts.
+
+    Returns:
+        The specification of the protocol.
+
+    Raises:
+        UserError: The platform is not Linux, greenlet is not installed, `main` or a server cannot be imported
+            by name, an argument of `main` has no supported default, `writes` names an unknown server,
+            `lease` is not a number from 0.001 to 3600, `tolerates` names an unknown fault, or `storage` is
+            unknown or is given for the clients of a server.
+        NotSimulated: gevent or eventlet has patched the standard library.
+
+    Example:
+        In a module `my_service.py`:
+
+        >>> import time
+        >>> from leadersim import leading, servers, service
+        >>> def main(lease: float = 10.0):
+        ...     from redis import Redis
+        ...     lock, held = Redis("redis").lock("leader", timeout=lease), False
+        ...     leading(lambda: held)
+        ...     while True:
+        ...         held = lock.reacquire() if held else lock.acquire()
+        ...         time.sleep(3)
+        >>> SPEC = service(main, {"redis": servers.redis})  # doctest: +SKIP
+
+        Then run `leadersim run killed-and-cut-off --protocol my_service:SPEC`.
+    """
+    if not fork_server.inside:  # where each node calls this again
+        fork_server.check_platform()
+    programs = [main, *(each for each in (servers or {}).values() if not isinstance(each, Ensemble))]
+    _check_importable(programs)
+    _refuse_monkey_patching(main)
+    placement, listed = _Placement(dict(servers or {})), tuple(writes)
+    tolerated = placement.tolerated(listed) if tolerates is None else tuple(tolerates)
+    peers = None
+    if set(placement.programs) <= set(listed):
+        peers = Peers(storage, states_tolerates=tolerates is not None, takes_nodes="nodes" in _defaults(main))
+    _check_guarantees(lease, tolerated)
+    _check_storage(storage, peers)
+    if fork_server.inside:
+        from leadersim._addons.hosted import isolation
+
+        isolation.isolate(isolate)
+
+    def create(host: Any, group: Group, parameters: Any, storage: Any) -> Process:
+        from leadersim._addons.hosted.network import Addresses
+        from leadersim._addons.hosted.process import HostedProcess
+
+        server_nodes = placement.of(group.servers)
+        program = next(
+            (placement.programs[name] for name, nodes in server_nodes.items() if host.id in nodes), main
+        )
+        if isinstance(program, Ensemble):
+            return program.create(
+                host, next(nodes for nodes in server_nodes.values() if host.id in nodes), storage
+            )
+        ensembles = placement.ensembles(group.servers)
+        if placement.api_server is not None:  # every pod knows it by this name
+            server_nodes.setdefault("kubernetes", server_nodes[placement.api_server])
+        names = Addresses(tuple(dict.fromkeys((*group.contenders, *group.servers))), server_nodes)
+        if program is not main:
+            return HostedProcess(host, names, program, {}, (), is_server=True, ensembles=ensembles)
+        arguments = _arguments(main, parameters)
+        return HostedProcess(host, names, main, arguments, listed, placement.api_server, ensembles=ensembles)
+
+    roles = [Role("contender", "n", lambda parameters: parameters.nodes, create, EmptyStorage)]
+    if servers:
+        roles.append(Role("server", "s", lambda parameters: placement.count, create, placement.storage))
+    summary = (main.__doc__ or f"the service {main.__module__}").partition("\n")[0]
+    return ProtocolSpec(
+        name=main.__module__,
+        summary=summary,
+        parameters=_settings_of(main),
+        roles=tuple(roles),
+        check=lambda parameters: (),
+        notices=lambda parameters: [_ABOUT_CALLS] if any(":" in name for name in listed) else [],
+        exclusive_leadership=True,
+        guarantees=("uncaught_exception",),
+        times_ns=(round(lease * SECOND / 100), round(lease * SECOND)),
+        restart="kubelet",
+        workload=placement.workload(listed) if listed else None,
+        hosting=fork_server.run_service,
+        tolerates=tolerated,
+        peers=peers,
+        lock_servers=placement.lock_servers(listed),
+    )
+
+
+def _check_importable(functions: Iterable[Main]) -> None:
+    for function in functions:
+        name = getattr(function, "__qualname__", f"<{type(function).__name__}>")
+        if "<" in name or function.__module__ == "__main__":
+            reason = (
+                "each node imports it by name, so it must be a top-level function of an importable module"
+            )
+            raise UserError(f"{name}: {reason}")
+
+
+def _check_guarantees(lease: float, tolerated: tuple[str, ...]) -> None:
+    if not isinstance(lease, int | float) or not 0.001 <= lease <= 3600:
+        raise UserError(f"lease: found {lease!r}, expected a number of seconds from 0.001 to 3600")
+    for name in tolerated:
+        if name not in _TOLERABLE:
+            raise UserError(f"tolerates: found {name!r}, expected a list of some of {', '.join(_TOLERABLE)}")
+
+
+def _check_storage(storage: str, peers: Peers | None) -> None:
+    if storage not in get_args(Durability):
+        raise UserError(f"storage: found {storage!r}, expected one of {', '.join(get_args(Durability))}")
+    if peers is None and storage != "synced":
+        raise UserError("storage: it is for peers, but this service has a server that decides who leads")
+
+
+def _refuse_monkey_patching(main: Main) -> None:
+    """Refuse gevent and eventlet before the simulator uses the standard library that they have replaced."""
+    for package, module, patched in ("gevent", "monkey", "saved"), ("eventlet", "patcher", "already_patched"):
+        if getattr(sys.modules.get(f"{package}.{module}"), patched, None):
+            file = main.__code__.co_filename
+            line = next((n for n, text in enumerate(linecache.getlines(file), 1) if package in text), 1)
+            raise NotSimulated(
+                f"monkey patching by {package} is not simulated (called at {os.path.relpath(file)}:{line}); "
+                "leave it out in this test, so that the service uses threads"
+            )
+
+
+@dataclass(frozen=True, slots=True)
+class _Placement:
+    """The assignment of servers to nodes."""
+
+    programs: dict[str, Main | Ensemble]
+
+    @property
+    def count(self) -> int:
+        """The total number of server nodes."""
+        return sum(server.nodes if isinstance(server, Ensemble) else 1 for server in self.programs.values())
+
+    @property
+    def nodes(self) -> dict[str, tuple[str, ...]]:
+        """The nodes of each server, by its name."""
+        return self.of(tuple(f"s{number}" for number in range(1, self.count + 1)))
+
+    @property
+    def api_server(self) -> str | None:
+        """The host name of the Kubernetes API server, if there is one."""
+        return next((name for name, server in self.programs.items() if kind_of(server) == "kubernetes"), None)
+
+    def of(self, nodes: tuple[str, ...]) -> dict[str, tuple[str, ...]]:
+        """Divide `nodes` among the servers, and return the nodes of each server by its name."""
+        remaining = iter(nodes)
+        return {
+            name: tuple(islice(remaining, server.nodes if isinstance(server, Ensemble) else 1))
+            for name, server in self.programs.items()
+        }
+
+    def ensembles(self, nodes: tuple[str, ...]) -> dict[str, Callable[[Any], bool]]:
+        """Return `Ensemble.is_serving` for each of these server nodes that belongs to an ensemble."""
+        return {
+            node: server.is_serving
+            for name, server in self.programs.items()
+            if isinstance(server, Ensemble)
+            for node in self.of(nodes)[name]
+        }
+
+    def workload(self, writes: tuple[str, ...]) -> WorkloadSpec:
+        """Return the workload that checks the functions and servers in `writes`."""
+        nodes = self.nodes
+        hosts = [name for name in writes if ":" not in name]
+        for name in hosts:
+            if name not in nodes:
+                raise UserError(f"writes: {name!r} is neither `module:function` nor a key of `servers`")
+        return own_writes(len(hosts) < len(writes), tuple(node for name in hosts for node in nodes[name]))
+
+    def tolerated(self, writes: tuple[str, ...]) -> tuple[str, ...]:
+        """Return the faults that do not free a lock on these servers, apart from those in `writes`."""
+        kinds = {kind_of(server) for name, server in self.programs.items() if name not in writes}
+        if "postgres" in kinds:  # an advisory lock ends with its connection
+            return ()
+        return ("reset", "restart") if kinds <= {"ensemble", "kubernetes"} else ("reset",)
+
+    def lock_servers(self, writes: tuple[str, ...]) -> tuple[str, ...]:
+        """Return the nodes of the servers that are not in `writes`, if their kind shows who owns a key."""
+        kinds = {name: kind_of(server) for name, server in self.programs.items() if name not in writes}
+        if set(kinds.values()) not in ({"ensemble"}, {"kubernetes"}, {"redis"}):
+            return ()
+        return tuple(node for name in kinds for node in self.nodes[name])
+
+    def storage(self) -> Any:
+        """Return a disk image that works for every server: only an `Ensemble` saves records."""
+        kinds = {server.storage: None for server in self.programs.values() if isinstance(server, Ensemble)}
+        if len(kinds) > 1:
+            raise UserError("a service cannot have both etcd and ZooKeeper as servers; test them separately")
+        return next(iter(kinds))() if kinds else EmptyStorage()
+
+
+def leading(
+    is_leader: Callable[[], Any] | None = None,
+    *,
+    until: Callable[[], Any] | None = None,
+    token: Callable[[], Any] | None = None,
+) -> None:
+    """Register the functions that report whether this copy of the service is the leader.
+
+    Call it from the `main` of a `service`. A later call replaces an earlier one. The functions take no
+    arguments and must not block. The simulator calls them whenever the program has run, and when the deadline
+    passes. The copy does not lead while any of them returns a false value, such as None or 0.
+
+    Args:
+        is_leader: Returns a truth value, such as True or the 1 of a Lua script.
+        until: Returns the deadline at which the leadership ends on the node's clock: seconds as
+            `time.monotonic()` or `time.time()` counts them, or a datetime (UTC if naive).
+        token: Returns the fencing token, a positive int that is higher for each new leader. For peers, that
+            is the term; see `service` for what they then guarantee.
+
+    Raises:
+        UserError: The caller is not a service in a simulation. The run also ends with this error if a
+            function raises or returns the wrong kind of value, such as a float or datetime from `is_leader`.
+        TypeError: No function is given.
+
+    Example:
+        Lead only until the lease expires on the local clock:
+
+        >>> import time
+        >>> from leadersim import leading
+        >>> def main():
+        ...     from redis import Redis
+        ...     lock, deadline = Redis("redis").lock("leader", timeout=10, blocking=False), None
+        ...     leading(until=lambda: deadline)
+        ...     while True:
+        ...         sent_at = time.monotonic()
+        ...         held = lock.reacquire() if deadline else lock.acquire()
+        ...         deadline = sent_at + 10 if held else None
+        ...         time.sleep(3)
+    """
+    if is_leader is None and until is None and token is None:
+        raise TypeError("leading() needs at least one of `is_leader`, `until` and `token`")
+    _program().service.declare(is_leader, until, token)
+
+
+def node() -> str:
+    """Return the name of the simulated node on which the calling service runs.
+
+    Returns:
+        The name that scenarios and traces use, such as `n1`. It stays the same across restarts.
+
+    Raises:
+        UserError: The caller is not a service in a simulation.
+
+    Example:
+        Give each copy a stable identity:
+
+        >>> from leadersim import node
+        >>> def main():
+        ...     identity = f"worker-{node()}"
+    """
+    name: str = _program().id
+    return name
+
+
+def report_exception(error: BaseException) -> None:
+    """Record an exception that the service has caught, so that results show and judge it.
+
+    As with an uncaught one, a built-in exception other than OSError is a programming error, and fails the
+    run. Any other is only listed. The program continues in both cases.
+
+    Args:
+        error: The exception, with its traceback.
+
+    Raises:
+        UserError: The caller is not a service in a simulation.
+        TypeError: The argument is not an exception.
+
+    Example:
+        A worker that survives the exceptions of its lock:
+
+        >>> from leadersim import report_exception
+        >>> def work(lock, job):
+        ...     while True:
+        ...         try:
+        ...             with lock:
+        ...                 job()
+        ...         except Exception as error:
+        ...             report_exception(error)
+    """
+    if not isinstance(error, BaseException):
+        raise TypeError(f"report_exception() needs an exception, not {error!r}")
+    _program()
+    from leadersim._addons.hosted import uncaught
+
+    uncaught.report(error, caught=True)
+
+
+async def synchronous(function: Callable[..., Any], *arguments: Any) -> Any:
+    """Call a blocking function from a coroutine without blocking the event loop.
+
+    The function runs on a worker thread, as with `asyncio.to_thread`. Its exceptions propagate to the caller.
+
+    Args:
+        function: The blocking function.
+        *arguments: Its positional arguments.
+
+    Returns:
+        The return value of `function`.
+
+    Example:
+        >>> import asyncio
+        >>> from leadersim import synchronous
+        >>> asyncio.run(synchronous(pow, 2, 3))
+        8
+    """
+    import asyncio
+
+    return await asyncio.to_thread(function, *arguments)
+
+
+def _program() -> Any:
+    from leadersim._addons.hosted.stdlib import patches
+
+    if "service" not in getattr(patches.current, "__dict__", ()):
+        raise UserError(
+            "this function works only inside a simulated service, while leadersim runs its `main`"
+        )
+    return patches.current

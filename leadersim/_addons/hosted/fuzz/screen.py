@@ -1,0 +1,185 @@
+"""The parts of the answer of `fuzz` that only a service has: its coverage, and its failures by cause."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import groupby
+from typing import Any
+
+from analysis.formatting import format_count, format_seconds
+from analysis.grouping import group_by
+from analysis.render import Block, Code, Column, Paragraph, Section, Table
+from leadersim._addons.hosted.fuzz.search import Coverage, Event, Failure, request_of
+from protocols.api import SECOND
+from sim.faults import fault_name
+from sim.interface import is_command_line
+from sim.monitors.programs import OF_TERMS
+from sim.syntax.yaml_document import to_yaml
+from sim.trace.records import FaultStarted, Led, Message, Started
+from sim.trace.wording import join_words
+
+_TITLES = {
+    "progress": "No progress",
+    "uncaught_exception": "A programming error",
+    "exclusive_leadership": "Two leaders",
+    "election_safety": "Two leaders in one term",
+    "monotone_term": "A term that went back",
+    "token_order": "A token that went back",
+}
+EXCEPTIONS_MAX = 3
+"""How many exceptions are shown beside a failure."""
+EVENTS_MAX = 16
+"""How many events before a violation are shown."""
+
+
+def covered(coverage: Coverage) -> Paragraph:
+    """Return what was tried."""
+    if coverage.requests is None:
+        return Paragraph("No faults at requests were tried. The runs without them must end and pass first.")
+    origin = ", the longest wait for a leader that was measured" if coverage.is_lease_measured else ""
+    tried = "random scenarios" if coverage.random else "no random scenario"
+    if coverage.planned:
+        tried = (
+            f"{coverage.tried:,} of {format_count(coverage.planned, 'fault')} at "
+            f"{format_count(coverage.requests, 'distinct request')}, and {tried}"
+        )
+    scale = "a timeout" if coverage.peers else "a lease"
+    return Paragraph(f"Tried {tried}, for {scale} of {format_seconds(coverage.lease_s)}{origin}.")
+
+
+def failure_sections(failures: Sequence[Failure], coverage: Coverage) -> Iterator[Section]:
+    """Yield a section for each way of failing. It shows one cause in full, and lists those that end alike."""
+    alike = group_by(failures, lambda failure: (failure.cause.property, failure.cause.places))
+    for number, (first, *others) in enumerate(alike.values(), 1):
+        blocks = list(_in_full(first, coverage))
+        if others:
+            rows = [[_faults(each), str(each.file or "")] for each in others]
+            blocks += [Table([Column("the same follows from"), Column("file" if first.file else "")], rows)]
+        title = _TITLES.get(first.cause.property, f"A violation of {first.cause.property}")
+        cases = format_count(sum(each.cases for each in (first, *others)), "test case")
+        yield Section(f"{number}. {title}, in {cases}", blocks)
+
+
+def _faults(failure: Failure) -> str:
+    return "; ".join(map(_fault, failure.scenario["faults"])) or "none"
+
+
+def _fault(entry: dict[str, Any]) -> str:
+    if "pause" in entry and request_of(entry):
+        return f"pause of {entry['for']} after sending `{request_of(entry)}`"
+    return fault_name(entry)
+
+
+def _abridge(events: Sequence[Event]) -> list[Event]:
+    """Return the last events, and however early they are, the messages that elected a leader."""
+    elected = {event.target for event in events if type(event) is Message}
+    elections = {event.node: event for event in events if type(event) is Led and event.node in elected}
+    causes = [
+        event for event in events[:-EVENTS_MAX] if type(event) is Message or event in elections.values()
+    ]
+    return [*causes, *events[-EVENTS_MAX:]]
+
+
+def _describe_events(events: Sequence[Event]) -> Iterator[tuple[int, str]]:
+    """Yield the time and a clause for each event. Restarts of one instant share a clause."""
+    for (at_ns, _), alike in groupby(events, lambda event: (event.at_ns, type(event))):
+        restarted = []
+        for event in alike:
+            match event:
+                case FaultStarted():
+                    yield at_ns, event.event
+                case Started():
+                    restarted.append(event.node)
+                case Message():
+                    sent = f"{event.source} sent at {event.sent_at_ns / SECOND:.3f} s"
+                    yield at_ns, f"{event.target} received `{event.label}`, which {sent}"
+                case Led(has_token=True):
+                    yield at_ns, f"{event.node} became the leader of term {event.term}"
+                case Led():
+                    yield at_ns, f"{event.node} became leader"
+        if restarted:
+            yield at_ns, f"{join_words(sorted(restarted))} restarted"
+
+
+def _advice(failure: Failure, coverage: Coverage) -> str:
+    """Return which declaration makes peers guarantee what they have violated, or ""."""
+    if coverage.peers is None:
+        return ""
+    has_restarts = any(type(event) is Started for event in failure.events)
+    if failure.cause.property == "token_order" and not has_restarts:  # otherwise a term may have been lost
+        return "The token of peers is their term. If yours does not grow with each election, leave it out."
+    if failure.cause.property == "exclusive_leadership":
+        if not coverage.has_terms:
+            return (
+                "Peers without a token guarantee one leader at a time. If yours guarantee only one in each "
+                "term, as Raft does, state the term with `leading(token=...)`."
+            )
+        return "With `until` or `tolerates`, peers guarantee one leader at a time, which Raft does not."
+    if failure.cause.property not in (*OF_TERMS, "token_order"):
+        return ""
+    if any("power_off" in fault for fault in failure.scenario["faults"]):
+        return (
+            "A power failure loses what `os.fsync` has not made durable. If the program accepts that, "
+            'declare `service(storage="unsynced")`.'
+        )
+    if has_restarts:
+        return 'If the program is meant to keep no state on disk, declare `service(storage="none")`.'
+    return ""
+
+
+def _in_full(failure: Failure, coverage: Coverage) -> Iterator[Block]:
+    main, *others = failure.findings
+    logged = [finding for finding in others if finding.code == "error-logged"]
+    exceptions = [finding for finding in others if finding not in logged]
+    rows = [["result", main.text], ["faults", _faults(failure)]]
+    by_class = group_by(exceptions, lambda finding: finding.fields["exception"])
+    rows += [["also", first.text] for first, *_ in list(by_class.values())[:EXCEPTIONS_MAX]]
+    rows += [["log", finding.text] for finding in logged]
+    rows += [["file", str(failure.file)]] if failure.file else []
+    yield Table([Column(), Column()], rows)
+    if failure.events:
+        shown = _abridge(failure.events)
+        rows = [[f"{at_ns / SECOND:.3f} s", text] for at_ns, text in _describe_events(shown)]
+        heading = (
+            "events" if len(shown) == len(failure.events) else f"{len(shown)} of {len(failure.events)} events"
+        )
+        yield Table([Column("", "number"), Column(heading)], rows)
+    if advice := _advice(failure, coverage):
+        yield Paragraph(advice, minor=True)
+    if failure.struck is not None:
+        rows = [
+            [f"{each.sent_ns / SECOND:.3f} s", ">" if each is failure.struck else "", each.text]
+            for each in failure.requests
+        ]
+        yield Table(
+            [Column("", "number"), Column(), Column(f"requests of {failure.struck.node}", "brief")], rows
+        )
+        if failure.struck.line:
+            yield Paragraph(f"The fault struck the marked request, from {failure.struck.line}.", minor=True)
+    if main.detail:
+        yield Code(main.detail.rstrip())
+    if failure.file is None:  # the screen is then the only copy
+        yield Code(to_yaml(failure.scenario))
+
+
+def not_failures(coverage: Coverage) -> Iterator[Section]:
+    """Yield what happened without violating a guarantee."""
+    rows = []
+    for (property, reason), cases in coverage.unguaranteed.most_common():
+        text = f"{property} was violated, but {reason or 'no lock can stop a write that is on its way'}."
+        if file := coverage.files.get((property, reason)):
+            text += f" One such case is {file}."
+        rows.append([f"{cases:,}", text])
+    blocks: list[Block] = []
+    if rows:
+        advice = '`service(tolerates=[...])` can list "reset", "partition", "pause" and "restart".'
+        if coverage.has_terms:
+            advice = "The arguments `storage` and `tolerates` of `service` say what is guaranteed."
+        if is_command_line() and not coverage.files:
+            advice += " With --out FILE, a case of each kind is saved beside FILE, for `run` and `explain`."
+        blocks += [Table([Column("cases", "number"), Column()], rows), Paragraph(advice, minor=True)]
+    if coverage.exceptions:
+        names = [f"{name} ({cases:,})" for name, cases in coverage.exceptions.most_common()]
+        blocks.append(Paragraph(f"Exceptions, with their numbers of test cases: {join_words(names)}."))
+    if blocks:
+        yield Section("Seen, but not counted", blocks)

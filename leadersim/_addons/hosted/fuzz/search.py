@@ -1,0 +1,583 @@
+"""The search of a hosted service: runs its test cases, and groups the failures by their cause.
+
+The search judges nothing itself. A test case fails if the verdict of its run does, so `run`, `explain` and
+pytest agree with it. Results are taken in the order of the cases, whatever the number of workers.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator
+from contextlib import closing, suppress
+from dataclasses import dataclass, field, replace
+from itertools import count, cycle, pairwise
+from math import ceil
+from pathlib import Path
+from typing import Any
+
+from analysis.findings import find_main_reason
+from analysis.render import Finding
+from analysis.result import Result
+from analysis.verdict import Verdict
+from leadersim._addons.hosted.fuzz.cases import SIZES, ServiceCases, whole_seconds
+from leadersim._addons.hosted.fuzz.elections import SIMPLIFICATIONS
+from leadersim._addons.hosted.requests import RecordedRequest, record_requests
+from leadersim._cases.complexity import role_sizes
+from leadersim._cases.editing import Case, without, without_faults
+from leadersim._cases.oracle import only_guarantees
+from leadersim._cases.shrink import heal_sooner, shrink
+from leadersim._fuzz.corpus import Corpus
+from leadersim._fuzz.evidence import Evidence, collect_evidence, measure_slowest_recovery
+from leadersim._fuzz.scenarios.long_faults import list_simultaneous_resumes, with_longer_outage
+from leadersim._fuzz.search import (
+    CASE_WORK,
+    CASES_MIN,
+    RESEEDED,
+    WORK,
+    FuzzStats,
+    FuzzTarget,
+    SearchLimits,
+)
+from leadersim._run.loading import from_dict
+from leadersim._sweep.pools import Pool
+from protocols import registry
+from protocols.api import MS, SECOND
+from protocols.api.spec import Peers
+from sim.attempt import not_deterministic
+from sim.engine.run_limits import OutOfTime, cpu_s, events, time_limit
+from sim.errors import UserError
+from sim.faults.triggers import begins_like
+from sim.monitors.programs import OF_TERMS
+from sim.run import simulate
+from sim.syntax.quantities import duration, write_duration
+from sim.trace.expectation import VIOLATION_PREFIX
+from sim.trace.records import (
+    Crashed,
+    FaultStarted,
+    Led,
+    Message,
+    ProcessRaised,
+    ProcessWaiting,
+    Record,
+    RunEnded,
+    Started,
+    Violated,
+)
+
+SHOWN_BEFORE, SHOWN_AFTER = 2, 3
+"""How many requests of the same node are kept on either side of the one that a fault has struck."""
+VOTES_MAX, VOTES_SPAN_NS = 4, 20 * MS
+"""How many messages are shown before an election, and how much earlier than the last they may arrive."""
+LONG_AFTER = WORK // 10
+"""The work after which the long faults are tried. A shorter search cannot afford them."""
+START_WORK = 1000
+"""The work of starting a peer, which imports its modules. Their test cases are short, with many restarts."""
+SHRINK_S, SHRINK_SEEDS = 2.0, 12
+"""The budget for shrinking a failure of peers, in seconds of `work_s`, and the seeds for a larger edit."""
+_OF_ELECTIONS = (*OF_TERMS, "exclusive_leadership", "token_order")
+"""The properties whose violation is shown with the elections that precede it."""
+Event = FaultStarted | Started | Message | Led
+
+
+@dataclass(frozen=True, slots=True)
+class Cause:
+    """What failures must have in common to count as one.
+
+    Attributes:
+        property: The violated property.
+        places: The exception and its line, or the lines at which the stuck processes wait.
+        command: The request that the fault has struck, or "". Two bugs may end at the same line.
+    """
+
+    property: str
+    places: tuple[str, ...] = ()
+    command: str = ""
+
+    def ends_like(self, other: Cause) -> bool:
+        """Return whether two failures violate the same property at the same place."""
+        if self.property == other.property == "progress":  # further processes may wait behind a stuck one
+            return self.places == other.places or not set(self.places).isdisjoint(other.places)
+        return (self.property, self.places) == (other.property, other.places)
+
+
+@dataclass(frozen=True, slots=True)
+class CaseRun:
+    """A test case that was run. If it could not be run to its end, it has a `problem` and no `verdict`."""
+
+    case: Case
+    verdict: Verdict | None = None
+    records: list[Record] = field(default_factory=list)
+    requests: list[RecordedRequest] = field(default_factory=list)
+    problem: str = ""
+    cpu_s: float = 0.0
+    work: int = 0
+    slowest_recovery_ns: int = 0
+
+    def of(self, kind: type) -> list[Any]:
+        """Return the records of one class."""
+        return [record for record in self.records if type(record) is kind]
+
+    @property
+    def checked(self) -> tuple[str, ...]:
+        """The properties whose violation the run would have reported."""
+        return tuple(name for end in self.of(RunEnded) for name in end.checked)
+
+    @property
+    def command(self) -> str:
+        """The pattern of the request that a fault strikes, or ""."""
+        return next(filter(None, map(request_of, self.case["faults"])), "")
+
+    def struck(self) -> RecordedRequest | None:
+        """Return the first request that a fault has struck, if the requests were recorded."""
+        at_requests = (each for each in self.of(FaultStarted) if request_of(self.case["faults"][each.fault]))
+        faults = {(each.at_ns, *each.targets) for each in at_requests}
+        sent_then = (each for each in self.requests if (each.sent_ns, each.node) in faults)
+        return next((each for each in sent_then if begins_like(each.text, self.command)), None)
+
+    def has_failed(self, property_name: str) -> bool:
+        """Return whether the run fails for a violation of this property."""
+        names = [VIOLATION_PREFIX + property_name]
+        if property_name == "stale_write":
+            names.append("stale_writes")
+        checks = self.verdict.checks if self.verdict is not None else ()
+        return any(check.name in names and check.outcome == "failed" for check in checks)
+
+    def causes(self) -> dict[Cause, Violated]:
+        """Return the causes for which the run fails, each with its first violation."""
+        causes: dict[Cause, Violated] = {}
+        # Each violation of `uncaught_exception` reports the next new pair of a class and a place.
+        errors = iter(dict.fromkeys((r.exception, r.place) for r in self.of(ProcessRaised) if r.fatal))
+        for violation in self.of(Violated):
+            if not self.has_failed(violation.property):
+                continue
+            cause = Cause(violation.property, command=self.command)
+            if violation.property == "uncaught_exception":
+                cause = Cause(violation.property, next(errors))
+            elif violation.property == "progress":
+                places = {place for record in self.of(ProcessWaiting) for place in record.places}
+                cause = replace(cause, places=tuple(sorted(places)))
+            causes.setdefault(cause, violation)
+        return causes
+
+
+def request_of(fault: dict[str, Any]) -> str:
+    """Return the pattern of the request that triggers an entry of `faults:`, or ""."""
+    return str((fault.get("when") or {}).get("request") or "")
+
+
+def run_case(case: Case, with_requests: bool = False) -> CaseRun:
+    """Run a test case, and judge it as `leadersim run` does."""
+    scenario, started_s, counted = from_dict(case), cpu_s(), events()
+    if with_requests:
+        run, requests = record_requests(scenario, case["seed"])
+    else:
+        run, requests = simulate(scenario, case["seed"], digest=False), []
+    result = Result(**vars(run), preconditions=scenario.preconditions, expect=scenario.expect)
+    return CaseRun(
+        case,
+        result.verdict,
+        run.records,
+        requests,
+        cpu_s=cpu_s() - started_s,
+        work=events() - counted,
+        slowest_recovery_ns=measure_slowest_recovery(result.metrics.facts),
+    )
+
+
+def try_case(job: tuple[Case, bool, float]) -> CaseRun:
+    """Run a test case within some CPU seconds, in a worker. What cannot be simulated ends only this case."""
+    (case, with_requests, limit_s), started_s, counted = job, cpu_s(), events()
+    try:
+        with time_limit(limit_s):
+            return run_case(case, with_requests)
+    except OutOfTime:
+        problem = "The time ran out before it ended."
+    except UserError as error:
+        problem = str(error)
+    return CaseRun(case, problem=problem, cpu_s=cpu_s() - started_s, work=events() - counted)
+
+
+@dataclass(slots=True)
+class Failure:
+    """The test cases that fail for one cause. `FuzzResult.failures` has these.
+
+    Attributes:
+        cause: The violated `property`, the `places` in the code, and the `command` that the fault struck.
+        violation: The record of the violation in `scenario`.
+        number: The number of the first of these test cases.
+        scenario: That test case without the faults that it does not need, as a mapping for `leadersim.run`.
+        findings: Those findings of its run that report the violation, then its exceptions and logged errors.
+        requests: The requests of the same node around the one that the fault struck.
+        struck: That request, or None.
+        source: The file from which the test case was read, or None.
+        events: For peers, the records of what led to two leaders: faults, restarts, elections, and the last
+            messages that each of the two received before it led.
+        cases: The number of these test cases.
+        file: The file to which `scenario` was written, or None.
+    """
+
+    cause: Cause
+    violation: Violated
+    number: int
+    scenario: dict[str, Any]
+    findings: tuple[Finding, ...]
+    requests: tuple[RecordedRequest, ...] = ()
+    struck: RecordedRequest | None = None
+    source: Path | None = None
+    events: tuple[Event, ...] = ()
+    cases: int = 1
+    file: Path | None = None
+
+
+@dataclass(slots=True)
+class Coverage:
+    """What the search of a service has tried, and what it saw that is no failure.
+
+    Attributes:
+        lease_s: The lease by which the faults were scaled, in seconds.
+        is_lease_measured: Whether that is the longest wait for a leader, and not the declared lease.
+        peers: What the service declares if its copies elect among themselves, and otherwise None.
+        has_terms: Whether they are peers that state their terms, and so guarantee one leader in each.
+        tolerated: The kinds of fault under which the service has guaranteed at most one leader.
+        requests: The number of distinct requests, or None if the search ended before it had recorded them.
+        planned: The number of faults at these requests.
+        tried: How many of them were run and judged.
+        has_tested_recovery: Whether all recovery cases were run and judged.
+        random: The number of random scenarios that were run and judged.
+        unguaranteed: The number of test cases by a violated property and the reason why it did not count.
+        examples: The first of these test cases, by the same keys, as a mapping for `leadersim.run`.
+        files: The files to which the `examples` were written, by the same keys.
+        exceptions: The number of test cases by the class of an exception that is no programming error.
+    """
+
+    lease_s: float = 0.0
+    is_lease_measured: bool = False
+    peers: Peers | None = None
+    has_terms: bool = False
+    tolerated: tuple[str, ...] = ()
+    requests: int | None = None
+    planned: int = 0
+    tried: int = 0
+    has_tested_recovery: bool = False
+    random: int = 0
+    unguaranteed: Counter[tuple[str, str]] = field(default_factory=Counter)
+    examples: dict[tuple[str, str], dict[str, Any]] = field(default_factory=dict)
+    files: dict[tuple[str, str], Path] = field(default_factory=dict)
+    exceptions: Counter[str] = field(default_factory=Counter)
+
+    @property
+    def needs_random_cases(self) -> bool:
+        """Whether the faults at requests are too few for a pass. None of them makes peers compete."""
+        return self.peers is not None or not self.planned
+
+
+@dataclass(slots=True)
+class ServiceSearch:
+    """One search. Its `failures`, `coverage` and `stats` are valid at all times."""
+
+    target: FuzzTarget
+    first: int
+    stats: FuzzStats
+    corpus: Corpus
+    limits: SearchLimits
+    pool: Pool
+    failures: list[Failure] = field(default_factory=list)
+    coverage: Coverage = field(default_factory=Coverage)
+    _to_reseed: list[Case] = field(default_factory=list)
+    _is_random: bool = False  # whether the random scenarios have begun
+
+    def run(self) -> None:
+        """Run the user's files, the faults at requests and random scenarios, until a limit is reached."""
+        finished, expect = set(), only_guarantees(self.target.ignore)
+        self.coverage.peers = registry.get(self.target.protocol).peers
+        for trial in self.corpus.own():
+            case = trial.case | {"expect": expect}
+            if list(self._judged([case], trial.source)) and trial.source:
+                finished.add(trial.source)
+            if trial.source in self.corpus.scenarios:
+                self._to_reseed.append(case)
+        # Whoever is fixing a bug should not have to wait for a whole search to learn that it is still there.
+        if not any(self.corpus.is_cached(failure.source) for failure in self.failures):
+            with suppress(OutOfTime):
+                self._search()
+        self.corpus.skip_rest(finished)
+        self.stats.missed = [path for path in self.corpus.required() if path not in finished]
+        self.stats.is_finished = True
+
+    def _search(self) -> None:
+        if self._is_over:
+            return
+        coverage, spec = self.coverage, registry.get(self.target.protocol)
+        cases = ServiceCases(self.target, self.first, max(spec.times_ns))
+        # If this case fails or is refused, so would be every other.
+        with time_limit(self._allowed_s):
+            plain = run_case(cases.without_faults(), with_requests=True)
+        if not self._take(plain) or plain.causes():
+            return
+        undisturbed_ns, takeover_ns = cases.crash_ns, _longest_takeover_ns(plain)
+        # Peers whose leaders may overlap have no lease, and their timers are often far below the default.
+        has_lease = spec.peers is None or "exclusive_leadership" in plain.checked
+        coverage.is_lease_measured = takeover_ns > cases.lease_ns or not has_lease
+        lease_ns = whole_seconds(max(takeover_ns, 1)) if coverage.is_lease_measured else cases.lease_ns
+        cases = replace(cases, lease_ns=lease_ns, takeover_ns=takeover_ns)
+        coverage.lease_s = cases.lease_ns / SECOND
+        # If the crash fails too, the requests that precede it can still be tested.
+        recorded = [each for each in plain.requests if each.sent_ns < undisturbed_ns]
+        crashed = list(self._judged([cases.to_record()], with_requests=True))
+        if crashed and not crashed[0].causes():
+            recorded = crashed[0].requests
+        # A deadline may be stated only after the first requests.
+        guarantees = [each.tolerated for each in recorded if each.role]
+        coverage.tolerated = guarantees[-1] if guarantees else spec.tolerates
+        coverage.requests, planned = cases.at_requests(recorded)
+        # If the crash could not be judged, the requests of a takeover are unknown, so the search cannot pass.
+        coverage.planned = len(planned) if crashed else len(planned) + 1
+        for _ in self._judged(planned):
+            coverage.tried += 1
+        # The recovery cases strike no request, so they would list a known failure under a second cause.
+        if not self.failures and not self._is_over:
+            self._try_recovery_cases(cases)
+        self._is_random = True
+        has_tried_long = False
+        for _ in self._judged(self._random_cases(cases, planned)):
+            coverage.random += 1
+            if self.stats.work >= LONG_AFTER and not has_tried_long:
+                has_tried_long = True
+                self._try_long_faults(cases, plain)
+
+    def _try_recovery_cases(self, cases: ServiceCases) -> None:
+        """Run the recovery cases. They come on top of the budget, so they displace no other test case."""
+        work = self.stats.work
+        started_s = cpu_s()
+        try:
+            with time_limit(self._allowed_s):
+                longest = cases.longest_outage()
+        except UserError as error:  # as in `try_case`
+            self.corpus.skip("the longest outage", error)
+            return
+        self.stats.cpu_s += cpu_s() - started_s
+        deadline_ns = duration(longest["liveness"]["within"])
+        are_judged = self._time_recoveries([longest, *list_simultaneous_resumes(longest, deadline_ns)])
+        longer = with_longer_outage(longest, self.stats.evidence.slowest_recovery_ns, deadline_ns)
+        if longer is not None and not self.failures:
+            are_judged &= self._time_recoveries([longer])
+        self.coverage.has_tested_recovery = are_judged
+        self.stats.work = work
+
+    def _time_recoveries(self, cases: list[Case]) -> bool:
+        """Run long test cases, and note the slowest recovery. Return whether all had a verdict."""
+        runs = list(self._judged(cases))
+        for ran in runs:
+            self.stats.evidence |= Evidence(slowest_recovery_ns=ran.slowest_recovery_ns)
+        return len(runs) == len(cases)
+
+    def _try_long_faults(self, cases: ServiceCases, plain: CaseRun) -> None:
+        """Run the long cases. The work of `plain` is mostly that of starting, which they do only once."""
+        for calm in list(self._judged([cases.to_measure_rate()])):
+            events_per_ns = (calm.work - plain.work) / calm.records[-1].at_ns
+            self._time_recoveries(list(cases.list_long(events_per_ns)))
+
+    def _random_cases(self, cases: ServiceCases, planned: list[Case]) -> Iterator[Case]:
+        """Yield random scenarios without end, and among them those of the user with new seeds."""
+        given = cycle(self._to_reseed)
+        for number in count(self.first):
+            if self._to_reseed and number % round(1 / RESEEDED) == 0:
+                yield next(given) | {"seed": number}
+            else:
+                yield cases.random(number, planned)
+
+    @property
+    def _allowed_s(self) -> float:
+        """The CPU seconds that a test case may use if it begins now."""
+        return self.limits.budget_s - self.stats.cpu_s / self.pool.workers + self.limits.overtime_s
+
+    @property
+    def _is_over(self) -> bool:
+        is_late = self.stats.cpu_s >= self.limits.budget_s * self.pool.workers
+        # The default budget is extended until the search has a verdict.
+        is_short = self.coverage.needs_random_cases and self.stats.cases < CASES_MIN
+        is_thorough = self._is_random and not is_short
+        is_done = self.limits.is_work_done(self.stats) and (is_thorough or bool(self.failures))
+        return is_late or is_done or self.stats.cases == self.limits.cases
+
+    def _judged(
+        self, cases: Iterable[Case], source: Path | None = None, with_requests: bool = False
+    ) -> Iterator[CaseRun]:
+        """Run test cases until a limit is reached, and yield those that have passed or failed."""
+        jobs = ((case, with_requests, self._allowed_s) for case in cases)
+        with closing(self.pool.map(try_case, jobs)) as results:
+            while not self._is_over and (ran := next(results, None)):
+                if self._take(ran, source):
+                    yield ran
+
+    def _take(self, ran: CaseRun, source: Path | None = None) -> bool:
+        """Count a test case and its failures, and return whether it has passed or failed."""
+        number, stats, verdict = self.first + self.stats.cases, self.stats, ran.verdict
+        if source is None or source not in self.corpus.counterexamples():
+            stats.cpu_s += ran.cpu_s
+        if source is None:
+            stats.cases += 1
+            stats.work += CASE_WORK + ran.work
+            if self.coverage.peers:
+                stats.work += START_WORK * len(ran.of(Started))
+            stats.elections += len(ran.of(Led))
+        if verdict is None or not (verdict.ok or ran.causes()):
+            problem = (
+                ran.problem if verdict is None else str(find_main_reason(verdict.checks, verdict.findings))
+            )
+            self.corpus.skip(source or f"test case {number}", problem)
+            return False
+        if verdict.ok and self.corpus.is_cached(source):
+            return True
+        stats.checked.update(ran.checked)
+        stats.evidence |= collect_evidence(ran.records)
+        if self.coverage.peers and any(led.has_token for led in ran.of(Led)):
+            self.coverage.has_terms = True
+        uncounted = (
+            r
+            for r in ran.of(Violated)
+            if not (ran.has_failed(r.property) or r.property in self.target.ignore)
+        )
+        for key in dict.fromkeys((r.property, r.broken_assumption) for r in uncounted):
+            self.coverage.unguaranteed[key] += 1
+            self.coverage.examples.setdefault(key, ran.case)
+        self.coverage.exceptions.update({r.exception: 1 for r in ran.of(ProcessRaised) if not r.fatal})
+        for cause in ran.causes():
+            self._add(ran, cause, number, source)
+        return True
+
+    def _add(self, ran: CaseRun, cause: Cause, number: int, source: Path | None) -> None:
+        """Count a failure under its cause, and examine the first of each."""
+        for known in self.failures:
+            # With several faults at once, the request that one of them has struck says little.
+            if known.cause.ends_like(cause) and (self._is_random or known.cause.command == cause.command):
+                known.cases += 1
+                return
+        started_s = cpu_s()
+        is_of_election = self.coverage.peers is not None and cause.property in _OF_ELECTIONS
+        with suppress(OutOfTime), time_limit(self.limits.overtime_s):
+            ran, cause = _reduced(ran.case, cause, shrinks=source is None)
+            if source is None and is_of_election:
+                ran, cause = _shrunk(ran, cause)
+        failure = _failure(ran, cause, number, source)
+        self.failures.append(failure)
+        if is_of_election:
+            with suppress(OutOfTime), time_limit(self.limits.overtime_s):
+                failure.events = _events_before(failure.violation, ran.case)
+        self.stats.cpu_s += cpu_s() - started_s
+
+
+def _longest_takeover_ns(ran: CaseRun) -> int:
+    """Return the longest wait for a leader after the start or after one was killed."""
+    start, *later = ran.records
+    changes = [start, *(r for r in later if type(r) is Led or (type(r) is Crashed and r.cause == "crash"))]
+    waits_ns = (after.at_ns - before.at_ns for before, after in pairwise(changes) if type(before) is not Led)
+    return ceil(max(waits_ns, default=0) / MS) * MS
+
+
+def _reduced(case: Case, cause: Cause, shrinks: bool) -> tuple[CaseRun, Cause]:
+    """Replay a failing case with its requests and, if it `shrinks`, without needless faults or time."""
+    ran = run_case(case, with_requests=True)
+    if cause not in ran.causes():
+        raise not_deterministic(case["protocol"]["name"], case["seed"])
+
+    def fails(shorter: Case) -> int | None:
+        violation = run_case(shorter).causes().get(cause)
+        return None if violation is None else violation.at_ns
+
+    if shrinks and "liveness" in case:
+        shorter = heal_sooner(case, fails, duration(case["liveness"]["within"]))
+        if shorter is not case:
+            ran = run_case(shorter, with_requests=True)
+    for index in reversed(range(len(case["faults"]) if shrinks else 0)):
+        with suppress(UserError):
+            simpler = run_case(without_faults(ran.case, index), with_requests=True)
+            for other in simpler.causes():
+                if (other.property, other.places) == (cause.property, cause.places):
+                    ran, cause = simpler, other
+    return ran, cause
+
+
+def _shrunk(ran: CaseRun, cause: Cause) -> tuple[CaseRun, Cause]:
+    """Return the simplest run found in which peers violate the same property, even if the time runs out."""
+    simplest, peers = (ran, cause), registry.get(ran.case["protocol"]["name"]).peers
+    assert peers is not None
+    nodes = role_sizes(ran.case)["nodes"]
+    fewest = min(nodes, *SIZES) if peers.takes_nodes else nodes
+
+    def fails(case: Case) -> int | None:
+        nonlocal simplest
+        if role_sizes(case)["nodes"] < fewest:
+            return None
+        with suppress(UserError):
+            simpler = run_case(case, with_requests=True)
+            for other, violation in simpler.causes().items():
+                if other.property == cause.property and violation.at_ns <= duration(case["duration"]):
+                    simplest = simpler, other
+                    return violation.at_ns
+        return None
+
+    with suppress(OutOfTime):
+        end_ns = whole_seconds(ran.causes()[cause].at_ns + 1)
+        fails(without(ran.case, ("liveness",)) | {"duration": write_duration(end_ns)})
+        for simplify in SIMPLIFICATIONS:
+            case = simplest[0].case
+            if simplify(case) != case:
+                for seed in (case["seed"], *range(SHRINK_SEEDS)):
+                    if fails(simplify(case) | {"seed": seed}) is not None:
+                        break
+        shrink(simplest[0].case, fails, SHRINK_S)
+    return simplest
+
+
+def _failure(ran: CaseRun, cause: Cause, number: int, source: Path | None) -> Failure:
+    assert ran.verdict is not None
+    violation, metric = ran.causes()[cause], VIOLATION_PREFIX + cause.property
+    findings = [each for each in ran.verdict.findings if each.metric == metric]
+    if cause.property == "uncaught_exception":
+        tracebacks = {r.traceback for r in ran.of(ProcessRaised) if (r.exception, r.place) == cause.places}
+        findings = [each for each in findings if each.detail in tracebacks][:1]
+    else:
+        findings += [each for each in ran.verdict.findings if "exception" in each.fields]
+    findings += [each for each in ran.verdict.findings if each.code == "error-logged"]
+    description = f"A regression test for a bug in which {cause.property} is violated: {violation.evidence}"
+    scenario = ran.case | {"description": description}
+    scenario.pop("preconditions", None)  # a fix may remove the request that the fault is aimed at
+    struck, around = ran.struck(), []
+    if struck is not None:
+        own = [each for each in ran.requests if each.node == struck.node]
+        around = own[max(0, own.index(struck) - SHOWN_BEFORE) : own.index(struck) + 1 + SHOWN_AFTER]
+        # The client's repetition of the request often does the damage, and follows a new handshake.
+        later = own[own.index(struck) + 1 :]
+        around += [each for each in later if each.text == struck.text][:1]
+        around = list(dict.fromkeys(around))
+    return Failure(cause, violation, number, scenario, tuple(findings), tuple(around), struck, source)
+
+
+def _events_before(violation: Violated, case: Case) -> tuple[Event, ...]:
+    """Return the faults and elections before a violation, and the last messages to each of its leaders."""
+    run = simulate(from_dict(case), case["seed"], trace="full", digest=False, echo=False)
+    received = [each for each in run.details if type(each) is Message and each.type in ("Data", "Datagram")]
+    before = run.records[: run.records.index(violation)]
+    latest = {record.node: record for record in before if type(record) is Led}
+    events: list[Event] = []
+    for record in before:
+        if type(record) is Led:
+            if record.node in violation.nodes and record is latest[record.node]:
+                own = (each for each in received if each.target == record.node and each.at_ns <= record.at_ns)
+                events += _last_messages([each for each in own if each.outcome == "delivered"])
+            events.append(record)
+        elif isinstance(record, FaultStarted | Started) and _is_disturbance(record):
+            events.append(record)
+    return tuple(sorted(events, key=lambda event: event.at_ns))
+
+
+def _last_messages(delivered: list[Message]) -> list[Message]:
+    """Return the last message and the distinct ones that came with it, since any may have decided."""
+    recent = (each for each in delivered if delivered[-1].at_ns - each.at_ns <= VOTES_SPAN_NS)
+    return list({(each.source, each.label): each for each in recent}.values())[-VOTES_MAX:]
+
+
+def _is_disturbance(record: FaultStarted | Started) -> bool:
+    """Return whether a fault has hit a node, or a start is a restart."""
+    return not record.missed if isinstance(record, FaultStarted) else record.incarnation > 0

@@ -1,0 +1,216 @@
+"""The settings of the protocol `patroni`: Patroni's own, and how long PostgreSQL and the machine take.
+
+Patroni's names and defaults are those of "Dynamic Configuration Settings" in its documentation.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from functools import cache
+from typing import Any
+
+from protocols.api import MS, SECOND, BrokenRule, Environment, Timers, parameter, require_timeout
+from protocols.common.validation import round_up
+from protocols.products.etcd.parameters import EtcdParameters
+
+TIMERS = ("ttl", "loop_wait", "retry_timeout")
+STORES = ("etcd", "zookeeper")
+STORE_SECTIONS = ("consul", "etcd", "etcd3", "exhibitor", "kubernetes", "raft", "zookeeper")
+SYNCHRONOUS_MODES = ("false", "true", "quorum")
+_LAG_LIMIT_MIN = 1_000_000
+"""About the default of `maximum_lag_on_failover`, in bytes."""
+
+
+def store_section(document: Mapping[str, Any]) -> str:
+    """Return the section that chooses the DCS, or "". Of several, Patroni takes the alphabetically first."""
+    return min(document.keys() & set(STORE_SECTIONS), default="")
+
+
+@dataclass(frozen=True, slots=True)
+class PatroniConfig:
+    """What is used of a patroni.yml. It holds no password, path or script.
+
+    Attributes:
+        written: The settings in the structure of a patroni.yml, and under `notices` the remarks on the file.
+    """
+
+    written: Mapping[str, Any]
+
+    def __hash__(self) -> int:
+        return len(self.written)
+
+    def __str__(self) -> str:
+        return "patroni.yml"
+
+
+@dataclass(frozen=True, slots=True)
+class PatroniParameters:
+    """The settings of a Patroni cluster. Those that a scenario sets override the file `config`."""
+
+    config: PatroniConfig | None = parameter(  # noqa: RUF009
+        None, "file", "A member's patroni.yml, or the output of `patronictl show-config`."
+    )
+    nodes: int = parameter(3, "count", "Number of PostgreSQL servers, each with its Patroni.", 1)
+    store: str = parameter("etcd", "text", "The DCS: etcd or zookeeper.", choices=STORES)
+    servers: int = parameter(3, "count", "Number of servers of the DCS.", 1)
+    ttl: int = parameter(30 * SECOND, "duration", "Lifetime of the leader lock.", SECOND, kind="lease")
+    loop_wait: int = parameter(
+        10 * SECOND, "duration", "Interval of Patroni's loop, which renews the lock.", SECOND, kind="renewal"
+    )
+    retry_timeout: int = parameter(
+        10 * SECOND,
+        "duration",
+        "How long a request to the DCS is retried before the primary is demoted.",
+        SECOND,
+        kind="renew_deadline",
+    )
+    watchdog: bool = parameter(
+        False,
+        "flag",
+        "Whether the machines have a watchdog device, and Patroni uses it.",
+        kind="safeguard",
+        mitigation=(True, "the primary's machine is reset if Patroni hangs or dies"),
+    )
+    failsafe_mode: bool = parameter(
+        False,
+        "flag",
+        "Whether the primary keeps running without the DCS while it reaches all members.",
+        kind="safeguard",
+        mitigation=(True, "it helps only while every member answers"),
+    )
+    synchronous_mode: str = parameter(
+        "false",
+        "text",
+        "Whether a commit waits for a standby: false, true or quorum.",
+        choices=SYNCHRONOUS_MODES,
+        kind="safeguard",
+        mitigation=("true", "each commit waits for a standby, and stalls for a while if that fails"),
+    )
+    synchronous_mode_strict: bool = parameter(
+        False,
+        "flag",
+        "Whether commits also wait if no standby is left.",
+        requires="not synchronous_mode=false",
+    )
+    synchronous_node_count: int = parameter(
+        1,
+        "count",
+        "The number of standbys that a commit waits for. Only these can be sure to succeed the primary.",
+        1,
+        kind="safeguard",
+        mitigation=(2, "each commit waits for two standbys, of which one may be far away"),
+        requires="not synchronous_mode=false",
+    )
+    maximum_lag_on_failover: int = parameter(
+        1 << 20, "bytes", "A standby that lacks more bytes of WAL than this is not promoted."
+    )
+    primary_start_timeout: int = parameter(
+        300 * SECOND, "duration", "How long a crashed primary may take to recover before a failover."
+    )
+    use_pg_rewind: bool = parameter(False, "flag", "Whether an old primary that has diverged is rewound.")
+    commit_size: int = parameter(
+        1000, "bytes", "Bytes of WAL for each write. Raise it to stand for a busier database.", 1
+    )
+    replication_lag: int = parameter(MS, "duration", "Time from a commit until its WAL leaves the primary.")
+    replay_lag: int = parameter(
+        0, "duration", "Time from the arrival of WAL until its replay, which a promotion waits for."
+    )
+    # Real Patroni on two shared cores took a median of 28 ms (quartiles 17 and 64 ms) from a standby's own
+    # query to that of the other's REST API, in 68 requests that were timed with PostgreSQL's log_statement.
+    # The default is rounded down, because that machine was busy.
+    status_time: int = parameter(
+        25 * MS,
+        "duration",
+        "Time that a status request to Patroni takes, besides the network. If WAL arrives meanwhile, two "
+        "standbys each find the other ahead.",
+    )
+    promotion_time: int = parameter(100 * MS, "duration", "Time from the end of replay to the first write.")
+    shutdown_time: int = parameter(100 * MS, "duration", "Duration of the checkpoint of a fast shutdown.")
+    recovery_time: int = parameter(300 * MS, "duration", "Duration of PostgreSQL's crash recovery.")
+    rewind_time: int = parameter(SECOND, "duration", "Duration of pg_rewind or pg_basebackup.")
+    boot_time: int = parameter(60 * SECOND, "duration", "Time from a watchdog's reset to Patroni's start.")
+
+    @property
+    def configured_store(self) -> str:
+        """The section of `config` that chooses the DCS, or "". It is `store` that is simulated."""
+        return store_section(self.config.written) if self.config else ""
+
+    @property
+    def timers(self) -> dict[str, int]:
+        """The values of `ttl`, `loop_wait` and `retry_timeout` that Patroni uses, in seconds.
+
+        The rules are those of `Config._validate_and_adjust_timeouts`, which Patroni has had since 3.2.
+        """
+        ttl, loop_wait, retry_timeout = (getattr(self, name) // SECOND for name in TIMERS)
+        if _adjusts_timers():
+            ttl, retry_timeout = max(ttl, 20), max(retry_timeout, 3)
+            retry_timeout = min(retry_timeout, (ttl - 1) // 2)
+            is_short = retry_timeout < self.retry_timeout // SECOND
+            loop_wait = 1 if is_short else min(max(loop_wait, 1), ttl - 2 * retry_timeout)
+        return dict(zip(TIMERS, (ttl, loop_wait, retry_timeout), strict=True))
+
+    @property
+    def main_timer(self) -> int:
+        """The time scale of a failover. `primary_start_timeout` counts only as far as a recovery takes."""
+        return max(self.timers["ttl"] * SECOND, self.recovery_time // 5, self.replay_lag // 5)
+
+
+@cache
+def _adjusts_timers() -> bool:
+    from importlib.metadata import PackageNotFoundError, version
+
+    try:
+        return not version("patroni").startswith(("3.0.", "3.1."))
+    except PackageNotFoundError:
+        return True
+
+
+def rules(parameters: PatroniParameters, environment: Environment) -> Iterator[BrokenRule]:
+    """Yield the rules of Patroni's documentation that the settings break.
+
+    The timers of the DCS are not among these settings, so they are named only if etcd cannot keep a leader.
+    """
+    timeout_ns, rtt_ns = EtcdParameters().election_timeout, environment.round_trip_ns
+    if parameters.store == "etcd" and timeout_ns <= rtt_ns:
+        fields = {
+            "name": "simulated etcd's election timeout",
+            "timeout": timeout_ns / SECOND,
+            "rtt": rtt_ns / SECOND,
+        }
+        yield BrokenRule("timeout-below-round-trip", ("store",), {}, "the scenario's latency", fields)
+    source = "https://patroni.readthedocs.io/en/latest/dynamic_configuration.html"
+    adjusted = {name: s for name, s in parameters.timers.items() if s * SECOND != getattr(parameters, name)}
+    if adjusted:
+        loop_wait = round_up(parameters.loop_wait, SECOND)
+        retry_timeout = max(round_up(parameters.retry_timeout, SECOND), 3 * SECOND)
+        ttl = max(round_up(parameters.ttl, SECOND), 20 * SECOND, loop_wait + 2 * retry_timeout)
+        valid = zip(TIMERS, (ttl, loop_wait, retry_timeout), strict=True)
+        fix = {name: value for name, value in valid if value != getattr(parameters, name)}
+        used = [f"{name} {seconds} s" for name, seconds in adjusted.items()]
+        names = tuple(dict.fromkeys((*fix, *TIMERS)))
+        yield BrokenRule("timers-adjusted", names, fix, source, {"used": used})
+    name, lag = "maximum_lag_on_failover", parameters.maximum_lag_on_failover
+    if lag < _LAG_LIMIT_MIN and parameters.nodes > 1:
+        fix = {name: PatroniParameters().maximum_lag_on_failover}
+        yield BrokenRule("lag-limit-too-small", (name,), fix, source, {"lag": lag})
+
+
+def derive_timers(parameters: PatroniParameters, timeout_ns: int) -> Timers:
+    """Return the timers for a `timeout`, in whole seconds and in the ratios of Patroni's defaults."""
+    require_timeout(timeout_ns, minimum_ns=20 * SECOND, step_ns=SECOND)
+    third_ns = timeout_ns // (3 * SECOND) * SECOND
+    return {"ttl": timeout_ns, "loop_wait": third_ns, "retry_timeout": third_ns}
+
+
+def notices(parameters: PatroniParameters) -> Iterator[str]:
+    """Yield what the simulation leaves out of the file."""
+    written = parameters.config.written if parameters.config else {}
+    yield from (f"config: {line}" for line in written.get("notices", ()))
+    if "tags" in written:
+        yield f"config: the tags ({', '.join(written['tags'])}) are given to n{parameters.nodes} only"
+    if written.get("watchdog", {}).get("mode") == "automatic" and not parameters.watchdog:
+        yield (
+            "config: watchdog.mode is automatic, and the machines are assumed to have no watchdog device; "
+            "set protocol.watchdog to true if they have one"
+        )

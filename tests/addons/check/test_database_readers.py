@@ -1,0 +1,108 @@
+"""The readers of Patroni and Sentinel. The rules were tried on Patroni 4.1.5 and Redis 7.0.15."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+from leadersim._addons.check.readers import read
+from tests.addons.check.test_readers import sample, summary, written
+
+MEMBER = "scope: a\nrestapi: {listen: ':8008'}\npostgresql: {listen: ':5432', data_dir: /d}\n"
+MONITOR = "sentinel monitor m 10.0.0.1 6379 2\n"
+NO_REDIS_CONF = "[0] [10000] [0]"
+STOCK = "(300000) (1048576) (0) (0) (0)"
+
+FORMS = {
+    "no timers": (MEMBER + "bootstrap: {dcs: {}}", f"patroni ? (30000) (10000) (10000) {STOCK} (1)"),
+    "a unit": (MEMBER + "bootstrap: {dcs: {ttl: 60s}}", "invalid"),
+    "a password that is a tag": (MEMBER + "ctl:\n  password: !secret\n", "invalid"),
+    "a password that is an alias": (MEMBER + "ctl:\n  password: *secret\n", "invalid"),
+    "a template": (MEMBER + "bootstrap: {dcs: {ttl: '${TTL}'}}", f"patroni ? ? (10000) (10000) {STOCK} (1)"),
+    "a template for all": (MEMBER + "bootstrap: {dcs: '{{ dcs }}'}", "patroni ? ? ? ? ? ? ? ? ? (1)"),
+    "a template for a switch": (
+        MEMBER + "bootstrap: {dcs: {synchronous_mode: $SYNC}}",
+        "patroni ? (30000) (10000) (10000) (300000) (1048576) (0) ? (0) (1)",
+    ),
+    "capitals": (
+        MEMBER + "bootstrap: {dcs: {failsafe_mode: TRUE}}\nwatchdog: {mode: REQUIRED}",
+        "patroni ? (30000) (10000) (10000) (300000) (1048576) 1 (0) (0) 2",
+    ),
+    "a standby cluster": (MEMBER + "bootstrap: {dcs: {standby_cluster: {host: a}}}", "unsupported"),
+    "paused": ("loop_wait: 10\npause: true", "unsupported"),
+    "a comment after a directive": (MONITOR + "sentinel failover-timeout m 9000 # ms", "invalid"),
+    "another master": (MONITOR + "sentinel failover-timeout M 9000", "invalid"),
+    "no monitor": (
+        "sentinel down-after-milliseconds m 9000",
+        f"sentinel ? ? 9000 (180000) (1) {NO_REDIS_CONF}",
+    ),
+    "a variable": (
+        MONITOR + "sentinel down-after-milliseconds m $DOWN",
+        f"sentinel ? 2 ? (180000) (1) {NO_REDIS_CONF}",
+    ),
+    "a unit that atoi drops": (
+        MONITOR + "sentinel down-after-milliseconds m 900ms",
+        f"sentinel ? 2 900 (180000) (1) {NO_REDIS_CONF}",
+    ),
+}
+
+
+@pytest.mark.parametrize("form", FORMS)
+def test_forms(form: str, tmp_path: Path) -> None:
+    text, expected = FORMS[form]
+    found = summary(written(tmp_path, text))[-1]
+
+    assert found == expected or (expected.isalpha() and expected in found.split())
+
+
+def test_redis_conf_completes_each_master() -> None:
+    found = sample("sentinel.conf", "redis.conf")
+
+    assert summary(found) == [
+        "sentinel 5 2 4000 25000 (1) 1 6000 (0)",
+        "sentinel ? 1 (30000) (180000) (1) 1 6000 (0)",
+    ]
+    assert found.elections[0].sizes["replicas"].value == 2
+    assert found.elections[1].missing == ["members", "replicas"]
+
+
+def test_show_config_replaces_bootstrap_and_keeps_the_members_own_settings() -> None:
+    found = sample("patroni.yml", "patronictl-show-config.txt")
+
+    assert summary(found) == ["patroni ? 40000 6000>1000 25000>19000 0 4194304 1 2 (0) 0"]
+    assert (found.elections[0].variant, "is created" in repr(found)) == ("etcd3", False)
+
+
+def test_a_file_that_patroni_rejects_gets_its_reason(tmp_path: Path) -> None:
+    (election,) = written(tmp_path, FORMS["a unit"][0]).elections
+
+    assert "invalid literal for int() with base 10: '60s'" in election.findings[0].text
+
+
+def test_settings_beyond_the_screen_reach_the_simulation(tmp_path: Path) -> None:
+    postgresql = "{use_pg_rewind: false, parameters: {synchronous_commit: local}}"
+    dynamic = f"{{synchronous_node_count: 2, postgresql: {postgresql}}}"
+    (election,) = written(tmp_path, f"{MEMBER}bootstrap: {{dcs: {dynamic}}}").elections
+
+    assert json.loads(election.config)["bootstrap"]["dcs"] == {
+        "synchronous_node_count": 2,
+        "postgresql": {"use_pg_rewind": False, "parameters": {"synchronous_commit": "local"}},
+    }
+
+
+def test_a_quoted_tag_is_true_as_for_patroni(tmp_path: Path) -> None:
+    (tmp_path / "patroni.yml").write_text(MEMBER + "tags: {nofailover: 'False'}")
+    (election,) = read([tmp_path / "patroni.yml"]).elections
+
+    assert json.loads(election.config)["tags"] == {"nofailover": True}
+
+
+@pytest.mark.parametrize("text", ["appendonly $AOF", "appendonly yes\nappendfsync ${SYNC}"])
+def test_persistence_from_a_variable_is_missing(text: str, tmp_path: Path) -> None:
+    (tmp_path / "sentinel.conf").write_text(MONITOR)
+    (tmp_path / "redis.conf").write_text(text)
+    (election,) = read(tmp_path.iterdir()).elections
+
+    assert election.settings["persistence"].origin == "missing"

@@ -1,0 +1,43 @@
+"""The servers give the answers that `make -C validation servers` recorded from the real ones."""
+
+from __future__ import annotations
+
+import time
+import traceback
+
+import pytest
+
+from leadersim import leading, servers, service
+from sim.trace.records import Led, ProcessRaised
+from tests.addons.hosted.servers.support import run
+from validation.servers.dialogues import differences
+
+PORTS = {"etcd": 2379, "kubernetes": 8080, "postgres": 5432, "redis": 6379}
+
+
+def main(server: str = "") -> None:
+    """Lead if all answers are right. Otherwise raise in `leading`, which ends the run with the message."""
+    time.sleep(5)  # until etcd has a leader
+    try:
+        found = differences(server, server, PORTS[server])
+    except Exception:
+        found = [traceback.format_exc()]
+
+    def agrees() -> bool:
+        assert not found, "".join(found)
+        return True
+
+    leading(agrees)
+    time.sleep(3600)
+
+
+SPEC = service(main, {name: getattr(servers, name) for name in PORTS})
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("server", PORTS)
+def test_server_answers_like_the_real_one(server: str) -> None:
+    result = run(f"{__name__}:SPEC", nodes=1, server=server)
+
+    assert any(type(record) is Led for record in result.records)
+    assert not [record for record in result.records if type(record) is ProcessRaised]

@@ -1,0 +1,90 @@
+"""The fault `delete_lock` finds the lock of a real program in its server, or says that it cannot."""
+
+from __future__ import annotations
+
+import time
+from typing import Any
+
+import pytest
+
+import leadersim
+from leadersim.errors import NotSimulated, ScenarioError
+from sim.trace.records import Led, LockDeleted, Violated
+from tests.addons.hosted.patroni import support
+
+pytestmark = pytest.mark.slow
+DELETE = {"at": "5s", "delete_lock": "leader"}
+
+
+def registering() -> None:
+    """Hold a lock, and keep a second key that says that this copy is alive."""
+    from redis import Redis
+
+    redis, held = Redis("redis"), False
+    leadersim.leading(lambda: held)
+    while True:
+        redis.set(f"member:{leadersim.node()}", "alive", ex=60)
+        held = held or bool(redis.set("lock", "taken", nx=True, ex=60))
+        time.sleep(1)
+
+
+REGISTERING = leadersim.service(registering, {"redis": leadersim.servers.redis})
+
+
+def standing_by() -> None:
+    """Keep a key while waiting for the lock, which is then older than the lock."""
+    from redis import Redis
+
+    redis, held = Redis("redis"), False
+    leadersim.leading(lambda: held)
+    redis.set(leadersim.node(), "standby", ex=60)
+    while not redis.set("lock", "taken", nx=True, ex=60):
+        time.sleep(1)
+    held = True
+    redis.delete(leadersim.node())
+    time.sleep(60)
+
+
+STANDING_BY = leadersim.service(standing_by, {"redis": leadersim.servers.redis})
+
+
+def scenario(protocol: str, fault: dict[str, Any]) -> dict[str, Any]:
+    return {"duration": "12s", "protocol": protocol, "faults": [fault]}
+
+
+@pytest.mark.parametrize("library", ["redis_threads", "kubernetes_threads", "kazoo_election", "etcd3gw_lock"])
+def test_the_lock_of_a_library_is_found_and_the_library_is_not_blamed(library: str) -> None:
+    records = leadersim.run(scenario(f"validation.gallery.hardened.{library}:SPEC", DELETE)).records
+    holder = next(record for record in records if type(record) is Led)
+
+    assert [record.node for record in records if type(record) is LockDeleted] == [holder.node]
+    assert all(record.broken_assumption for record in records if type(record) is Violated)
+
+
+def test_of_several_keys_the_user_must_name_the_lock() -> None:
+    with pytest.raises(NotSimulated, match="key:"):
+        leadersim.run(scenario(f"{__name__}:REGISTERING", DELETE))
+    result = leadersim.run(scenario(f"{__name__}:REGISTERING", DELETE | {"key": "lock"}))
+
+    assert result.metrics["split_brain_time"] == pytest.approx(12 - 5, abs=1.05)
+
+
+def test_the_older_key_of_a_standby_is_not_taken_for_the_lock() -> None:
+    assert leadersim.run(scenario(f"{__name__}:STANDING_BY", DELETE)).metrics["split_brain_incidents"] == 1
+
+
+def test_a_lock_in_postgres_is_refused() -> None:
+    with pytest.raises(ScenarioError, match=r"faults\.delete_lock:"):
+        leadersim.run(scenario("validation.gallery.hardened.psycopg_advisory:SPEC", DELETE))
+
+
+@support.needs_patroni
+@pytest.mark.parametrize("store", ["etcd", "zookeeper"])
+def test_the_primary_of_patroni_takes_its_deleted_key_again(store: str) -> None:
+    """The replicas ask it over its REST API, and do not race for the key while it is alive."""
+    faults = ({"at": at, "delete_lock": "leader"} for at in ("12s", "22s"))
+    result = leadersim.run(support.scenario(*faults, duration="25s", store=store, **support.SHORT))
+    ((_, primary),) = support.primaries(result)
+
+    assert [record.node for record in result.records if type(record) is LockDeleted] == [primary, primary]
+    assert "is still alive" in support.logged(result)

@@ -1,0 +1,59 @@
+"""Requests that client libraries send to the servers in addition to those of their election recipes."""
+
+from __future__ import annotations
+
+import socket
+import sys
+import time
+from pathlib import Path
+
+import pytest
+
+import leadersim
+from leadersim import leading, servers, service
+from sim.errors import UserError
+from sim.trace.records import Led
+from tests.addons.hosted.test_locks import scenario
+
+
+def ask_zookeeper() -> None:
+    """aiozk asks each server for its version, until that closes the connection."""
+    time.sleep(5)  # until they have a leader
+    with socket.create_connection(("zookeeper", 2181)) as connection:
+        connection.sendall(b"srvr")
+        assert connection.makefile().read().startswith("Zookeeper version: 3.8.")
+
+
+def main() -> None:
+    """Lead if every answer was right."""
+    ask_zookeeper()
+    leading(lambda: True)
+    time.sleep(3600)
+
+
+SPEC = service(main, {"zookeeper": servers.zookeeper})
+
+
+@pytest.mark.slow
+def test_servers_answer_what_libraries_ask_first() -> None:
+    """A wrong response makes the service raise, and the run reports the line."""
+    asked = scenario("", []) | {"protocol": {"name": f"{__name__}:SPEC", "nodes": 1}, "duration": "10s"}
+
+    assert any(type(record) is Led for record in leadersim.run(asked).records)
+
+
+@pytest.mark.slow
+def test_library_whose_sockets_are_in_c_is_refused_by_name(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Such a library would reach the real network, or block on it forever."""
+    monkeypatch.setattr(sys, "path", [str(tmp_path), *sys.path])
+    (tmp_path / "MySQLdb").mkdir()
+    (tmp_path / "MySQLdb" / "__init__.py").write_text("import MySQLdb._mysql\n")
+    (tmp_path / "MySQLdb" / "_mysql.py").touch()
+    (tmp_path / "with_a_database.py").write_text(
+        "import MySQLdb\nfrom tests.addons.hosted.lock import THREAD\n"
+    )
+
+    with pytest.raises(UserError, match=r"MySQLdb._mysql is not simulated \(called at .* in C, so use a"):
+        leadersim.run(scenario("", []) | {"protocol": {"name": "with_a_database:THREAD"}})

@@ -1,0 +1,113 @@
+"""What the results say about deployments of Sentinel that cannot fail over, or are hard to measure."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+import leadersim
+from leadersim._run.loading import from_dict
+from protocols.api import SECOND
+from protocols.products import shedlock
+from tests.support.answers import codes, figures_of, finding_of
+
+
+def scenario(*faults: dict[str, Any], rate: str = "2/s", **settings: Any) -> dict[str, Any]:
+    return {
+        "schema": 2,
+        "duration": "12s",
+        "protocol": {
+            "name": "redis-sentinel",
+            "down_after_milliseconds": "2s",
+            "failover_timeout": "10s",
+            **settings,
+        },
+        "workload": {"name": "database-primary", "rate": rate, "clients": 1},
+        "faults": [{"at": "3s", **fault} for fault in faults],
+    }
+
+
+def summary(fault: dict[str, Any], **settings: Any) -> leadersim.Summary:
+    return leadersim.run(scenario(fault, **settings)).summary
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("killed", "settings", "reason"),
+    [
+        (["n1", "s3"], {"quorum": 3}, "needs 3 of the 3 sentinels, and only 2"),
+        (["n1", "s1"], {"sentinels": 2, "quorum": 1}, "needs 2 of the 2 sentinels, and only 1"),
+        (["n1"], {"replica_priority": "100 0 0"}, "may be promoted is running (replica_priority 0: n2, n3)"),
+    ],
+)
+def test_the_reason_for_no_failover_is_named(
+    killed: list[str], settings: dict[str, Any], reason: str
+) -> None:
+    found = summary({"crash": killed}, **settings)
+    assert reason in finding_of(found, "failover-impossible").fields["reason"]
+    assert "recovery-overdue" not in codes(found)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("absent_s", "is_promoted"), [(15, True), (25, False)])
+def test_sentinels_that_notice_a_failure_too_late_rightly_promote_nobody(
+    absent_s: int, is_promoted: bool
+) -> None:
+    """A replica may have been without its master for ten times down-after-milliseconds, here 20 s."""
+    faults = {"crash": "servers", "restart_after": f"{absent_s}s"}, {"crash": "n1"}
+    found = leadersim.run(scenario(*faults)).summary
+
+    assert ("failover-impossible" not in codes(found)) == is_promoted
+    assert "recovery-overdue" not in codes(found)
+
+
+@pytest.mark.parametrize("fault", [{"crash": "servers"}, {"partition": [["n1"], ["others"]]}])
+def test_a_master_does_not_depend_on_the_sentinels(fault: dict[str, Any]) -> None:
+    assert "ended-too-early" not in codes(summary(fault))
+
+
+def test_lost_writes_are_not_called_failed() -> None:
+    """Lost writes were confirmed at once, and count as failed requests only because they were lost later."""
+    found = summary({"partition": [["n1"], ["others"]]})
+
+    assert "failed, were lost or took" in " ".join(figures_of(found)["writes"])
+
+
+def test_a_comparison_says_whose_replication_can_lose_writes() -> None:
+    result = leadersim.compare(scenario({"crash": "leader"}), ["redis-sentinel", "raft"], seeds=1, jobs=1)
+    assert finding_of(result.summary, "asynchronous-replication").place == "redis-sentinel"
+
+
+def test_a_failover_does_not_wait_for_a_rare_write() -> None:
+    """The next PING is due within 1 s, and unanswered for 2 s. Agreeing and promoting take less than 2 s."""
+    rare = from_dict(scenario({"power_off": "leader"}, rate="2/min"))
+
+    assert not rare.notices
+    assert 2 <= (leadersim.run(rare).metrics["failover_time"] or 0) < 5
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_the_wait_for_the_first_health_check_is_no_outage(seed: int) -> None:
+    """The master leads from the start, and the periodic checks may begin a whole interval later."""
+    run = leadersim.run(scenario(), seed=seed, overrides={"workload.health_check": "5s"})
+
+    assert run.metrics["downtime"] == 0
+
+
+def test_a_short_job_has_a_notice() -> None:
+    assert "repeats the run" in next(shedlock.notices(shedlock.ShedLockParameters(job_duration=SECOND)))
+
+
+@pytest.mark.slow
+def test_a_partitioned_master_without_an_eligible_replica_awaits_no_failover() -> None:
+    found = summary({"partition": [["n1"], ["others"]]}, replica_priority="100 0 0")
+    assert "ended-too-early" not in codes(found)
+
+
+def test_a_job_that_is_shorter_than_the_client_timeout_is_no_failure_to_recover() -> None:
+    protocol = {"name": "shedlock", "nodes": 1, "job_duration": "100ms", "lock_at_most_for": "1min"}
+    result = leadersim.run({"duration": "90s", "protocol": protocol})
+
+    assert result.verdict.status == "pass"
+    assert result.metrics["not_recovered"] == 0
