@@ -23,18 +23,6 @@ from typing import Literal, NamedTuple
 from analysis.confidence import rank
 from analysis.grouping import group_by
 from analysis.measures.distribution import Distribution, Observed, largest
-from analysis.measures.doubts import (
-    NO_FIX,
-    Doubt,
-    Fix,
-    combine_fixes,
-    decide_recovery,
-    doubt_survival,
-    explain_unmeasured,
-    find_doubts,
-    has_leader_survived,
-    let_strike,
-)
 from analysis.measures.election_time import TIMES, TIMES_OF_REPLACEMENT
 from analysis.measures.facts import Facts
 from analysis.measures.metrics import (
@@ -45,10 +33,22 @@ from analysis.measures.metrics import (
     OVERLAPS,
     Metrics,
 )
+from analysis.measures.uncertainty import (
+    NO_FIX,
+    Fix,
+    Uncertainty,
+    combine_fixes,
+    decide_recovery,
+    doubt_survival,
+    explain_unmeasured,
+    find_doubts,
+    has_leader_survived,
+    let_strike,
+)
 from analysis.measures.unreplaced_leaders import measure_unreplaced_s
 from protocols.api import SECOND
-from sim.trace.expectation import HIGHER_IS_BETTER, PERCENTILES, VIOLATION_PREFIX, Condition
-from sim.trace.records import LOST_COMMIT, Harm, ReadsChecked, Violated
+from sim.trace.expectation import HIGHER_IS_BETTER, PERCENTILES, VIOLATION_PREFIX, Expectation
+from sim.trace.records import LOST_COMMIT, HiddenProblem, ReadsChecked, Violated
 
 Outcome = Literal["failed", "unknown", "ok"]
 OUTCOMES: tuple[Outcome, ...] = ("failed", "unknown", "ok")
@@ -64,7 +64,7 @@ _HARMFUL = LOST_COMMIT | {"exclusive_work", "leader_writes", "uncaught_exception
 _NOT_OF_SAFETY = LIVENESS | {"exception", "uncaught_exception"}
 
 
-class Check(NamedTuple):
+class CheckResult(NamedTuple):
     """One comparison of an observed value with a limit, in one run or over many."""
 
     name: str  # a metric, or else what the evidence is about, such as "faults.0"
@@ -95,11 +95,11 @@ class Check(NamedTuple):
         return self.name, self.limit, self.kind
 
 
-EXCEPTION = Check(VIOLATION_PREFIX + "exception", "harm", "failed", "0", 1)
+EXCEPTION = CheckResult(VIOLATION_PREFIX + "exception", "harm", "failed", "0", 1)
 """The only check of a run that an exception ended."""
 
 
-def verdict_of(checks: Sequence[Check]) -> Status:
+def verdict_of(checks: Sequence[CheckResult]) -> Status:
     """Return the verdict that follows from checks. Without any, nothing has passed."""
     outcomes = {check.outcome for check in checks}
     if "failed" in outcomes:
@@ -110,8 +110,8 @@ def verdict_of(checks: Sequence[Check]) -> Status:
 
 
 def check_run(
-    metrics: Metrics, preconditions: Sequence[Condition], expect: Sequence[Condition] | None
-) -> list[Check]:
+    metrics: Metrics, preconditions: Sequence[Expectation], expect: Sequence[Expectation] | None
+) -> list[CheckResult]:
     """Return the checks of one run. `expect` is None if it is unknown, and the run then cannot pass.
 
     A limit on a percentile is applied to this run alone, for `check_percentile` to build on.
@@ -149,7 +149,7 @@ def is_harm(violation: Violated) -> bool:
     return not violation.broken_assumption or violation.property in _HARMFUL
 
 
-def is_known_safe(checks: Sequence[Check]) -> bool:
+def is_known_safe(checks: Sequence[CheckResult]) -> bool:
     """Return whether no harm to safety occurred, and no check leaves open that it might have."""
     for check in checks:
         is_of_harm = check.name in METRICS and bool(METRICS[check.name].harm)
@@ -159,7 +159,7 @@ def is_known_safe(checks: Sequence[Check]) -> bool:
     return True
 
 
-def _check_violations(metrics: Metrics) -> Iterator[Check]:
+def _check_violations(metrics: Metrics) -> Iterator[CheckResult]:
     violations = list(filter(is_harm, metrics.facts.of(Violated)))
     if not violations and metrics[_VIOLATIONS] is not None:
         yield check_zero(metrics, _VIOLATIONS)
@@ -168,13 +168,13 @@ def _check_violations(metrics: Metrics) -> Iterator[Check]:
         if name == "stale_write" and metrics["stale_writes"]:
             continue  # no protocol guarantees this, and the metric counts the same writes
         total = _BEYOND_ASSUMPTIONS if was_assumption_broken else _VIOLATIONS
-        check = Check(VIOLATION_PREFIX + name, "harm", "failed", "0", len(alike))
+        check = CheckResult(VIOLATION_PREFIX + name, "harm", "failed", "0", len(alike))
         yield check._replace(
             is_unsafe=name not in _NOT_OF_SAFETY, counted_by="" if name in LIVENESS else total
         )
 
 
-def _check_harms(metrics: Metrics) -> Iterator[Check]:
+def _check_harms(metrics: Metrics) -> Iterator[CheckResult]:
     """Yield a check for each harm that the run could have had, exactly as if `expect:` limited it to 0."""
     facts = metrics.facts
     is_exempt = {
@@ -195,7 +195,7 @@ def _check_harms(metrics: Metrics) -> Iterator[Check]:
 # Evidence -------------------------------------------------------------------------------------------
 
 
-def _check_evidence(metrics: Metrics, expect: Sequence[Condition] | None) -> Iterator[Check]:
+def _check_evidence(metrics: Metrics, expect: Sequence[Expectation] | None) -> Iterator[CheckResult]:
     facts = metrics.facts
     limited = [condition.metric for condition in expect or () if condition.is_limit]
     if expect is None:
@@ -209,21 +209,21 @@ def _check_evidence(metrics: Metrics, expect: Sequence[Condition] | None) -> Ite
     yield from _check_deviations(facts, limited)
 
 
-def report_unknown(subject: str, code: str, /, **fields: object) -> Check:
+def report_unknown(subject: str, code: str, /, **fields: object) -> CheckResult:
     """Return the check for evidence that is missing, with the code and the fields of its finding."""
-    return Check(subject, "evidence", "unknown", reason=code, fields=fields)
+    return CheckResult(subject, "evidence", "unknown", reason=code, fields=fields)
 
 
-def _check_recovery(metrics: Metrics) -> Check:
+def _check_recovery(metrics: Metrics) -> CheckResult:
     if overload := metrics.facts.overload:
         since = overload.since_ns / SECOND
         return report_unknown("overload", "workload-overloaded", node=overload.node, since=since)
     if metrics["not_recovered"]:
-        return Check("not_recovered", "evidence", "unknown", "0", 1, fix=decide_recovery(metrics.facts))
-    return Check("not_recovered", "evidence", "ok", "0", 0)
+        return CheckResult("not_recovered", "evidence", "unknown", "0", 1, fix=decide_recovery(metrics.facts))
+    return CheckResult("not_recovered", "evidence", "ok", "0", 0)
 
 
-def _check_faults(facts: Facts, limited: Sequence[str]) -> Iterator[Check]:
+def _check_faults(facts: Facts, limited: Sequence[str]) -> Iterator[CheckResult]:
     idle = dict(facts.end.idle_faults)
     for fault in facts.listed_faults:
         index, name = fault.fault, f"faults.{fault.fault}"
@@ -237,11 +237,11 @@ def _check_faults(facts: Facts, limited: Sequence[str]) -> Iterator[Check]:
             if fault.random and not fault.occurrences:
                 check = check._replace(fix=let_strike(facts, index, limited))
         else:
-            check = Check(name, "evidence", "ok")
+            check = CheckResult(name, "evidence", "ok")
         yield check._replace(counted_by=MISSED_FAULTS, one_seed_suffices=fault.random)
 
 
-def _check_invariants_watched(facts: Facts) -> Iterator[Check]:
+def _check_invariants_watched(facts: Facts) -> Iterator[CheckResult]:
     if facts.run.level == "off":
         yield report_unknown("invariants", "invariants-not-checked")
     for name, lack in facts.end.unobserved:
@@ -251,7 +251,7 @@ def _check_invariants_watched(facts: Facts) -> Iterator[Check]:
         yield report_unknown(VIOLATION_PREFIX + name, "liveness-not-checked", properties=skipped)
 
 
-def _check_deviations(facts: Facts, limited: Sequence[str]) -> Iterator[Check]:
+def _check_deviations(facts: Facts, limited: Sequence[str]) -> Iterator[CheckResult]:
     for name, warning, hides in facts.end.deviations:
         if would_matter(hides, limited):
             check = report_unknown(
@@ -260,7 +260,7 @@ def _check_deviations(facts: Facts, limited: Sequence[str]) -> Iterator[Check]:
             yield check._replace(fix={"accept": [*facts.end.accepted, name]})
 
 
-def would_matter(hidden: Harm | None, limited: Iterable[str]) -> bool:
+def would_matter(hidden: HiddenProblem | None, limited: Iterable[str]) -> bool:
     """Return whether harm that a model omits could turn a pass into a failure.
 
     What is unsafe always could. A longer outage fails only a limit on what it changes, and since that is
@@ -285,7 +285,7 @@ def would_matter(hidden: Harm | None, limited: Iterable[str]) -> bool:
 # The entries of `expect:` ---------------------------------------------------------------------------
 
 
-def _replaces(condition: Condition, check: Check) -> bool:
+def _replaces(condition: Expectation, check: CheckResult) -> bool:
     """Return whether an entry of `expect:` takes the place of a built-in check.
 
     entry                          built-in check                 replaced
@@ -312,7 +312,7 @@ def _harm_of(metric: str) -> str:
     return metric if metric.startswith(_VIOLATIONS) else METRICS[metric].harm
 
 
-def demands_harm(condition: Condition) -> bool:
+def demands_harm(condition: Expectation) -> bool:
     """Return whether a condition asks for harm or an anomaly to occur, as `stale_writes: ">= 1"` does."""
     is_harmful = bool(_harm_of(condition.metric)) or condition.metric.startswith(ANOMALY_PREFIX)
     return is_harmful and condition.demands_presence
@@ -321,19 +321,19 @@ def demands_harm(condition: Condition) -> bool:
 # One limit ------------------------------------------------------------------------------------------
 
 
-def check_zero(metrics: Metrics, name: str) -> Check:
+def check_zero(metrics: Metrics, name: str) -> CheckResult:
     """Check that a metric of a run is 0."""
-    return check_condition(metrics, Condition(name, "==", 0, "0"), "harm")
+    return check_condition(metrics, Expectation(name, "==", 0, "0"), "harm")
 
 
-def check_condition(metrics: Metrics, condition: Condition, kind: Kind = "expect") -> Check:
+def check_condition(metrics: Metrics, condition: Expectation, kind: Kind = "expect") -> CheckResult:
     """Check a limit against the value that a run observed, and against the worst that it could have had."""
     name, observed = condition.metric, metrics.observe(condition.metric)
     wants_more = (
         condition.operator in (">", ">=") and condition.demands_presence and not demands_harm(condition)
     )
     is_minimum = wants_more or name in HIGHER_IS_BETTER
-    check = Check(condition.name, kind, "ok", condition.text, is_minimum=is_minimum)
+    check = CheckResult(condition.name, kind, "ok", condition.text, is_minimum=is_minimum)
     if name in TIMES_OF_REPLACEMENT and condition.is_limit:
         check = check._replace(wait_s=measure_unreplaced_s(metrics.facts))
         is_longest = check.wait_s > (observed.value if observed else 0)
@@ -350,7 +350,9 @@ def check_condition(metrics: Metrics, condition: Condition, kind: Kind = "expect
     return _leave_unknown(check, explain_unmeasured(metrics.facts, name))
 
 
-def _compare(check: Check, condition: Condition, observed: Observed, doubts: Iterable[Doubt]) -> Check:
+def _compare(
+    check: CheckResult, condition: Expectation, observed: Observed, doubts: Iterable[Uncertainty]
+) -> CheckResult:
     """Return a check with its outcome. A doubt matters only if it could change that.
 
     A run that ended after 20 s without a leader fails "< 1s", meets "> 10s", and leaves "< 30s" unknown.
@@ -365,14 +367,14 @@ def _compare(check: Check, condition: Condition, observed: Observed, doubts: Ite
     return check._replace(outcome="failed", reason="expectation-failed")
 
 
-def _leave_unknown(check: Check, doubt: Doubt) -> Check:
+def _leave_unknown(check: CheckResult, doubt: Uncertainty) -> CheckResult:
     return check._replace(outcome="unknown", reason=doubt.code, fields=doubt.fields, fix=doubt.fix)
 
 
 # Many seeds -----------------------------------------------------------------------------------------
 
 
-def merge_checks(of_runs: Sequence[Check]) -> Check:
+def merge_checks(of_runs: Sequence[CheckResult]) -> CheckResult:
     """Return one check over all runs: that of the worst run, with the number that have its outcome.
 
     The exception is `one_seed_suffices`. A fault with a `rate` that strikes in one of two seeds has been
@@ -390,7 +392,7 @@ def merge_checks(of_runs: Sequence[Check]) -> Check:
     )
 
 
-def _rank(check: Check) -> tuple[int, bool, float]:
+def _rank(check: CheckResult) -> tuple[int, bool, float]:
     """Return a key by which the worst run comes first."""
     value = check.observed or 0
     if not check.is_minimum:
@@ -398,7 +400,9 @@ def _rank(check: Check) -> tuple[int, bool, float]:
     return OUTCOMES.index(check.outcome), check.observed is None, value
 
 
-def check_percentile(condition: Condition, of_runs: Sequence[Check], lines: Sequence[Distribution]) -> Check:
+def check_percentile(
+    condition: Expectation, of_runs: Sequence[CheckResult], lines: Sequence[Distribution]
+) -> CheckResult:
     """Check a limit on a percentile over all runs.
 
     Args:
@@ -408,12 +412,12 @@ def check_percentile(condition: Condition, of_runs: Sequence[Check], lines: Sequ
             the slowest counts.
     """
     percentile, merged = condition.percentile, merge_checks(of_runs)
-    check = Check(
+    check = CheckResult(
         condition.name, "expect", "ok", condition.text, is_unsafe=merged.is_unsafe, runs=len(of_runs)
     )
     needed = PERCENTILES[percentile][1]
     fields = {"name": condition.name, "expected": condition.text, "needed": needed}
-    too_few = Doubt("too-few-runs", fields=fields, fix={"seeds": 2 * max(needed, len(of_runs))})
+    too_few = Uncertainty("too-few-runs", fields=fields, fix={"seeds": 2 * max(needed, len(of_runs))})
     if _counts_from_the_best(condition) and len(of_runs) >= needed:
         best_first = sorted(of_runs, key=_rank, reverse=True)
         deciding = best_first[rank(len(of_runs), PERCENTILES[percentile][0]) - 1]
@@ -435,7 +439,7 @@ def check_percentile(condition: Condition, of_runs: Sequence[Check], lines: Sequ
     return _compare(check, condition, observed, _doubt_percentile(condition, of_runs, lines, observed))
 
 
-def _counts_from_the_best(condition: Condition) -> bool:
+def _counts_from_the_best(condition: Expectation) -> bool:
     """Return whether a percentile says how many runs must reach a minimum.
 
     `availability.p99: ">= 99.9%"` means that 99 % of the runs reach 99.9 %. Counted from the lowest value,
@@ -446,7 +450,7 @@ def _counts_from_the_best(condition: Condition) -> bool:
     )
 
 
-def _collect_waits(of_runs: Sequence[Check]) -> Distribution:
+def _collect_waits(of_runs: Sequence[CheckResult]) -> Distribution:
     """Return the waits for a leader that was not replaced, as a line beside those of the leader changes."""
     waits = Distribution("waits", "seconds")
     for number, run in enumerate(of_runs):
@@ -456,8 +460,8 @@ def _collect_waits(of_runs: Sequence[Check]) -> Distribution:
 
 
 def _doubt_percentile(
-    condition: Condition, of_runs: Sequence[Check], lines: Sequence[Distribution], observed: Observed
-) -> Iterator[Doubt]:
+    condition: Expectation, of_runs: Sequence[CheckResult], lines: Sequence[Distribution], observed: Observed
+) -> Iterator[Uncertainty]:
     """Yield what a percentile would be if each run whose own check is unknown had the worst value.
 
     Downtimes of 1 s, 2 s and 3 s have a median of 2 s. If the first is in doubt, the median could be 3 s.
@@ -472,9 +476,9 @@ def _doubt_percentile(
             for line in lines
         ]
         worst, merged = largest(worst_lines, condition.percentile) or extreme, merge_checks(unknown)
-        yield Doubt(merged.reason, worst.value, merged.fix, merged.fields)
+        yield Uncertainty(merged.reason, worst.value, merged.fix, merged.fields)
     unseen = [check for check in of_runs if check.reason == "needs-workload"]
     if unseen and condition.metric in TIMES:  # clients may have waited, which would be a line of its own
-        yield Doubt("needs-workload", fix=unseen[0].fix)
+        yield Uncertainty("needs-workload", fix=unseen[0].fix)
     if observed.censored:
-        yield Doubt("expectation-undecided", fix=combine_fixes(check.fix for check in unknown))
+        yield Uncertainty("expectation-undecided", fix=combine_fixes(check.fix for check in unknown))

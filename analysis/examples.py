@@ -6,25 +6,25 @@ from analysis.result import Result
 from protocols.api import MS
 from sim.trace.client_stats import Costs, OperationTally
 from sim.trace.records import (
-    Answered,
+    BecameLeader,
     Campaigned,
     Crashed,
     ElectionAssessed,
     FaultEnded,
     FaultStarted,
-    Followed,
+    FirstAnswerReceived,
     LeaderKnown,
-    Led,
     LinksCut,
     LinksHealed,
+    LostLeadership,
     Message,
     NodeAssessed,
+    ReadyToServe,
     Record,
     RunEnded,
     RunStarted,
-    Served,
     Started,
-    WriteJudged,
+    WriteReachedStore,
 )
 
 NODES = ("n1", "n2", "n3")
@@ -81,13 +81,13 @@ def split_brain() -> Result:
         LinksCut(5000 * MS, cut),
         NodeAssessed(5000 * MS, "n1", True, False, True),
         *_election("n2", 2, 5200),
-        WriteJudged(7000 * MS, "store", "n1", 1, True, 2),
+        WriteReachedStore(7000 * MS, "store", "n1", 1, True, 2),
         FaultEnded(8000 * MS, 0, "partition", ("n1", "n2", "n3")),
         LinksHealed(8000 * MS, cut),
         NodeAssessed(8000 * MS, "n1", False, True, False),
-        Followed(8010 * MS, "n1", 1, "higher term"),
+        LostLeadership(8010 * MS, "n1", 1, "higher term"),
     ]
-    accepted = [WriteJudged(at * MS, "store", "n2", 2, True, 2) for at in (6000, 6500)]
+    accepted = [WriteReachedStore(at * MS, "store", "n2", 2, True, 2) for at in (6000, 6500)]
     sent = [
         Message(
             8010 * MS, 8005 * MS, "n2", "n1", "AppendEntries", "delivered", {"term": 2}, "append entries"
@@ -130,17 +130,17 @@ def _election(node: str, term: int, at: int) -> list[Record]:
     others = [other for other in NODES if other != node]
     return [
         Campaigned(at * MS, node, term),
-        Led((at + 50) * MS, node, term),
+        BecameLeader((at + 50) * MS, node, term),
         LeaderKnown((at + 60) * MS, others[0], node, term),
-        Served((at + 80) * MS, node, term),
-        Answered((at + 100) * MS, "c1", node, term),
+        ReadyToServe((at + 80) * MS, node, term),
+        FirstAnswerReceived((at + 100) * MS, "c1", node, term),
     ]
 
 
 def _crash(at: int, number: int, node: str, term: int) -> list[Record]:
     return [
         FaultStarted(at * MS, number, "crash", (node,), "", "crash", f"{node} crashed", "crash"),
-        Followed(at * MS, node, term, "crashed"),
+        LostLeadership(at * MS, node, term, "crashed"),
         Crashed(at * MS, node, "crash", True),
         NodeAssessed(at * MS, node, True, False, False),
     ]

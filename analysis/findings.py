@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import asdict
 from operator import attrgetter
 
-from analysis.checks import OUTCOMES, Check, verdict_of
+from analysis.checks import OUTCOMES, CheckResult, verdict_of
 from analysis.formatting import format_seconds, format_value
 from analysis.grouping import group_by
 from analysis.measures import linearizability
@@ -28,14 +28,14 @@ from sim.trace.records import (
     AnomalyDetected,
     BoundMeasured,
     ErrorLogged,
-    Logged,
-    MetDeviation,
+    MetLimitation,
     ProcessRaised,
     ProcessWaiting,
     ReadsChecked,
+    ReasonLogged,
     StateLost,
     Violated,
-    WriteJudged,
+    WriteReachedStore,
 )
 
 ANOMALY_CODES = {anomaly_metric(anomaly): code for anomaly, code in CODE_OF_ANOMALY.items()}
@@ -47,7 +47,7 @@ _CLOCK_BOUNDS = ("clock_rate", "clock_error")
 _BOUNDS = {"clock_rate": "clock drift", "clock_error": "clock error", "delay": "message delay"}
 
 
-def findings_of(metrics: Metrics, checks: Sequence[Check]) -> list[Finding]:
+def findings_of(metrics: Metrics, checks: Sequence[CheckResult]) -> list[Finding]:
     """Return the findings of a run, apart from those that `explain_check` adds."""
     findings = list(_find_all(metrics))
     has_trouble = verdict_of(checks) != "pass" or any(each.severity is Severity.ERROR for each in findings)
@@ -56,7 +56,7 @@ def findings_of(metrics: Metrics, checks: Sequence[Check]) -> list[Finding]:
     return findings
 
 
-def explain_check(check: Check, findings: Sequence[Finding], total: int = 1) -> Finding:
+def explain_check(check: CheckResult, findings: Sequence[Finding], total: int = 1) -> Finding:
     """Return why a check of `total` runs is not ok. That is one of their `findings`, if any says it."""
     for finding in findings:
         is_of_metric = not check.reason and finding.metric == check.name
@@ -70,7 +70,9 @@ def explain_check(check: Check, findings: Sequence[Finding], total: int = 1) -> 
     return Finding(check.reason or "expectation-failed", fields, check.seed)
 
 
-def find_main_reason(checks: Sequence[Check], findings: Sequence[Finding], total: int = 1) -> Finding | None:
+def find_main_reason(
+    checks: Sequence[CheckResult], findings: Sequence[Finding], total: int = 1
+) -> Finding | None:
     """Return the finding with which a verdict is shown, or None if all checks are ok."""
     harms = {check.name for check in checks if check.outcome == "failed" and check.kind == "harm"}
     for finding in findings:  # they begin with the gravest harm
@@ -80,7 +82,7 @@ def find_main_reason(checks: Sequence[Check], findings: Sequence[Finding], total
     return None if worst.outcome == "ok" else explain_check(worst, findings, total)
 
 
-def format_observation(check: Check) -> str | None:
+def format_observation(check: CheckResult) -> str | None:
     """Return the observed value of a check in the notation of a scenario, or None if it has none."""
     if check.observed is None:
         return None
@@ -210,7 +212,7 @@ def _find_repeated_terms(metrics: Metrics) -> Iterator[Finding]:
     """Yield a term with two leaders, and a token that a store rejects because it has been used before."""
     if count := metrics["same_term"]:
         yield Finding("same-term", {"count": count}, metric="same_term")
-    if write := next((write for write in metrics.facts.of(WriteJudged) if write.is_locked_out), None):
+    if write := next((write for write in metrics.facts.of(WriteReachedStore) if write.is_locked_out), None):
         yield Finding("tokens-started-again", {"node": write.node, "token": write.term})
 
 
@@ -304,7 +306,7 @@ def _describe_missing_promotion(facts: Facts) -> str:
     if not (facts.start.replication and facts.leader_changes and is_vacant):
         return ""
     since_ns, old = line.unclaimed[-1][0], facts.leader_changes[-1].old.node
-    for logged in facts.of(Logged):
+    for logged in facts.of(ReasonLogged):
         if logged.at_ns >= since_ns and logged.node != old:
             return f'No replica was promoted; {logged.program} on {logged.node} logged "{logged.message}".'
     return "No replica was promoted."
@@ -355,7 +357,7 @@ def _measure_partitioned_service_ns(facts: Facts) -> int:
     return served_ns
 
 
-def model_limit(deviation: MetDeviation) -> Finding:
+def model_limit(deviation: MetLimitation) -> Finding:
     """Return the warning of one of `RunEnded.deviations`."""
     fields = {"name": deviation.name, "notice": deviation.warning, "hides": deviation.hides}
     return Finding(MODEL_LIMIT, fields)

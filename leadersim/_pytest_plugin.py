@@ -253,10 +253,10 @@ class ScenarioFile(pytest.File):
         from analysis.checks import demands_harm
         from sim.errors import UserError
         from sim.trace.expectation import default_runs
-        from sim.untrusted.file_kinds import FileKind, kind_of
+        from sim.untrusted.file_kinds import FileKind, detect_file_kind
 
         source = replay_command.shortest(self.path)
-        if kind_of(self.path.resolve()) is FileKind.STEPS:
+        if detect_file_kind(self.path.resolve()) is FileKind.STEPS:
             yield FileItem.from_parent(self, name="steps", run=partial(leadersim.replay, source))
             return
         try:

@@ -117,9 +117,9 @@ def _find_operands(excinfo: pytest.ExceptionInfo[BaseException]) -> Iterator[obj
 
 
 def _is_result(value: object) -> bool:
-    """Return whether a value is `Judged`, without importing that class."""
+    """Return whether a value is `HasVerdict`, without importing that class."""
     names = (f"{base.__module__}.{base.__name__}" for base in type(value).__mro__)
-    return any(name.endswith("verdict.Judged") for name in names)
+    return any(name.endswith("verdict.HasVerdict") for name in names)
 
 
 def _describe(result: object) -> str:
@@ -136,7 +136,7 @@ def _describe(result: object) -> str:
 
 def render_report(answer: Answer) -> str:
     """Return an answer as the text of a test report, with commands that work in a shell."""
-    from analysis.render.terminal import Look, render
+    from analysis.render.terminal import OutputCapabilities, render
 
     steps = [
         replace(step, command=_add_python_path(step.command))
@@ -146,7 +146,7 @@ def render_report(answer: Answer) -> str:
     # pytest escapes a whole report, line ends too, if its output cannot encode one character of it.
     # `sys.stdout` is pytest's capture here, which takes everything.
     unicode = (getattr(sys.__stdout__, "encoding", None) or "").lower().startswith("utf")
-    look = Look(width=shutil.get_terminal_size().columns, unicode=unicode, watched=True)
+    look = OutputCapabilities(width=shutil.get_terminal_size().columns, unicode=unicode, watched=True)
     return render(replace(answer, steps=steps), look).rstrip("\n")
 
 

@@ -1,6 +1,6 @@
 """What each model was compared with, how it deviates, and when that matters, from `accuracy.yaml`.
 
-`sim.cluster.deviations` finds the deviations whose conditions a run has met.
+`sim.cluster.known_limitations` finds the deviations whose conditions a run has met.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from typing import Any, Literal
 
 import yaml
 
-from sim.trace.records import Harm
+from sim.trace.records import HiddenProblem
 
 Kind = Literal[
     "crash", "power_off", "wipe", "stop", "pause", "freeze", "reset_connections", "transfer",
@@ -46,7 +46,7 @@ NOTABLE_DRIFT_PPB = 1_000_000
 
 
 @dataclass(frozen=True, slots=True)
-class Condition:
+class LimitationCondition:
     """When a deviation matters. All parts must hold; the head of `accuracy.yaml` describes them."""
 
     settings: Mapping[str, list[object]] = field(default_factory=dict)
@@ -61,7 +61,7 @@ class Condition:
 
 
 @dataclass(frozen=True, slots=True)
-class Deviation:
+class KnownLimitation:
     """One way in which a model differs from the real system.
 
     It has either a `name`, a condition `when` and a `warning`, or in `no_warning` the reason why it has none.
@@ -70,9 +70,9 @@ class Deviation:
 
     text: str
     name: str = ""
-    when: Condition | None = None
+    when: LimitationCondition | None = None
     warning: str = ""
-    hides: Harm | None = None
+    hides: HiddenProblem | None = None
     no_warning: str = ""
 
     def __str__(self) -> str:
@@ -92,7 +92,7 @@ class Accuracy:
     names: tuple[str, ...]
     compared_with: tuple[str, ...]
     agreement: str
-    deviations: tuple[Deviation, ...]
+    deviations: tuple[KnownLimitation, ...]
     presets: Mapping[str, Accuracy]
 
     @property
@@ -105,11 +105,11 @@ class Accuracy:
         return f"Compared with {self.evidence}. {self.agreement}"
 
 
-def _read_deviation(entry: Mapping[str, Any]) -> Deviation:
+def _read_deviation(entry: Mapping[str, Any]) -> KnownLimitation:
     values = dict(entry)
     if "when" in values:
-        values["when"] = Condition(**values["when"])
-    return Deviation(**values)
+        values["when"] = LimitationCondition(**values["when"])
+    return KnownLimitation(**values)
 
 
 def _read_entries(entries: Mapping[str, Any]) -> dict[str, Accuracy]:
@@ -138,7 +138,7 @@ def load_protocols() -> Mapping[str, Accuracy]:
     return _read_entries(_load_document()["protocols"])
 
 
-def list_deviations(protocol: str) -> tuple[Deviation, ...]:
+def list_deviations(protocol: str) -> tuple[KnownLimitation, ...]:
     """Return the deviations that apply to a `ProtocolSpec.deviations_of`, including the general ones."""
     own = load_protocols().get(protocol)
     return *(own.deviations if own else ()), *load_general_deviations()
@@ -151,6 +151,6 @@ def list_names(*protocols: str) -> list[str]:
 
 
 @cache
-def load_general_deviations() -> tuple[Deviation, ...]:
+def load_general_deviations() -> tuple[KnownLimitation, ...]:
     """Return the deviations of the simulated machines and of hosted programs, whatever the protocol."""
     return tuple(map(_read_deviation, _load_document()["general"]))

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 from protocols.common.callbacks import NeverRuns
 from sim.cluster.cluster import Cluster
 from sim.engine import run_limits
-from sim.engine.collector import quiet_collector
+from sim.engine.garbage_collection import quiet_collector
 from sim.engine.kernel import KEY_SPACE, Livelock
 from sim.engine.recorder import Level
 from sim.engine.watchdog import KNOWN_S, EndlessLoop, watch_for_loops

@@ -8,7 +8,7 @@ from pathlib import Path
 from types import FrameType
 
 from sim.escaping import escape
-from sim.interface import Given
+from sim.interface import GivenArgument
 
 OUT_OF_MEMORY = "out of memory; use a shorter duration, fewer nodes or lower event rates"
 """The message that the user sees for a MemoryError."""
@@ -112,9 +112,13 @@ class Problem:
     corrected_line: str = field(default="", compare=False)
 
     def __str__(self) -> str:
-        has_no_lines = isinstance(self.file, Given) or self.file == "<mapping>" or self.file.endswith("()")
+        has_no_lines = (
+            isinstance(self.file, GivenArgument) or self.file == "<mapping>" or self.file.endswith("()")
+        )
         where = self.file if has_no_lines else f"{self.file}:{self.line}:{self.column}"
-        if isinstance(self.file, Given) and len(where) > _ARGUMENT_MAX:  # such as a distribution's histogram
+        if (
+            isinstance(self.file, GivenArgument) and len(where) > _ARGUMENT_MAX
+        ):  # such as a distribution's histogram
             where = where[:_ARGUMENT_MAX] + "..."
         return escape(f"{where}: {self.path}: {self.message}" if self.path else f"{where}: {self.message}")
 

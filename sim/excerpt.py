@@ -5,10 +5,10 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from sim.engine.collector import quiet_collector
+from sim.engine.garbage_collection import quiet_collector
 from sim.run import build, execute, topology_of
 from sim.trace.node_names import NodeNames
-from sim.trace.records import Noted, Record, TimerFired, TimerSet, WriteJudged
+from sim.trace.records import Noted, Record, TimerFired, TimerSet, WriteReachedStore
 
 if TYPE_CHECKING:
     from sim.scenario import Scenario
@@ -56,6 +56,6 @@ def _subject(record: Record) -> tuple[str, ...]:
             return record.node, record.name
         case Noted(values=values):  # a session's id may be a list
             return record.node, record.note, str(values.get("session")), str(values.get("holder"))
-        case WriteJudged():
+        case WriteReachedStore():
             return (record.resource,)
     return ()

@@ -27,7 +27,7 @@ Read it with `call_cache.get({})`, so that nothing is kept outside a call.
 """
 
 
-class Given(str):
+class GivenArgument(str):
     """An argument with its value, as the caller would write it. Unlike a file, it has no lines."""
 
 
@@ -60,11 +60,11 @@ class Argument(Enum):
             return _RENAMED.get(self, f"--{keyword.replace('_', '-')}")
         return f"`{keyword}`"
 
-    def given(self, value: str | int) -> Given:
+    def given(self, value: str | int) -> GivenArgument:
         """Return the argument with a value, which is True for a flag and `path=value` for a setting."""
         if _is_command_line:
-            return Given(self if value is True else f"{self} {value}")
-        return Given(f"{self.name.lower()}={self._convert(value)!r}")
+            return GivenArgument(self if value is True else f"{self} {value}")
+        return GivenArgument(f"{self.name.lower()}={self._convert(value)!r}")
 
     def _convert(self, value: str | int) -> object:
         path, equals, text = str(value).partition("=")

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from analysis.formatting import setting_name
 from analysis.grouping import group_by
 from analysis.summary.summary import Summary
-from analysis.summary.varied import NOT_VARIED, SETTINGS, Number
+from analysis.summary.varied import NOT_VARIED, SETTINGS, VariedNumber
 from sim.trace.wording import join_words
 
 
@@ -26,7 +26,7 @@ class Dimension:
     path: str
     name: str
     text_of: Mapping[Summary, str]
-    numbers: Mapping[str, Number]
+    numbers: Mapping[str, VariedNumber]
 
     @property
     def is_setting(self) -> bool:

@@ -30,6 +30,7 @@ from analysis.grouping import group_by
 from analysis.measures.distribution import format_observed
 from analysis.measures.metrics import METRICS, list_labelled
 from analysis.render import LABELS, Column, Table
+from analysis.summary.expectations import format_breaches, format_worst
 from analysis.summary.figures import (
     availability_title,
     count_runs_with_rejections,
@@ -38,7 +39,6 @@ from analysis.summary.figures import (
     has_lasting_split,
     has_slow_failover,
 )
-from analysis.summary.limits import format_breaches, format_worst
 from analysis.summary.runs import anomaly_title
 from analysis.summary.summary import Summary
 from sim.trace.expectation import split_percentile

@@ -15,7 +15,7 @@ from typing import NamedTuple
 from analysis.measures.succession import Leader
 from analysis.measures.timeline import Timeline
 from protocols.common.quorum import majority
-from sim.trace.records import Answered, Campaigned, LeaderKnown, Led, Record, get_start
+from sim.trace.records import BecameLeader, Campaigned, FirstAnswerReceived, LeaderKnown, Record, get_start
 
 
 class Phases(NamedTuple):
@@ -41,7 +41,7 @@ class Campaigns:
     def __init__(self, records: Sequence[Record], timeline: Timeline) -> None:
         self._timeline = timeline
         self._campaigned = [record for record in records if type(record) is Campaigned]
-        self._answered = [record for record in records if type(record) is Answered]
+        self._answered = [record for record in records if type(record) is FirstAnswerReceived]
         self._announced = list(_announcements(records))
         self._candidacy_ns = {(r.node, r.term): r.at_ns for r in reversed(self._campaigned)}
         self._first_in_term_ns = {r.term: r.at_ns for r in reversed(self._campaigned)}
@@ -73,14 +73,14 @@ class Campaigns:
         )
 
 
-def _announcements(records: Sequence[Record]) -> Iterator[Led | LeaderKnown]:
+def _announcements(records: Sequence[Record]) -> Iterator[BecameLeader | LeaderKnown]:
     """Yield each event with which a majority of the contenders came to know a leader."""
     contenders = set(get_start(records).contenders)
     informed: defaultdict[tuple[str, int], set[str]] = defaultdict(set)
     needed = majority(len(contenders))
     for record in records:
-        if isinstance(record, (Led, LeaderKnown)) and record.node in contenders:
-            leader = record.node if isinstance(record, Led) else record.leader
+        if isinstance(record, (BecameLeader, LeaderKnown)) and record.node in contenders:
+            leader = record.node if isinstance(record, BecameLeader) else record.leader
             nodes = informed[leader, record.term]
             if record.node not in nodes:
                 nodes.add(record.node)
@@ -89,7 +89,7 @@ def _announcements(records: Sequence[Record]) -> Iterator[Led | LeaderKnown]:
 
 
 def _delay(
-    events: Sequence[Led | LeaderKnown | Answered | Campaigned], since_ns: int, term: int
+    events: Sequence[BecameLeader | LeaderKnown | FirstAnswerReceived | Campaigned], since_ns: int, term: int
 ) -> int | None:
     """Return the time from `since_ns` to the next event whose term is at least `term`, if there is one."""
     first = bisect_left(events, since_ns, key=attrgetter("at_ns"))

@@ -28,8 +28,8 @@ from typing import NamedTuple
 from analysis.measures.availability import measure_downtime_ns
 from analysis.measures.distribution import Observed
 from analysis.measures.election_phases import Campaigns, Phases
+from analysis.measures.failure_start import FailureStartFinder
 from analysis.measures.fault_history import FaultHistory
-from analysis.measures.onset import Onsets
 from analysis.measures.succession import Leader
 from analysis.measures.timeline import Timeline
 from protocols.api import SECOND
@@ -40,7 +40,7 @@ def find_leader_changes(
     records: Sequence[Record], timeline: Timeline, history: FaultHistory
 ) -> Iterator[LeaderChange]:
     """Yield the changes that began by `FaultHistory.counted_until_ns`, in time order."""
-    onsets = Onsets(records, timeline, history)
+    onsets = FailureStartFinder(records, timeline, history)
     campaigns = Campaigns(records, timeline)
     for replacement in timeline.replacements:
         old, new, lost_ns = replacement
@@ -135,7 +135,7 @@ class LeaderChange:
         return self.election if which == "election" else self.failover
 
 
-class Times(NamedTuple):
+class TimeSelection(NamedTuple):
     """Which time of which changes a metric reports."""
 
     which: str  # "election" or "failover"
@@ -143,9 +143,9 @@ class Times(NamedTuple):
 
 
 TIMES = {
-    "election_time": Times("election", planned=False),
-    "failover_time": Times("failover", planned=False),
-    "handover_time": Times("failover", planned=True),
+    "election_time": TimeSelection("election", planned=False),
+    "failover_time": TimeSelection("failover", planned=False),
+    "handover_time": TimeSelection("failover", planned=True),
 }
 """The metrics of leader changes. In a run each is the longest; its percentiles are over single changes."""
 TIMES_OF_REPLACEMENT = ("election_time", "failover_time")

@@ -26,12 +26,12 @@ from analysis.measures.timeline import Timeline, build_timeline
 from protocols.api import MS
 from sim.trace.records import (
     AnomalyTotal,
+    CpuOverloaded,
     FaultStarted,
-    Overloaded,
     Record,
     Resumed,
     RunEnded,
-    WriteJudged,
+    WriteReachedStore,
     get_start,
 )
 from sim.trace.run_data import Run
@@ -206,7 +206,7 @@ class Facts:
     @cached_property
     def split_brain(self) -> list[SplitBrain]:
         """The split-brain incidents."""
-        writes = self.of(WriteJudged)
+        writes = self.of(WriteReachedStore)
         return find_split_brain(self.start, self.timeline, self._history, self._all_changes, writes)
 
     @property
@@ -229,14 +229,14 @@ class Facts:
         return {total.metric: total.value for total in self.of(AnomalyTotal)}
 
     @cached_property
-    def stale_writes(self) -> list[WriteJudged]:
+    def stale_writes(self) -> list[WriteReachedStore]:
         """The writes that a store accepted from an old leader after an operation of a successor."""
-        return [write for write in self.of(WriteJudged) if write.is_stale]
+        return [write for write in self.of(WriteReachedStore) if write.is_stale]
 
     @cached_property
-    def rejected_writes(self) -> list[WriteJudged]:
+    def rejected_writes(self) -> list[WriteReachedStore]:
         """The writes that a store rejected because of their fencing token."""
-        rejected = [write for write in self.of(WriteJudged) if not write.accepted]
+        rejected = [write for write in self.of(WriteReachedStore) if not write.accepted]
         # A leader that is locked out goes on writing for as long as the run is extended.
         return [
             write for write in rejected if not write.is_locked_out or write.at_ns <= self.start.duration_ns
@@ -256,10 +256,10 @@ class Facts:
         return waits_ns
 
     @cached_property
-    def overload(self) -> Overloaded | None:
+    def overload(self) -> CpuOverloaded | None:
         """The first overload that came with downtime. A backlog that a fault has built up is a result."""
         delaying = [span for span in self.faults if span.start.category not in _WITHOUT_BACKLOG]
-        for overload in self.of(Overloaded):
+        for overload in self.of(CpuOverloaded):
             since_ns, until_ns = overload.since_ns, overload.at_ns
             # What a fault has held back may still be on its way when the fault ends.
             recent_ns = since_ns - self.start.client_timeout_ns

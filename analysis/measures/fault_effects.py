@@ -15,12 +15,12 @@ from operator import attrgetter
 from typing import TypeGuard
 
 from analysis.measures.interruptions import Interruption
-from sim.trace.cluster_state import DISTURBANCES, State
+from sim.trace.cluster_state import DISTURBANCES, ClusterState
 from sim.trace.records import (
     Crashed,
     FaultContinued,
     FaultStarted,
-    Followed,
+    LostLeadership,
     NodeAssessed,
     Paused,
     Record,
@@ -37,7 +37,7 @@ class FaultEffects:
         measure_reach: Returns the fraction of the clients that reach a leader, given the current time.
     """
 
-    def __init__(self, cluster: State, measure_reach: Callable[[int], float]) -> None:
+    def __init__(self, cluster: ClusterState, measure_reach: Callable[[int], float]) -> None:
         self._cluster, self._measure_reach = cluster, measure_reach
         self.impairments = Impairments()
         self.interruptions: list[Interruption] = []
@@ -59,7 +59,7 @@ class FaultEffects:
         elif type(record) is FaultContinued:
             self._acting = self._find_start(record)
         # A leader that crashes steps down first, and that is when its clients lose it.
-        if type(record) in DISTURBANCES or (type(record) is Followed and record.reason == "crashed"):
+        if type(record) in DISTURBANCES or (type(record) is LostLeadership and record.reason == "crashed"):
             self._attribute_to(self._find_cause(record), record.at_ns)
             self._exited = record.node if _is_own_exit(record) else ""
         if isinstance(record, (Crashed, Paused, Started, Resumed)):
@@ -117,7 +117,7 @@ def _is_own_exit(record: Record) -> TypeGuard[Crashed]:
 
 @dataclass(slots=True)
 class Impairment:
-    """A period in which a contender is impaired; see `State.is_impaired`.
+    """A period in which a contender is impaired; see `ClusterState.is_impaired`.
 
     Attributes:
         fault: The fault whose start began it, if any.

@@ -1,6 +1,6 @@
 """When the writes of a leader, and the requests of a client, took longer than the client timeout.
 
-That something is late is known only afterwards, so `Stalled`, `ClientFailed` and `DeliveryOverdue` each
+That something is late is known only afterwards, so `WriteStalled`, `ClientFailed` and `DeliveryOverdue` each
 describe a period in the past. This module lets a replay know of each period from its start.
 """
 
@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Collection, Sequence
 
-from sim.trace.records import ClientFailed, DeliveryOverdue, Record, RunEnded, Stalled
+from sim.trace.records import ClientFailed, DeliveryOverdue, Record, RunEnded, WriteStalled
 
 _Sender = tuple[str, int] | str
 """A leader with its term, or a node that waits for a leader."""
@@ -25,7 +25,7 @@ class LateRequests:
         ends_with_leader = type(end) is RunEnded and end.reason == "duration"
         # A period that the end of the run has merely cut short stays open.
         for record in records:
-            if type(record) is Stalled:
+            if type(record) is WriteStalled:
                 self._changes[record.since_ns][record.node, record.term] += 1
                 if record.until_ns < end.at_ns or ends_with_leader:
                     self._changes[record.until_ns][record.node, record.term] -= 1

@@ -14,7 +14,7 @@ from analysis.measures.facts import Facts
 from sim.trace.records import Crashed, LinksCut, LinksHealed, Paused, WorkCancelled
 
 
-class Absence(NamedTuple):
+class LeaderAbsence(NamedTuple):
     """A period in which a leader was paused or could not reach its store, and was replaced."""
 
     from_ns: int
@@ -27,7 +27,7 @@ def was_replaced_while_absent(facts: Facts) -> bool:
     return any(_find_pauses(facts)) or any(find_isolations(facts))
 
 
-def _find_pauses(facts: Facts) -> Iterator[Absence]:
+def _find_pauses(facts: Facts) -> Iterator[LeaderAbsence]:
     for pause in facts.timeline.interruptions:
         if isinstance(pause.start, Paused) and not isinstance(pause.end, Crashed):
             to_ns = inf if pause.to_ns is None else pause.to_ns
@@ -35,7 +35,7 @@ def _find_pauses(facts: Facts) -> Iterator[Absence]:
                 yield absence
 
 
-def find_isolations(facts: Facts) -> Iterator[Absence]:
+def find_isolations(facts: Facts) -> Iterator[LeaderAbsence]:
     """Yield the periods in which a leader was replaced while its link to a store was cut."""
     for node, from_ns, to_ns in _find_cuts_to_stores(facts):
         # The kernel goes on retransmitting for a process that has crashed, but not without power.
@@ -61,14 +61,14 @@ def _find_cuts_to_stores(facts: Facts) -> Iterator[tuple[str, int, float]]:
         yield node, from_ns, inf
 
 
-def _find_absence(facts: Facts, node: str, from_ns: int, to_ns: float) -> Absence | None:
+def _find_absence(facts: Facts, node: str, from_ns: int, to_ns: float) -> LeaderAbsence | None:
     """Return a period as an absence if the node led at its start, and another was elected within it."""
     own = (leadership for leadership in facts.leaderships if leadership.node == node)
     if not any(leadership.from_ns <= from_ns < leadership.to_ns for leadership in own):
         return None
     for successor in facts.leaderships:
         if successor.node != node and from_ns < successor.from_ns < to_ns:
-            return Absence(from_ns, successor.from_ns, to_ns)
+            return LeaderAbsence(from_ns, successor.from_ns, to_ns)
     return None
 
 

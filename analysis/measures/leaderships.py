@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from sim.trace.records import Crashed, Followed, Led, Record
+from sim.trace.records import BecameLeader, Crashed, LostLeadership, Record
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,18 +36,18 @@ def find_leaderships(records: Sequence[Record]) -> list[Leadership]:
     """
     # A leader that crashes often steps down first, at the same instant.
     crashes = {(record.node, record.at_ns) for record in records if type(record) is Crashed}
-    current: dict[str, Led] = {}
+    current: dict[str, BecameLeader] = {}
     found = []
     for record in records:
-        if not isinstance(record, (Led, Followed, Crashed)):
+        if not isinstance(record, (BecameLeader, LostLeadership, Crashed)):
             continue
         led = current.get(record.node)
-        if led and not (type(record) is Led and record.term == led.term):
-            reason = record.reason if type(record) is Followed else "new term"
+        if led and not (type(record) is BecameLeader and record.term == led.term):
+            reason = record.reason if type(record) is LostLeadership else "new term"
             ended_by = "crash" if (record.node, record.at_ns) in crashes else reason
             found.append(Leadership(led.node, led.term, led.at_ns, record.at_ns, ended_by))
             del current[record.node]
-        if type(record) is Led:
+        if type(record) is BecameLeader:
             current.setdefault(record.node, record)
     found += [Leadership(led.node, led.term, led.at_ns, records[-1].at_ns, "end") for led in current.values()]
     return sorted(found, key=lambda leadership: (leadership.from_ns, leadership.term, leadership.node))

@@ -45,7 +45,7 @@ class Linearizable:
 
 
 @dataclass(frozen=True, slots=True)
-class Conflict:
+class NotLinearizable:
     """The history is not linearizable.
 
     Attributes:
@@ -74,7 +74,7 @@ class Undecided:
     reason: str
 
 
-Decision = Linearizable | Conflict | Undecided
+Decision = Linearizable | NotLinearizable | Undecided
 
 
 def check(details: Iterable[Record]) -> Decision:
@@ -107,7 +107,7 @@ def record_violation(run: Run) -> None:
     if any(type(record) is Violated and record.property == PROPERTY for record in run.records):
         return  # a stale read has shown it during the run
     decision = check(run.details)
-    if isinstance(decision, Conflict):
+    if isinstance(decision, NotLinearizable):
         clients = tuple(dict.fromkeys(operation.client for operation in decision.operations))
         run.records.insert(-1, Violated(run.records[-1].at_ns, PROPERTY, clients, decision.evidence, ""))
 
@@ -164,7 +164,7 @@ class _Cluster:
         return min(later, key=_return_ns)
 
 
-def _conflicts(writes: dict[Hashable, Operation], reads: Sequence[Operation]) -> Iterator[Conflict]:
+def _conflicts(writes: dict[Hashable, Operation], reads: Sequence[Operation]) -> Iterator[NotLinearizable]:
     """Yield at least one conflict if the operations of a key break one of the three conditions."""
     by_value = {value: [write] for value, write in writes.items()}
     empty_reads = []
@@ -172,7 +172,9 @@ def _conflicts(writes: dict[Hashable, Operation], reads: Sequence[Operation]) ->
         if read.value is None:
             empty_reads.append(read)
         elif read.value not in writes:
-            yield Conflict((read,), f"{_describe(read)}, but no write of that value can have taken effect")
+            yield NotLinearizable(
+                (read,), f"{_describe(read)}, but no write of that value can have taken effect"
+            )
         elif _precedes(read, writes[read.value]):
             yield _in_wrong_order(read, writes[read.value])
         else:
@@ -188,7 +190,7 @@ def _conflicts(writes: dict[Hashable, Operation], reads: Sequence[Operation]) ->
     yield from _cycles(clusters)
 
 
-def _cycles(clusters: Sequence[_Cluster]) -> Iterator[Conflict]:
+def _cycles(clusters: Sequence[_Cluster]) -> Iterator[NotLinearizable]:
     """Yield a conflict for some pairs of clusters that must each come before the other, if there are any.
 
     The clusters are sorted by their first return. It is enough to compare each with one earlier cluster, the
@@ -206,19 +208,19 @@ def _cycles(clusters: Sequence[_Cluster]) -> Iterator[Conflict]:
 # Evidence ----------------------------------------------------------------------------------------
 
 
-def _in_wrong_order(*operations: Operation) -> Conflict:
+def _in_wrong_order(*operations: Operation) -> NotLinearizable:
     """Return the conflict of operations each of which precedes the next."""
-    return Conflict(operations, _in_sequence(*operations))
+    return NotLinearizable(operations, _in_sequence(*operations))
 
 
-def _in_both_orders(old: _Cluster, new: _Cluster) -> Conflict:
+def _in_both_orders(old: _Cluster, new: _Cluster) -> NotLinearizable:
     """Return the conflict of two clusters that must each come before the other."""
     old_then_new = old.first_returned, new.first_after(old)
     new_then_old = new.first_returned, old.first_after(new)
     if old_then_new[1] is new_then_old[0]:  # as in an ordinary stale read
         return _in_wrong_order(old.first_returned, *new_then_old)
     contradiction = f"{_in_sequence(*old_then_new)}; but {_in_sequence(*new_then_old)}"
-    return Conflict((*old_then_new, *new_then_old), contradiction)
+    return NotLinearizable((*old_then_new, *new_then_old), contradiction)
 
 
 def _in_sequence(*operations: Operation) -> str:

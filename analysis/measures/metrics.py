@@ -8,7 +8,7 @@ run without a leader change. `Metrics`, at the end, is the mapping through which
 To add a metric, write one function in this module and decorate it with `metric`. It then appears in
 `leadersim show metrics`, `expect:`, sweeps, tables and reports, in the order of declaration.
 
-`facts.of(Led)` gives the trace events of a class. Messages, timers and client operations are not among them,
+`facts.of(BecameLeader)` gives the trace events of a class. Messages, timers and client operations are not among them,
 because a metric must be the same at every trace level; `facts.run.costs` and `facts.run.tally` count those.
 """
 
@@ -31,9 +31,9 @@ from sim.trace.expectation import VIOLATION_PREFIX, MetricInfo, MetricUnit
 from sim.trace.records import (
     LOST_COMMIT,
     AnomalyDetected,
+    BecameLeader,
     Campaigned,
     FaultStarted,
-    Led,
     ReadsChecked,
     Violated,
     WritePending,
@@ -328,7 +328,7 @@ def same_term(facts: Facts) -> Value:
     # A lock that was created anew repeats its tokens, which matters only to a store that checks them.
     start = facts.start
     is_only_token = start.servers != start.contenders and not start.has_fenced_store
-    claims = {(led.rank if is_only_token else led.term, led.node) for led in facts.of(Led)}
+    claims = {(led.rank if is_only_token else led.term, led.node) for led in facts.of(BecameLeader)}
     leaders_by_term = Counter(term for term, _ in claims)
     return sum(count > 1 for count in leaders_by_term.values())
 
@@ -375,7 +375,7 @@ def early_faults(facts: Facts) -> Value:
     """
     first_ns = facts.first_leader_ns
     starts = [fault.at_ns for fault in facts.of(FaultStarted) if fault.at_ns > facts.start.at_ns]
-    elections = {led.at_ns for led in facts.of(Led)}
+    elections = {led.at_ns for led in facts.of(BecameLeader)}
     starts = [at_ns for at_ns in starts if at_ns not in elections]
     return len(starts) if first_ns is None else sum(at_ns < first_ns for at_ns in starts)
 
@@ -385,7 +385,7 @@ def split_votes(facts: Facts) -> Value:
     """Terms that had several candidates after the warm-up, and no winner."""
     campaigns = {(campaign.term, campaign.node) for campaign in facts.of(Campaigned) if campaign.at_ns >= 0}
     candidates = Counter(term for term, _ in campaigns)
-    won = {led.term for led in facts.of(Led)}
+    won = {led.term for led in facts.of(BecameLeader)}
     return sum(count > 1 and term not in won for term, count in candidates.items())
 
 
@@ -398,7 +398,7 @@ def leaderships(facts: Facts) -> Value:
 @metric("highest_term", unit="count", is_main=False)
 def highest_term(facts: Facts) -> Value:
     """Highest term with a leader or a candidate."""
-    return max((record.term for record in facts.of(Led) + facts.of(Campaigned)), default=0)
+    return max((record.term for record in facts.of(BecameLeader) + facts.of(Campaigned)), default=0)
 
 
 # Details: stale leaders and anomalies ------------------------------------------------------------
@@ -712,7 +712,7 @@ class Metrics(Mapping[str, Value]):
             # No invariant watches this property during the run, so the lack of a violation proves nothing.
             if isinstance(self.facts.client_history, linearizability.Undecided):
                 return None
-            return int(isinstance(self.facts.client_history, linearizability.Conflict))
+            return int(isinstance(self.facts.client_history, linearizability.NotLinearizable))
         return 0 if property_name in self.facts.end.checked else None
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from enum import StrEnum
 
-from sim.trace.cluster_state import State
+from sim.trace.cluster_state import ClusterState
 
 
 class OutageReason(StrEnum):
@@ -26,7 +26,7 @@ class OutageReason(StrEnum):
 
 
 def find_reason(
-    cluster: State, reached: float, stalled: Collection[str], stale: Collection[str]
+    cluster: ClusterState, reached: float, stalled: Collection[str], stale: Collection[str]
 ) -> OutageReason | None:
     """Return why some clients are not served, or None if they merely wait for an election.
 
@@ -54,7 +54,7 @@ def find_reason(
     return OutageReason.STALLED if newest in stalled else None
 
 
-def is_obstructed(cluster: State, stalled: Collection[str]) -> bool:
+def is_obstructed(cluster: ClusterState, stalled: Collection[str]) -> bool:
     """Return whether something other than the protocol may be why there is no effective leader."""
     if not cluster.can_elect() or cluster.is_hindered_by_loss:
         return True

@@ -11,8 +11,8 @@ from collections.abc import Iterator, Sequence
 from statistics import median_low
 from typing import NamedTuple
 
-from sim.trace.cluster_state import State
-from sim.trace.records import FaultStarted, Followed, Led, Record, get_start
+from sim.trace.cluster_state import ClusterState
+from sim.trace.records import BecameLeader, FaultStarted, LostLeadership, Record, get_start
 
 USUAL_WAITS = 3
 """How many times the usual wait for a released lock is allowed, in addition to the acquire bound."""
@@ -49,7 +49,7 @@ def find_releases(records: Sequence[Record]) -> dict[tuple[int, str], LockReleas
     return releases
 
 
-def has_freed_the_lock(cluster: State, node: str, release: LockRelease) -> bool:
+def has_freed_the_lock(cluster: ClusterState, node: str, release: LockRelease) -> bool:
     """Return whether a release has freed the lock. That of an impaired holder may never reach the server.
 
     Even such a release counts if the next holder comes on time, and either runs a scheduled job or only had
@@ -66,7 +66,7 @@ class _Wait(NamedTuple):
     """When a holder had acquired its lock, its release, and when the next holder acquired it."""
 
     held_ns: int
-    released: Followed
+    released: LostLeadership
     acquired_ns: int | None
 
 
@@ -74,11 +74,11 @@ def _find_waits(records: Sequence[Record]) -> Iterator[_Wait]:
     held_ns: dict[str, int] = {}
     waiting: list[_Wait] = []
     for record in records:
-        if type(record) is Led:
+        if type(record) is BecameLeader:
             held_ns[record.node] = record.at_ns
             yield from (wait._replace(acquired_ns=record.at_ns) for wait in waiting)
             waiting = []
-        elif type(record) is Followed and record.released:
+        elif type(record) is LostLeadership and record.released:
             waiting.append(_Wait(held_ns[record.node], record, None))
     yield from waiting
 

@@ -27,14 +27,14 @@ from operator import attrgetter
 
 from analysis.measures.election_time import LeaderChange
 from analysis.measures.fault_history import FaultHistory
-from analysis.measures.timeline import Claim, Timeline
-from sim.trace.records import FaultStarted, RunStarted, WriteJudged
+from analysis.measures.timeline import LeadershipClaim, Timeline
+from sim.trace.records import FaultStarted, RunStarted, WriteReachedStore
 
 INSTANT_NS = 1
 """The least duration of an incident, so that a `split_brain_time` of 0 always means that there was none."""
 
 
-def is_split(start: RunStarted, leaders: Sequence[Claim]) -> bool:
+def is_split(start: RunStarted, leaders: Sequence[LeadershipClaim]) -> bool:
     """Return whether these simultaneous leaders are split brain, in the run that began with `start`."""
     if len(leaders) < 2:
         return False
@@ -69,7 +69,7 @@ def find_split_brain(
     timeline: Timeline,
     history: FaultHistory,
     changes: Sequence[LeaderChange],
-    writes: Sequence[WriteJudged],
+    writes: Sequence[WriteReachedStore],
 ) -> list[SplitBrain]:
     """Return the incidents in time order. `writes` are the stale and the rejected writes of the run."""
     incidents = []
@@ -84,9 +84,11 @@ def find_split_brain(
     return incidents
 
 
-def _find_periods(start: RunStarted, timeline: Timeline) -> Iterator[tuple[int, int | None, set[Claim]]]:
+def _find_periods(
+    start: RunStarted, timeline: Timeline
+) -> Iterator[tuple[int, int | None, set[LeadershipClaim]]]:
     """Yield the start of each incident, its end or None if the run ended first, and its leaders."""
-    from_ns, rivals = 0, set[Claim]()
+    from_ns, rivals = 0, set[LeadershipClaim]()
     for moment in timeline.moments:
         if not rivals:
             from_ns = moment.at_ns
@@ -101,7 +103,7 @@ def _find_periods(start: RunStarted, timeline: Timeline) -> Iterator[tuple[int, 
         yield from_ns, None, rivals
 
 
-def _count_write(write: WriteJudged, incidents: Sequence[SplitBrain]) -> None:
+def _count_write(write: WriteReachedStore, incidents: Sequence[SplitBrain]) -> None:
     """Add a write to the latest incident that its leader was in. It may arrive long after that has ended."""
     begun = bisect_right(incidents, write.at_ns, key=attrgetter("from_ns"))
     for incident in reversed(incidents[:begun]):

@@ -7,12 +7,12 @@ from dataclasses import dataclass
 from itertools import groupby, pairwise
 from operator import attrgetter
 
-from sim.trace.cluster_state import State
+from sim.trace.cluster_state import ClusterState
 from sim.trace.records import (
+    BecameLeader,
     Campaigned,
     Crashed,
     LeaderKnown,
-    Led,
     Record,
     RunEnded,
     get_start,
@@ -77,7 +77,7 @@ def state_spans(records: Sequence[Record]) -> list[StateSpan]:
     when the node hears of a leader. If the protocol never reports that, it ends when any node is elected.
     """
     reports_leaders = any(type(record) is LeaderKnown for record in records)
-    nodes = _Nodes(nodes_of(records), State(get_start(records)), reports_leaders)
+    nodes = _Nodes(nodes_of(records), ClusterState(get_start(records)), reports_leaders)
     changes = {node: {records[0].at_ns: now} for node, now in nodes.now.items()}  # by their start
     for at_ns, simultaneous in instants(records):
         for node, now in nodes.after(simultaneous):
@@ -93,7 +93,7 @@ def state_spans(records: Sequence[Record]) -> list[StateSpan]:
 class _Nodes:
     """The state and term of each node after the events applied so far."""
 
-    def __init__(self, nodes: Sequence[str], cluster: State, reports_leaders: bool) -> None:
+    def __init__(self, nodes: Sequence[str], cluster: ClusterState, reports_leaders: bool) -> None:
         self.now: dict[str, tuple[str, int | None]] = dict.fromkeys(nodes, ("not started", None))
         self._cluster = cluster
         self._reports_leaders = reports_leaders
@@ -116,9 +116,9 @@ class _Nodes:
         changed = self._cluster.apply(record)
         if isinstance(record, Campaigned):
             self._candidates.add(record.node)
-        elif isinstance(record, Led) and not self._reports_leaders:
+        elif isinstance(record, BecameLeader) and not self._reports_leaders:
             self._candidates.clear()
-        elif isinstance(record, Led | LeaderKnown | Crashed):
+        elif isinstance(record, BecameLeader | LeaderKnown | Crashed):
             self._candidates.discard(record.node)
             if isinstance(record, Crashed):
                 self._crashed.add(record.node)

@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from analysis.measures.released_locks import LockRelease, has_freed_the_lock
-from sim.trace.cluster_state import State
-from sim.trace.records import Campaigned, Crashed, Followed, Led, Record
+from sim.trace.cluster_state import ClusterState
+from sim.trace.records import BecameLeader, Campaigned, Crashed, LostLeadership, Record
 
 
 class Leader(NamedTuple):
@@ -33,7 +33,7 @@ class Succession:
     sound leader, which is split brain, or a second winner of the same election.
     """
 
-    def __init__(self, cluster: State, releases: Mapping[tuple[int, str], LockRelease]) -> None:
+    def __init__(self, cluster: ClusterState, releases: Mapping[tuple[int, str], LockRelease]) -> None:
         self._cluster = cluster
         self._attempted_releases = releases  # by time and node
         self.leaders: dict[str, Leader] = {}  # by node
@@ -47,12 +47,12 @@ class Succession:
     def apply(self, record: Record) -> None:
         """Take note of a record, before it is applied to the cluster."""
         match record:
-            case Led() if self._cluster.leader_terms.get(record.node) != record.term:
+            case BecameLeader() if self._cluster.leader_terms.get(record.node) != record.term:
                 self._note_election(record)
                 self._mark_stale(record)
             case Campaigned():
                 self._campaigned_ns[record.node] = record.at_ns
-            case Followed() | Crashed():
+            case LostLeadership() | Crashed():
                 self._note_step_down(record.at_ns, record.node)
                 self.stale.discard(record.node)
 
@@ -63,7 +63,7 @@ class Succession:
         # Between two runs of a scheduled job nobody wants the lock, so it need not even be obtainable.
         return self._cluster.can_elect() or bool(self._cluster.start.schedule_ns)
 
-    def _note_election(self, led: Led) -> None:
+    def _note_election(self, led: BecameLeader) -> None:
         """Record that a node considers itself leader."""
         old, before = self._incumbent, self.leaders.get(led.node)
         # A leader may announce itself again, as in Bully. That does not end its leadership. Nor does the
@@ -78,7 +78,7 @@ class Succession:
             self.replacements.append(Replacement(old, new, self._lost_ns(led.at_ns)))
         self._appoint(new)
 
-    def _is_rival(self, new: Led, old: Leader) -> bool:
+    def _is_rival(self, new: BecameLeader, old: Leader) -> bool:
         is_impaired = self._cluster.is_impaired
         if self._stepped_down_ns is not None or is_impaired(old.node):
             return False
@@ -91,7 +91,7 @@ class Succession:
             return False
         return new.node != old.node and self._campaigned_ns.get(new.node, new.since_ns) <= old.since_ns
 
-    def _mark_stale(self, led: Led) -> None:
+    def _mark_stale(self, led: BecameLeader) -> None:
         """Of a new leader and each other one, mark the one with the lower rank, or else the earlier one."""
         self.stale.discard(led.node)
         for node in self._cluster.leader_terms:

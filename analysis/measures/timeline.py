@@ -11,7 +11,7 @@ which something has changed. A moment holds until the next one:
     10.27 s  Led n2        n2                       0 %
     10.28 s  Served n2     n2        n2           100 %
 
-`Led` records an election, and `Served` that the new leader is ready, as Raft's is with its first commit.
+`BecameLeader` records an election, and `ReadyToServe` that the new leader is ready, as Raft's is with its first commit.
 A leader that writes to an external store need not wait for that.
 
 The three results are read from this table. `election_time` measures the distance between its rows,
@@ -40,18 +40,18 @@ from analysis.measures.late_requests import LateRequests
 from analysis.measures.outage_reasons import OutageReason, find_reason, is_obstructed
 from analysis.measures.released_locks import LockRelease, find_releases
 from analysis.measures.succession import Leader, Replacement, Succession
-from sim.trace.cluster_state import State
-from sim.trace.records import FaultStarted, LeadershipChecked, Led, Record, Resumed, get_start
+from sim.trace.cluster_state import ClusterState
+from sim.trace.records import BecameLeader, FaultStarted, LeadershipChecked, Record, Resumed, get_start
 
 Interval = tuple[int, int]
 """A start and an end in nanoseconds. The end is not part of it."""
 _AT = attrgetter("at_ns")
 
 
-class Claim(NamedTuple):
+class LeadershipClaim(NamedTuple):
     """A node considers itself the leader of a term. Claims sort by their terms."""
 
-    term: int  # as in its `Led`
+    term: int  # as in its `BecameLeader`
     node: str  # the name of the leader
 
 
@@ -71,8 +71,8 @@ class Moment(NamedTuple):
     """
 
     at_ns: int
-    leaders: tuple[Claim, ...]
-    rivals: tuple[Claim, ...]
+    leaders: tuple[LeadershipClaim, ...]
+    rivals: tuple[LeadershipClaim, ...]
     effective: tuple[Leader, ...]
     reached: float
     served: float
@@ -105,11 +105,13 @@ class _Replay:
     def __init__(self, records: Sequence[Record]) -> None:
         releases = find_releases(records)
         self._end_ns: int = records[-1].at_ns
-        self._cluster = State(get_start(records))  # who runs, who leads, and which links are cut
+        self._cluster = ClusterState(get_start(records))  # who runs, who leads, and which links are cut
         self._succession = Succession(self._cluster, releases)  # who replaced whom
         self._effects = FaultEffects(self._cluster, self._measure_reach)  # which fault did what
         self._late = LateRequests(records)  # whose requests take too long
-        self._rivals: dict[Claim, None] = {}  # the leaders that have met another in the current instant
+        self._rivals: dict[
+            LeadershipClaim, None
+        ] = {}  # the leaders that have met another in the current instant
         # No record marks the time at which a late request is sent, or the next holder of a lock is due.
         due_ns = (release.due_ns for release in releases.values() if release.due_ns <= self._end_ns)
         self.silent_changes_ns = {*self._late.times_ns, *due_ns}
@@ -123,7 +125,10 @@ class _Replay:
             self._effects.apply(record)
             has_changed |= self._cluster.apply(record)
             # A leader that wakes up can begin a write before it reads the message that deposes it.
-            if type(record) in (Led, Resumed, LeadershipChecked) and len(leaders := self._list_leaders()) > 1:
+            if (
+                type(record) in (BecameLeader, Resumed, LeadershipChecked)
+                and len(leaders := self._list_leaders()) > 1
+            ):
                 self._rivals |= dict.fromkeys(leaders)
         self._effects.end_instant(at_ns)
         self._late.advance(at_ns)
@@ -150,10 +155,10 @@ class _Replay:
             has_stale_leader=bool(succession.stale),
         )
 
-    def _list_leaders(self) -> tuple[Claim, ...]:
+    def _list_leaders(self) -> tuple[LeadershipClaim, ...]:
         cluster = self._cluster
         return tuple(
-            Claim(term, node)
+            LeadershipClaim(term, node)
             for node, term in cluster.leader_terms.items()
             if node in cluster.running and cluster.passes_check[node]
         )

@@ -26,7 +26,7 @@ from analysis.grouping import group_by
 from analysis.measures.facts import Facts
 from analysis.measures.metrics import availability
 from analysis.measures.split_brain import is_split
-from analysis.measures.timeline import Claim
+from analysis.measures.timeline import LeadershipClaim
 
 _STATE = attrgetter("nodes", "split_brain", "served", "in_period")
 
@@ -105,5 +105,5 @@ def _list_events(facts: Facts) -> Iterator[_Event]:
             yield _Event(change.new.since_ns, "successor elected", index)
 
 
-def _name_nodes(leaders: tuple[Claim, ...]) -> tuple[str, ...]:
+def _name_nodes(leaders: tuple[LeadershipClaim, ...]) -> tuple[str, ...]:
     return tuple(leader.node for leader in sorted(leaders))

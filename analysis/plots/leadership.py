@@ -50,7 +50,7 @@ from analysis.render.lanes import LaneSegment, first_anomalies, outages, parts, 
 from analysis.tables.per_run import Source, sweeps
 from protocols.api import SECOND
 from sim.errors import UserError
-from sim.trace.records import WriteJudged
+from sim.trace.records import WriteReachedStore
 
 CONDITIONS: dict[str, str] = {"partitioned": "////", "paused": "||||", "down": "xxx"}
 """The hatch pattern for each node condition."""
@@ -236,7 +236,7 @@ def _build_split_brain_row(facts: Facts) -> _Row:
     return _Row("split brain", bars, format_count(len(incidents), "incident"), is_unsafe=True)
 
 
-def _build_write_row(noun: str, writes: Sequence[WriteJudged], is_unsafe: bool) -> _Row:
+def _build_write_row(noun: str, writes: Sequence[WriteReachedStore], is_unsafe: bool) -> _Row:
     """Return a row with a mark for each write, and a label for the writes of each leadership."""
     bars = []
     for (node, _), own in group_by(writes, attrgetter("node", "term")).items():

@@ -7,9 +7,9 @@ Nothing reads the text back: decisions use `Finding.code`, `Finding.severity` an
 
 from analysis.render.blocks import Block, Code, Column, Lanes, Paragraph, Plot, Section, Table
 from analysis.render.catalogue import Severity
-from analysis.render.displayed import Displayed
+from analysis.render.displayable import Displayable
 from analysis.render.finding import Finding, by_severity
-from analysis.render.model import LABELS, Answer, Conclusion, Step, rank_of
+from analysis.render.model import LABELS, Answer, Conclusion, NextStep, rank_of
 
 __all__ = [
     "LABELS",
@@ -18,14 +18,14 @@ __all__ = [
     "Code",
     "Column",
     "Conclusion",
-    "Displayed",
+    "Displayable",
     "Finding",
     "Lanes",
+    "NextStep",
     "Paragraph",
     "Plot",
     "Section",
     "Severity",
-    "Step",
     "Table",
     "by_severity",
     "rank_of",

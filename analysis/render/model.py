@@ -55,7 +55,7 @@ class Conclusion:
 
 
 @dataclass(frozen=True, slots=True)
-class Step:
+class NextStep:
     """What the reader can do next: advice in `text`, or a `command`. The `label` is a word such as "why".
 
     A result that shows itself in Python has the `call` instead of both, if there is one.
@@ -90,7 +90,7 @@ class Answer:
     blocks: Sequence[Block] = ()
     findings: Sequence[Finding] = ()
     conclusion: Conclusion | None = None
-    steps: Sequence[Step] = ()
+    steps: Sequence[NextStep] = ()
     verbose: bool = False
     picture: Lanes | None = None
     tabulated: Collection[str] = ()

@@ -14,7 +14,7 @@ from analysis.render.blocks import Block, Code, Column, Lanes, Paragraph, Sectio
 from analysis.render.catalogue import Severity
 from analysis.render.finding import Finding
 from analysis.render.lanes.text import picture
-from analysis.render.model import Answer, Conclusion, Step
+from analysis.render.model import Answer, Conclusion, NextStep
 from sim.escaping import defuse_ci_commands, escape, escape_lines
 
 if TYPE_CHECKING:
@@ -52,7 +52,7 @@ _ASCII_BARS = str.maketrans("▁▂▃▄▅▆▇█", "..::||##")
 
 
 @dataclass(frozen=True, slots=True)
-class Look:
+class OutputCapabilities:
     """The capabilities of an output stream.
 
     Attributes:
@@ -69,13 +69,13 @@ class Look:
     watched: bool = False
 
 
-def render(answer: Answer, look: Look | None = None) -> str:
+def render(answer: Answer, look: OutputCapabilities | None = None) -> str:
     """Return an answer as lines of text. The default is plain text of 80 columns.
 
     Any text of the answer may come from an untrusted file, so the only control characters in the result are
     line breaks and the colours that are added here.
     """
-    writer = _Writer(look or Look())
+    writer = _Writer(look or OutputCapabilities())
     paragraphs = [
         writer.subject(answer.title, answer.subject),
         *writer.blocks([*answer.figures, *answer.blocks]),
@@ -89,7 +89,7 @@ def render(answer: Answer, look: Look | None = None) -> str:
 class _Writer:
     """Lays out the parts of an answer. Each method returns whole lines, or "" if there is nothing to show."""
 
-    def __init__(self, look: Look) -> None:
+    def __init__(self, look: OutputCapabilities) -> None:
         from rich.console import Console  # imported late: it takes 0.1 s
 
         self._look = look
@@ -218,7 +218,7 @@ class _Writer:
         style = _STATUS_STYLES.get(conclusion.status, "bold red")
         return self._prose(text, "", conclusion.label + " " * _GAP, style)
 
-    def steps(self, steps: Sequence[Step]) -> str:
+    def steps(self, steps: Sequence[NextStep]) -> str:
         width = max((len(step.label) for step in steps), default=0) + len(": ")
         lines = []
         for step in steps:

@@ -32,10 +32,10 @@ from analysis.render import (
     Conclusion,
     Finding,
     Lanes,
+    NextStep,
     Paragraph,
     Section,
     Severity,
-    Step,
     Table,
 )
 from analysis.render.downtime import downtime_of, remarks_on
@@ -65,7 +65,7 @@ _SIMULATION = (
 
 
 @dataclass(frozen=True, slots=True)
-class Analysis:
+class IncidentAnalysis:
     """What `explain` has found out by simulating a run again.
 
     Attributes:
@@ -83,7 +83,7 @@ class Analysis:
     mechanism: Sequence[Block]
     prevention: Sequence[Block]
     details: Sequence[Block]
-    steps: Sequence[Step]
+    steps: Sequence[NextStep]
     traced: Metrics | None = None
 
 
@@ -91,7 +91,7 @@ def incident_page(
     picture: Lanes,
     answer: Answer,
     details: Sequence[Block],
-    analysis: Analysis | None = None,
+    analysis: IncidentAnalysis | None = None,
     *,
     command: ReplayCommand | None = None,
 ) -> Answer:
@@ -140,7 +140,7 @@ def _qualifies_the_page(finding: Finding) -> bool:
     return finding.is_serious and not (_is_harm(finding) or is_hypothetical)
 
 
-def _conclusion(verdict: Conclusion, metrics: Metrics, analysis: Analysis | None) -> Conclusion:
+def _conclusion(verdict: Conclusion, metrics: Metrics, analysis: IncidentAnalysis | None) -> Conclusion:
     """Return the verdict in the user's names, followed by the cause if that is known."""
     sentences = [_in_own_names(verdict.finding, metrics) if verdict.finding else "", verdict.text]
     label = verdict.label
@@ -301,6 +301,6 @@ def _for_engineers(facts: Facts, answer: Answer) -> Iterator[Section]:
         yield Section("Findings and notes", [table, *answer.details], folded=True)
 
 
-def _commands(steps: Sequence[Step]) -> Iterator[Section]:
+def _commands(steps: Sequence[NextStep]) -> Iterator[Section]:
     if rows := [[step.label, f"{step.text} {step.command}".strip()] for step in steps]:
         yield Section("Commands", [Table([Column(), Column()], rows)], folded=True)

@@ -19,16 +19,16 @@ from analysis.render import (
     Code,
     Column,
     Lanes,
+    NextStep,
     Paragraph,
     Plot,
     Section,
-    Step,
     Table,
     html,
     rank_of,
 )
 from analysis.render.lanes.element import ANIMATED_MESSAGES, close_up_of
-from analysis.report.incident import Analysis, incident_page
+from analysis.report.incident import IncidentAnalysis, incident_page
 from analysis.result import Result
 from analysis.summary.details import of_one_run
 from analysis.summary.events import events_table
@@ -66,7 +66,7 @@ def report(source: Source, comparison_svg: bytes | None = None) -> str:
     return html.page(answers)
 
 
-def of_only_run(sweep: Sweep, analysis: Analysis | None = None) -> Answer | None:
+def of_only_run(sweep: Sweep, analysis: IncidentAnalysis | None = None) -> Answer | None:
     """Return the page of a sweep's only run, or None if it has several or that run cannot be repeated."""
     summary = sweep.summary
     if isinstance(summary, Comparison) or summary.runs != 1:
@@ -190,11 +190,11 @@ def _settings(sweep: Sweep, summary: Summary) -> list[Block]:
     return [Section("Settings", [Code(written)], folded=True)]
 
 
-def _with_replay(steps: Sequence[Step], command: str) -> list[Step]:
+def _with_replay(steps: Sequence[NextStep], command: str) -> list[NextStep]:
     """Add the command that repeats the run. Pages are passed on, so they have it even if the run passed."""
     if not command or any(step.command == command for step in steps):
         return list(steps)
-    return [Step("replay", command=command), *steps]
+    return [NextStep("replay", command=command), *steps]
 
 
 def _distributions(names: Mapping[Summary, str]) -> Iterator[Plot | Section]:

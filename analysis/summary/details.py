@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from analysis.checks import Check
+from analysis.checks import CheckResult
 from analysis.formatting import (
     format_duration,
     format_instant,
@@ -13,7 +13,7 @@ from analysis.formatting import (
 from analysis.measures.assumptions import bounds
 from analysis.measures.metrics import METRICS, Metrics, format_metric, list_headlines
 from analysis.render import LABELS, Block, Column, Section, Table
-from analysis.summary.limits import format_worst
+from analysis.summary.expectations import format_worst
 from analysis.summary.runs import Runs
 from analysis.verdict import Verdict
 from protocols.api import SECOND
@@ -53,7 +53,7 @@ def _violations(metrics: Metrics) -> Table:
     return Table([_NUMBER, Column(), Column()], rows)
 
 
-def _tabulate_checks(checks: Sequence[Check]) -> Table:
+def _tabulate_checks(checks: Sequence[CheckResult]) -> Table:
     columns = [Column(), Column(), Column("limit"), Column("observed", "number"), Column("kind")]
     rows = [[check.outcome, check.name, check.limit, format_worst(check), check.kind] for check in checks]
     return Table(columns, rows)
@@ -85,7 +85,7 @@ def _metrics_table(measured: Mapping[str, str], details: bool, with_definitions:
     return Table([Column(), _NUMBER, Column()], defined)
 
 
-def of_many_runs(runs: Runs, checks: Sequence[Check]) -> list[Block]:
+def of_many_runs(runs: Runs, checks: Sequence[CheckResult]) -> list[Block]:
     """Return the checks, the confidence intervals of the medians, and a line for each run."""
     medians = []
     for row in runs.by_fault:

@@ -31,12 +31,12 @@ from protocols.api import SECOND
 from sim.interface import is_command_line
 from sim.trace.records import (
     AnomalyDetected,
+    BecameLeader,
     Crashed,
     Exited,
     FaultStarted,
-    Led,
-    Logged,
     MembersChanged,
+    ReasonLogged,
     StartRefused,
     Violated,
     WaitBegan,
@@ -282,7 +282,7 @@ def _group_crash_loops(facts: Facts) -> list[list[Exited]]:
             loop.append(record)
         elif type(record) is FaultStarted:
             current.clear()
-        elif type(record) is Led:
+        elif type(record) is BecameLeader:
             current = {key: loop for key, loop in current.items() if key[0] != record.node}
     return loops
 
@@ -299,8 +299,8 @@ def _programs(facts: Facts) -> Iterator[Event]:
             what += f" {len(repeated) + 1:,} times in {format_duration(last.at_ns - first.at_ns)}"
             restart = f"then {restart}"
         yield Event(first.at_ns, what, (first.reason, restart), 1)
-    first_led_ns = next((led.at_ns for led in facts.of(Led)), facts.start.at_ns)
-    for said in facts.of(Logged):
+    first_led_ns = next((led.at_ns for led in facts.of(BecameLeader)), facts.start.at_ns)
+    for said in facts.of(ReasonLogged):
         if said.at_ns >= first_led_ns:  # how the first election went is of no interest if it succeeded
             what = f"{said.program} on {said.node} reported:"
             yield Event(said.at_ns, what, (said.message,), SECOND)

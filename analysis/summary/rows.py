@@ -6,19 +6,21 @@ import json
 from collections.abc import Callable, Iterable, Sequence
 from functools import cache, lru_cache
 
-from analysis.checks import EXCEPTION, Check, verdict_of
+from analysis.checks import EXCEPTION, CheckResult, verdict_of
 from analysis.findings import explain_check, find_main_reason, findings_of
 from analysis.measures.columns import AT_LEAST, Row, Rows, table_rows
-from analysis.measures.doubts import measure_delay_s
 from analysis.measures.metrics import METRICS, Metrics
 from analysis.measures.outage_reasons import OutageReason
+from analysis.measures.uncertainty import measure_delay_s
 from analysis.render import Finding
 from sim.errors import TraceError
 from sim.trace.expectation import split_percentile
 from sim.trace.records import RunStarted, Violated
 
 
-def rows_of(metrics: Metrics, checks: Sequence[Check], names: Iterable[str], tables: Iterable[str]) -> Rows:
+def rows_of(
+    metrics: Metrics, checks: Sequence[CheckResult], names: Iterable[str], tables: Iterable[str]
+) -> Rows:
     """Return the row of `runs` with the metrics `names`, and the rows of other `tables`, for one run."""
     facts = metrics.facts
     start = facts.start
@@ -102,7 +104,7 @@ def findings_in(run: Row) -> list[Finding]:
     return found
 
 
-def checks_in(run: Row) -> list[Check]:
+def checks_in(run: Row) -> list[CheckResult]:
     """Return the checks in a row of `runs`.
 
     Raises:
@@ -118,7 +120,7 @@ def checks_in(run: Row) -> list[Check]:
 
 
 @lru_cache(maxsize=64)  # most runs of a sweep have the same
-def _parse_checks(text: str) -> list[Check]:
+def _parse_checks(text: str) -> list[CheckResult]:
     checks = _build_parser()(text)
     if not checks:
         raise ValueError("no checks")
@@ -129,7 +131,7 @@ def _parse_checks(text: str) -> list[Check]:
 
 
 @cache
-def _build_parser() -> Callable[[str], list[Check]]:
+def _build_parser() -> Callable[[str], list[CheckResult]]:
     from pydantic import TypeAdapter  # imported late, so that --help starts quickly
 
-    return TypeAdapter(list[Check]).validate_json
+    return TypeAdapter(list[CheckResult]).validate_json

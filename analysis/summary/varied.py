@@ -20,7 +20,7 @@ NUMBER_MAX = 2**63
 """No column can hold an integer of this size."""
 
 
-class Number(NamedTuple):
+class VariedNumber(NamedTuple):
     """A varied value that is a single quantity. Its unit is one of `UNITS`."""
 
     value: float
@@ -32,7 +32,7 @@ def list_settings(varied: Mapping[str, str]) -> list[str]:
     return [f"{path}={value}" for path, value in varied.items()]
 
 
-def cells(varied: Mapping[str, str], numbers: Mapping[str, Number]) -> dict[str, float | str]:
+def cells(varied: Mapping[str, str], numbers: Mapping[str, VariedNumber]) -> dict[str, float | str]:
     """Return the varied values of a configuration by column: as numbers if they have one, or else as text.
 
     >>> cells({"network.latency": "5ms", "title": "a"}, {"network.latency": Number(0.005, "seconds")})

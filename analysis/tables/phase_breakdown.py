@@ -13,7 +13,7 @@ from analysis.measures.election_time import LeaderChange
 from analysis.measures.timeline import Interval, overlap_ns
 from analysis.result import Result
 from analysis.tables.per_run import Source, run_columns, table
-from sim.trace.records import Crashed, Message, Record, Saved, Synced
+from sim.trace.records import Crashed, FsyncCompleted, Message, Record, SaveStarted
 
 PHASES = (
     "blocked", "detection", "failed_rounds", "candidacy", "votes", "disk", "first_service",
@@ -138,7 +138,7 @@ class DiskWaits:
 def writes_under_way(records: Sequence[Record], details: Sequence[Record]) -> dict[str, list[Interval]]:
     """Return, for each node, the maximal intervals in which it had writes that were not yet durable."""
     crashes = [record for record in records if type(record) is Crashed]
-    writes = [record for record in details if isinstance(record, (Saved, Synced))]
+    writes = [record for record in details if isinstance(record, (SaveStarted, FsyncCompleted))]
     pending: dict[str, int] = {}
     since: dict[str, int] = {}
     intervals: dict[str, list[Interval]] = {}
@@ -154,9 +154,9 @@ def writes_under_way(records: Sequence[Record], details: Sequence[Record]) -> di
 
 
 def _count_pending_after(record: Record, before: int) -> int:
-    if type(record) is Saved:
+    if type(record) is SaveStarted:
         return before + 1
-    return max(0, before - record.records) if type(record) is Synced else 0
+    return max(0, before - record.records) if type(record) is FsyncCompleted else 0
 
 
 def _union(intervals: Sequence[Interval]) -> list[Interval]:

@@ -112,7 +112,7 @@ def first_finding(outcome: Attempt) -> CaseFinding | None:
         return None
     # Test cases have only built-in workloads, whose histories are undecided only if no read returned.
     decision = linearizability.check(outcome.run.details)
-    if isinstance(decision, linearizability.Conflict):
+    if isinstance(decision, linearizability.NotLinearizable):
         return CaseFinding(linearizability.PROPERTY, decision.evidence, decision.at_ns)
     return None
 

@@ -25,11 +25,11 @@ from leadersim._explain.traffic import Traffic, between
 from protocols.api import SECOND
 from sim.attempt import EXCEPTION
 from sim.trace import records
-from sim.trace.records import AnomalyDetected, Resumed, Violated, WriteJudged
+from sim.trace.records import AnomalyDetected, Resumed, Violated, WriteReachedStore
 from sim.trace.run_data import Run
 
-Subject = Violated | WriteJudged | AnomalyDetected | SplitBrain | Outage | LeaderChange
-"""What a chain can explain. `Facts` has all of them. A `WriteJudged` is a stale write."""
+Subject = Violated | WriteReachedStore | AnomalyDetected | SplitBrain | Outage | LeaderChange
+"""What a chain can explain. `Facts` has all of them. A `WriteReachedStore` is a stale write."""
 
 MAX_STEPS = 16
 """The length from which steps of the protocol are left out. Faults and the harm always stay."""
@@ -37,7 +37,12 @@ MIN_NARRATED = 7
 """How many steps of the protocol stay, however many faults there are."""
 MAX_TRACED = 4
 """For how many changes of role the raw steps are given. They are the latest ones."""
-_ROLES = (records.Led, records.Followed, records.ServiceLed, records.ServiceFollowed)
+_ROLES = (
+    records.BecameLeader,
+    records.LostLeadership,
+    records.BecameServerLeader,
+    records.LostServerLeadership,
+)
 _ORDER = attrgetter("at_ns", "position")
 
 
@@ -105,7 +110,7 @@ def _incident(facts: Facts, traffic: Traffic, subject: Subject) -> _Incident:
             return _Incident(subject.from_ns, subject.to_ns, [], _horizon_ns(facts, subject, subject.from_ns))
         case SplitBrain():
             return _split_brain(facts, subject)
-        case WriteJudged():
+        case WriteReachedStore():
             return _harm(facts, list(_stale_write(traffic, subject)), [subject.resource], subject.node)
         case AnomalyDetected() if facts.start.replication and subject.anomaly == "updates_lost":
             return _harm(facts, _lost_by_primary(subject), [subject.resource], subject.node)
@@ -167,7 +172,7 @@ def _split_brain(facts: Facts, incident: SplitBrain) -> _Incident:
     return _harm(facts, [began], nodes)
 
 
-def _stale_write(traffic: Traffic, write: WriteJudged) -> Iterator[ChainStep]:
+def _stale_write(traffic: Traffic, write: WriteReachedStore) -> Iterator[ChainStep]:
     fields = {"node": write.node, "term": write.term}
     if arrived := traffic.last_write(write):
         sent_ns, resent_ns = traffic.first_sent_ns(arrived), arrived.sent_at_ns

@@ -23,7 +23,7 @@ from leadersim._explain.step import ChainStep, chain_step
 from leadersim._explain.traffic import between
 from protocols.api import SECOND
 from sim.monitors.assumptions import ratio
-from sim.trace.cluster_state import State
+from sim.trace.cluster_state import ClusterState
 from sim.trace.records import ClockRead, Crashed, FaultStarted, Paused, Resumed, Started
 from sim.trace.wording import join_words
 
@@ -173,7 +173,7 @@ def quorum_steps(facts: Facts, from_ns: int, to_ns: int) -> Iterator[ChainStep]:
 
 def _blocked_step(facts: Facts, from_ns: int, to_ns: int) -> ChainStep:
     """Return why nobody could be elected. Servers are named only if they were down all that time."""
-    start, state = facts.start, State(facts.start)
+    start, state = facts.start, ClusterState(facts.start)
     down, lacks_quorum, is_cut, needs_quorum = set(start.election_servers), True, True, False
     down_without_cuts = []  # the servers that were down whenever all the others were connected
     for at_ns, simultaneous in instants(between(facts.run.records, facts.start.at_ns, to_ns - 1)):

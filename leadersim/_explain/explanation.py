@@ -7,12 +7,12 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from analysis.render import Answer, Displayed, Finding, html, markdown
+from analysis.render import Answer, Displayable, Finding, html, markdown
 from analysis.replay_command import ReplayCommand
 from analysis.result import Result
 from analysis.summary.summary import Summary
 from analysis.sweep import gather
-from analysis.verdict import Judged
+from analysis.verdict import HasVerdict
 from leadersim._arguments import Overrides, Source, checked
 from leadersim._cases.editing import Case
 from leadersim._explain import screen
@@ -175,7 +175,7 @@ def _check_determinism(case: Case, signature: FailureSignature | None) -> None:
 
 
 @dataclass(frozen=True, repr=False, eq=False)
-class Explanation(Judged, Displayed):
+class Explanation(HasVerdict, Displayable):
     """The result of `leadersim.explain`. `print` shows it as the command does.
 
     Attributes:

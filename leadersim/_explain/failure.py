@@ -25,7 +25,7 @@ from sim.errors import BusyLoop
 from sim.faults import NAME
 from sim.invariants import PROPERTIES
 from sim.scenario import Scenario
-from sim.trace.expectation import VIOLATION_PREFIX, Condition
+from sim.trace.expectation import VIOLATION_PREFIX, Expectation
 from sim.trace.records import Violated
 from sim.trace.run_data import Run
 
@@ -48,7 +48,7 @@ class FailureSignature:
     """
 
     name: str
-    condition: Condition | None = None
+    condition: Expectation | None = None
     beyond_assumptions: bool = False
     loops: bool = False
     extended: bool = False
@@ -113,7 +113,7 @@ class FailureSignature:
         return next(times, None)
 
 
-def _outage_at(outages: Sequence[Outage], condition: Condition, from_ns: float, to_ns: float) -> int | None:
+def _outage_at(outages: Sequence[Outage], condition: Expectation, from_ns: float, to_ns: float) -> int | None:
     """Return the start of the first outage that begins in a period and whose length fails a condition."""
     for outage in outages:
         if from_ns <= outage.from_ns <= to_ns and not condition.holds(outage.duration_ns / SECOND):
@@ -200,14 +200,14 @@ def signature_of(result: Result, finding: Finding) -> FailureSignature:
     if finding.code == "expectation-failed":
         name, limit = finding.fields["name"], finding.fields["expected"]
         stated = (each for each in result.expect or () if (each.name, each.text) == (name, limit))
-        unmet = next(stated, Condition(name, "==", 0, "0"))
+        unmet = next(stated, Expectation(name, "==", 0, "0"))
         return FailureSignature(unmet.metric, unmet)
     if metric == "longest_outage":
         threshold = finding.fields["threshold"]
-        shorter = Condition(metric, "<", threshold, f"< {threshold}s")
+        shorter = Expectation(metric, "<", threshold, f"< {threshold}s")
         return FailureSignature(metric, shorter, period_ns=_period_of_longest(result.metrics.facts.outages))
     if not metric:  # the first leader came only after the duration
-        return FailureSignature("availability", Condition("availability", ">", 0, "> 0%"))
+        return FailureSignature("availability", Expectation("availability", ">", 0, "> 0%"))
     # The violation of `stale_write` has evidence and a time, which the count of stale writes lacks.
     name = "stale_write" if metric == "stale_writes" else metric.removeprefix(VIOLATION_PREFIX)
     violations = [violation for violation in result.violations if violation.property == name]
@@ -216,5 +216,5 @@ def signature_of(result: Result, finding: Finding) -> FailureSignature:
             name, beyond_assumptions=all(violation.broken_assumption for violation in violations)
         )
     return FailureSignature(
-        metric, Condition(metric, "==", 0, "0"), needs_unfenced=finding.code == "split-brain"
+        metric, Expectation(metric, "==", 0, "0"), needs_unfenced=finding.code == "split-brain"
     )

@@ -20,22 +20,30 @@ from leadersim._explain.traffic import between
 from protocols.api import SECOND
 from sim.errors import UserError
 from sim.trace import records
-from sim.trace.records import Followed, Led, Narrated, Noted, Record, ServiceFollowed, ServiceLed
+from sim.trace.records import (
+    BecameLeader,
+    BecameServerLeader,
+    LostLeadership,
+    LostServerLeadership,
+    Narrated,
+    Noted,
+    Record,
+)
 from sim.trace.wording import join_words
 
 MAX_CLAUSES = 3
 """How many things that a node did in one instant make one sentence."""
 _NARRATED = "chain-narrated"
 _REPORTS: dict[type, tuple[str, ...]] = {
-    ServiceLed: ("service-led", "became the leader of the servers"),
+    BecameServerLeader: ("service-led", "became the leader of the servers"),
     records.Campaigned: ("campaigned", "started an election"),
     records.Exited: ("exited", "exited ({reason})", "reason"),
     records.StartRefused: ("start-refused", "could not start ({reason})", "reason"),
     records.ProcessRaised: ("raised", "raised {exception}", "exception"),
-    records.Logged: ("logged", 'logged "{program}: {message}"', "program", "message"),
+    records.ReasonLogged: ("logged", 'logged "{program}: {message}"', "program", "message"),
 }
 """The key, the sentence and the fields of the trace events that are told as they are."""
-_TURNING_POINTS = (Led, ServiceLed, records.FaultStarted, records.FaultEnded)
+_TURNING_POINTS = (BecameLeader, BecameServerLeader, records.FaultStarted, records.FaultEnded)
 """After one of these, a step is told again although it has been told before."""
 
 
@@ -80,7 +88,7 @@ def narration(facts: Facts, from_ns: int, to_ns: int) -> Iterator[ChainStep]:
         if isinstance(record, records.LastContact) and narrates:
             continue  # it stands in for the steps of a protocol that narrates none
         clauses += _recorded(facts, position, record)
-        if isinstance(record, Led):
+        if isinstance(record, BecameLeader):
             yield from _unaware(facts, record)
     turning_points = [position for position, record in events if isinstance(record, _TURNING_POINTS)]
     repetitions: dict[Hashable, list[Sequence[_Clause]]] = {}
@@ -94,7 +102,7 @@ def leaders_at(facts: Facts, at_ns: int) -> Iterator[ChainStep]:
     """Yield how the nodes that were leading just before a time had begun to."""
     leading = {(each.from_ns, each.node) for each in facts.leaderships if each.from_ns < at_ns <= each.to_ns}
     for position, record in enumerate(facts.run.records):
-        if isinstance(record, Led) and (record.at_ns, record.node) in leading:
+        if isinstance(record, BecameLeader) and (record.at_ns, record.node) in leading:
             yield _step([list(_recorded(facts, position, record))])
 
 
@@ -106,7 +114,7 @@ def _narrated(facts: Facts, from_ns: int, to_ns: int) -> Iterator[_Clause]:
     # A leader that restarts and carries on in its old term has not been elected again.
     elections: dict[tuple[str, int], int] = {}
     for position, event in enumerate(facts.run.records):
-        if isinstance(event, Led | ServiceLed) and event.at_ns < from_ns:
+        if isinstance(event, BecameLeader | BecameServerLeader) and event.at_ns < from_ns:
             elections.setdefault((event.node, event.term), position)
     elected, clients = max(elections.values(), default=0), {}
     for record in facts.run.details:
@@ -144,12 +152,14 @@ def _recorded(facts: Facts, position: int, record: Record) -> Iterator[_Clause]:
         return _Clause(record.at_ns, position, record.node, f"chain-{key}", sentence, fields)
 
     match record:
-        case Led() if record.has_token and facts.start.term_name:
+        case BecameLeader() if record.has_token and facts.start.term_name:
             name = facts.start.term_name
             yield clause("led", "became leader ({term_name} {term})", term_name=name, term=record.term)
-        case Led():
+        case BecameLeader():
             yield clause("led", "became leader")
-        case Followed() | ServiceFollowed() if record.reason != "crashed":  # the crash has its own step
+        case LostLeadership() | LostServerLeadership() if (
+            record.reason != "crashed"
+        ):  # the crash has its own step
             yield clause("stepped-down", "stepped down ({reason})", reason=record.reason)
         case records.Resumed() if _was_replaced_unawares(facts, record.node, record.at_ns):
             yield clause("resumed-unaware", "resumed, and had not yet noticed that it had been replaced")
@@ -163,7 +173,7 @@ def _recorded(facts: Facts, position: int, record: Record) -> Iterator[_Clause]:
             yield clause(key, sentence, **{name: getattr(record, name) for name in names})
 
 
-def _unaware(facts: Facts, led: Led) -> Iterator[ChainStep]:
+def _unaware(facts: Facts, led: BecameLeader) -> Iterator[ChainStep]:
     """Yield the running nodes that still considered themselves leader when their successor began."""
     for old in facts.leaderships:
         overlaps = old.node != led.node and old.from_ns < led.at_ns < old.to_ns

@@ -15,7 +15,7 @@ from leadersim._explain.step import ChainStep, chain_step
 from leadersim._explain.traffic import Traffic, between
 from protocols.api import MS, SECOND
 from sim.engine.kernel import LONG_AGO_NS
-from sim.trace.records import Message, Saved, Synced, TimerFired
+from sim.trace.records import FsyncCompleted, Message, SaveStarted, TimerFired
 
 MAX_HOPS = 6
 """For how many messages and fsyncs an event is traced back."""
@@ -31,7 +31,7 @@ def leading_to(traffic: Traffic, node: str, at_ns: int) -> Iterator[ChainStep]:
     """Yield what a node handled at one instant, what the sender handled before, and so on, back in time."""
     for _ in range(MAX_HOPS):
         local = traffic.local_at(node, at_ns)
-        yield from (_saved(record) for record in reversed(local) if isinstance(record, Saved))
+        yield from (_saved(record) for record in reversed(local) if isinstance(record, SaveStarted))
         timers = [each.name for each in local if isinstance(each, TimerFired)]
         for timer in timers:
             sentence = 'the timer "{timer}" of {node} fired'
@@ -42,7 +42,7 @@ def leading_to(traffic: Traffic, node: str, at_ns: int) -> Iterator[ChainStep]:
             node, at_ns = received[-1].source, received[-1].sent_at_ns
             continue
         # A message that follows a save leaves only when the fsync completes.
-        only_synced = bool(local) and all(isinstance(each, Synced) for each in local)
+        only_synced = bool(local) and all(isinstance(each, FsyncCompleted) for each in local)
         save = traffic.last_save(node, at_ns) if only_synced else None
         if save is None:
             return
@@ -67,7 +67,7 @@ def late_messages(traffic: Traffic, among: Collection[str], until_ns: int) -> It
     for message in list(late.values())[-MAX_LATE:]:
         yield _received(message)
         local = traffic.local_at(message.target, message.at_ns)
-        yield from (_saved(record) for record in local if isinstance(record, Saved))
+        yield from (_saved(record) for record in local if isinstance(record, SaveStarted))
 
 
 def _delay_ns(message: Message) -> int:
@@ -88,7 +88,7 @@ def _received(message: Message) -> ChainStep:
     )
 
 
-def _saved(record: Saved) -> ChainStep:
+def _saved(record: SaveStarted) -> ChainStep:
     fields = {"node": record.node, "type": record.type, "content": _content(record.fields)}
     return chain_step(record.at_ns, "chain-raw-save", "{node} saved {type}({content})", **fields)
 

@@ -17,14 +17,14 @@ from analysis.render import (
     Conclusion,
     Finding,
     Lanes,
+    NextStep,
     Paragraph,
     Section,
     Severity,
-    Step,
     Table,
 )
 from analysis.replay_command import ReplayCommand
-from analysis.report.incident import Analysis
+from analysis.report.incident import IncidentAnalysis
 from analysis.result import Result
 from leadersim._explain.ablation import Ablation, Diagnosis
 from leadersim._explain.blame import Blame
@@ -163,7 +163,7 @@ def answer(incident: Result, explained: Explained, verbose: bool = False) -> Ans
     return Answer(own.title, own.subject, [happened], blocks, others, conclusion, steps)
 
 
-def for_page(incident: Result, explained: Explained) -> Analysis:
+def for_page(incident: Result, explained: Explained) -> IncidentAnalysis:
     """Return what `explain` adds to the page of a run."""
     diagnosis, story, finding = explained.diagnosis, explained.story, explained.finding
     # The page does not number the faults, so only their times tell those of the same name apart.
@@ -180,7 +180,7 @@ def for_page(incident: Result, explained: Explained) -> Analysis:
         details.append(Section("The steps with their messages and timers", raw, folded=True))
     experiments = [*_faults(explained), *_conditions(diagnosis)]
     details.append(Section("How the cause was found", experiments, folded=True))
-    return Analysis(
+    return IncidentAnalysis(
         finding,
         " ".join(causes),
         list(_what_happened(incident, explained, False)),
@@ -504,12 +504,12 @@ def _advice(explained: Explained) -> Mitigation | None:
     return next(iter(explained.diagnosis.mitigations), None)
 
 
-def _steps(explained: Explained) -> Iterator[Step]:
+def _steps(explained: Explained) -> Iterator[NextStep]:
     if advice := _advice(explained):
         changes = [*explained.overrides, *advice.settings]
         changed = replace(explained.command, overrides=(*explained.command.overrides, *changes))
         command = changed.format(None, "--seeds", str(CHECKING_SEEDS))
         call = f"leadersim.sweep(explanation.incident.scenario, overrides={changes}, seeds={CHECKING_SEEDS})"
-        yield Step("try", command=command, call=call)
+        yield NextStep("try", command=command, call=call)
     else:
-        yield Step("replay", command=explained.replay, call="explanation.incident")
+        yield NextStep("replay", command=explained.replay, call="explanation.incident")

@@ -57,6 +57,6 @@ def _harms(facts: Facts, name: str) -> Sequence[Subject] | None:
 
 def _conflicts(history: linearizability.Decision) -> list[Violated]:
     """Return a conflict as a violation. The history is checked after the run, so the trace has no record."""
-    if not isinstance(history, linearizability.Conflict):
+    if not isinstance(history, linearizability.NotLinearizable):
         return []
     return [Violated(history.at_ns, linearizability.PROPERTY, (), history.evidence, "")]

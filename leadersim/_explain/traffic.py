@@ -11,7 +11,7 @@ from typing import TypeVar
 from protocols.api import Refused
 from protocols.common import tcp
 from sim.engine.kernel import LONG_AGO_NS
-from sim.trace.records import Message, Record, Saved, Synced, TimerFired, WriteJudged
+from sim.trace.records import FsyncCompleted, Message, Record, SaveStarted, TimerFired, WriteReachedStore
 from sim.workloads.resource import StoreWrite
 
 R = TypeVar("R")
@@ -34,7 +34,7 @@ class Traffic:
         for record in details:
             if isinstance(record, Message) and record.type not in _TRANSPORT:
                 self._add(record)
-            elif isinstance(record, TimerFired | Saved | Synced):
+            elif isinstance(record, TimerFired | SaveStarted | FsyncCompleted):
                 self._local[record.node].append(record)
         for messages in self._sent.values():
             messages.sort(key=_SENT_AT)
@@ -53,12 +53,12 @@ class Traffic:
         """Return the timers, saves and fsyncs of a node at one instant."""
         return between(self._local[node], at_ns, at_ns)
 
-    def last_save(self, node: str, before_ns: int) -> Saved | None:
+    def last_save(self, node: str, before_ns: int) -> SaveStarted | None:
         """Return the last record that a node saved before a time."""
         earlier = reversed(between(self._local[node], LONG_AGO_NS, before_ns - 1))
-        return next((record for record in earlier if isinstance(record, Saved)), None)
+        return next((record for record in earlier if isinstance(record, SaveStarted)), None)
 
-    def last_write(self, write: WriteJudged) -> Message | None:
+    def last_write(self, write: WriteReachedStore) -> Message | None:
         """Return the message that carried a write. It may have arrived earlier, and waited for the disk."""
         received = between(self._received[write.resource], LONG_AGO_NS, write.at_ns)
         for each in reversed(received):  # the request of a hosted program

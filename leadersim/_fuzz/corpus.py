@@ -38,7 +38,7 @@ from sim.steps.file import COUNTEREXAMPLE, find_defaults, has_steps
 from sim.syntax.python_values import leaves, of_mapping
 from sim.syntax.trust import Trust, Trusted, find_modules
 from sim.syntax.yaml_document import to_yaml
-from sim.untrusted.file_kinds import FileKind, kind_of
+from sim.untrusted.file_kinds import FileKind, detect_file_kind
 from sim.untrusted.files import entries, write_text
 from sim.workloads.registry import keeps_log
 
@@ -169,7 +169,7 @@ class Corpus:
 
     def _read(self, path: Path, is_users: bool = True) -> dict[str, Any]:
         """Return a file as a test case of the protocol. Raise UserError if it is invalid or unsuitable."""
-        kind = FileKind.STEPS if kind_of(path) is FileKind.STEPS else FileKind.SCENARIO
+        kind = FileKind.STEPS if detect_file_kind(path) is FileKind.STEPS else FileKind.SCENARIO
         document = read_document(path, Trust(path.parent, path in self.scenarios and self.trusted), kind)
         if document.problems:
             raise ScenarioError(document.problems)

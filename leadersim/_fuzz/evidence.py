@@ -8,11 +8,11 @@ from itertools import pairwise
 
 from analysis.measures.facts import Facts
 from sim.trace.records import (
+    BecameLeader,
     FaultCategory,
     FaultEnded,
     FaultStarted,
-    Followed,
-    Led,
+    LostLeadership,
     Paused,
     Record,
     RunEnded,
@@ -69,7 +69,7 @@ def collect_evidence(records: Sequence[Record]) -> Evidence:
     return Evidence(
         faults=frozenset(fault.category for fault in faults),
         longest_outage_ns=_measure_longest_outage(records) if has_recovered else 0,
-        has_rivals=len({record.node for record in records if type(record) is Led}) > 1,
+        has_rivals=len({record.node for record in records if type(record) is BecameLeader}) > 1,
         has_overlap=any(later_ns < to_ns for (_, to_ns), (later_ns, _) in pairwise(spans)),
         has_lost_state=any(fault.loses_state for fault in faults),
         longest_leadership_ns=max((to_ns - from_ns for from_ns, to_ns in spans), default=0),
@@ -79,7 +79,7 @@ def collect_evidence(records: Sequence[Record]) -> Evidence:
 def measure_slowest_recovery(facts: Facts) -> int:
     """Return the longest wait for a leader after the last fault of a run has ended, in nanoseconds."""
     healed_ns = max((ended.at_ns for ended in facts.of(FaultEnded)), default=0)
-    elections_ns = [led.at_ns for led in facts.of(Led)]
+    elections_ns = [led.at_ns for led in facts.of(BecameLeader)]
     slowest_ns = 0
     for from_ns, to_ns in facts.timeline.gaps:
         # `each_must_lead` kills a leader at the instant of its election, so one gap may have several waits.
@@ -107,8 +107,8 @@ def _list_leaderships(records: Sequence[Record]) -> list[tuple[int, int]]:
     began_ns: dict[str, int] = {}
     spans = []
     for record in records:
-        if type(record) is Led:
+        if type(record) is BecameLeader:
             began_ns.setdefault(record.node, record.at_ns)
-        elif isinstance(record, Followed | Paused) and record.node in began_ns:
+        elif isinstance(record, LostLeadership | Paused) and record.node in began_ns:
             spans.append((began_ns.pop(record.node), record.at_ns))
     return sorted(spans + [(from_ns, records[-1].at_ns) for from_ns in began_ns.values()])

@@ -18,14 +18,14 @@ from analysis.render import (
     Code,
     Column,
     Conclusion,
-    Displayed,
+    Displayable,
     Finding,
+    NextStep,
     Paragraph,
     Section,
-    Step,
     Table,
 )
-from analysis.verdict import Judged, decide
+from analysis.verdict import HasVerdict, decide
 from leadersim._addons.hosted.fuzz.screen import covered, failure_sections, not_failures
 from leadersim._addons.hosted.fuzz.search import Coverage, Failure
 from leadersim._fuzz.search import CASES_MIN, Counterexample, FuzzStats, FuzzTarget
@@ -48,7 +48,7 @@ LINES = 8
 
 
 @dataclass(frozen=True, repr=False, eq=False)
-class FuzzResult(Judged, Displayed):
+class FuzzResult(HasVerdict, Displayable):
     """The result of `fuzz`. It is true if the search passed. `print` shows it as the command does.
 
     Attributes:
@@ -265,10 +265,10 @@ class FuzzResult(Judged, Displayed):
             blocks = [*apart, *self._skipped()]
             conclusion = self._nothing_found()
             call = f"leadersim.fuzz(..., first={self.first + self.stats.cases})"
-            steps = [Step("continue", command=self.command, call=call)]
+            steps = [NextStep("continue", command=self.command, call=call)]
             if self.coverage and not (self.ok or self.coverage.random):  # it would start all over
                 advice = f"Repeat the search with a higher {Argument.SECONDS} or {Argument.CASES}."
-                steps = [Step("next", advice if self.stats.is_finished else "Repeat the search.")]
+                steps = [NextStep("next", advice if self.stats.is_finished else "Repeat the search.")]
             elif self.stats.cases >= CASES_MIN and not self.stats.evidence.has_rivals:
                 steps = []  # more of the same would not help
         elif self.coverage and self.failures:
@@ -281,7 +281,9 @@ class FuzzResult(Judged, Displayed):
             conclusion, steps = Conclusion("fail", LABELS["fail"], text), self._next_steps()
             has_raised = any("exception" in each.fields for each in self.failures[0].findings)
             if self.stats.cases and not (self.stats.elections or has_raised):
-                steps.insert(0, Step("next", "No copy ever led. Does `main` reach its call of `leading`?"))
+                steps.insert(
+                    0, NextStep("next", "No copy ever led. Does `main` reach its call of `leading`?")
+                )
         else:
             blocks = [*self._shown_counterexample(), *self._skipped()]
             conclusion = Conclusion(
@@ -346,13 +348,13 @@ class FuzzResult(Judged, Displayed):
         shown = {key: value for key, value in self.scenario.items() if key not in hidden}
         return Section("The scenario that fails", [Code(to_yaml(shown))])
 
-    def _next_steps(self) -> list[Step]:
+    def _next_steps(self) -> list[NextStep]:
         arguments = [path_argument(self.file or "FILE")]
         source = repr(str(self.file)) if self.file else "result.scenario"
         if ":" in self.protocol or self._needs_trust:  # a scenario runs no code by itself
             arguments.append("--trust")
         steps = [
-            Step(
+            NextStep(
                 "replay",
                 "" if self.file else "Copy the YAML above into a FILE.",
                 quoted(["leadersim", "run", *arguments]),
@@ -364,9 +366,9 @@ class FuzzResult(Judged, Displayed):
             steps = [replace(steps[0], text=text, command="")]
         if has_steps(self.scenario):
             text = "With --verbose, the replay also shows every saved record and sent message."
-            return [*steps, Step("next", text)] if is_command_line() else steps
+            return [*steps, NextStep("next", text)] if is_command_line() else steps
         command = quoted(["leadersim", "explain", *arguments]) if steps[0].command else ""
-        return [*steps, Step("why", command=command, call=f"leadersim.explain({source})")]
+        return [*steps, NextStep("why", command=command, call=f"leadersim.explain({source})")]
 
     def _skipped(self) -> Iterator[Block]:
         if not self.skipped:

@@ -54,7 +54,7 @@ from sim.rng.streams import Seed
 from sim.steps.file import has_steps, takes_steps
 from sim.steps.observation import observe
 from sim.syntax.quantities import duration
-from sim.trace.records import Led, RunEnded, ServiceLed, get_start
+from sim.trace.records import BecameLeader, BecameServerLeader, RunEnded, get_start
 
 WORK = 4_000_000
 """The default budget of a search, in events of the engine."""
@@ -343,7 +343,7 @@ def _run(target: FuzzTarget, trial: Trial, is_long: bool = False) -> CaseOutcome
     if is_long and recovered is not None:  # a pass must say how long this recovery took
         attempt = recovered
         false_alarm = ""
-    elections = sum(isinstance(record, (Led, ServiceLed)) for record in attempt.run.records)
+    elections = sum(isinstance(record, (BecameLeader, BecameServerLeader)) for record in attempt.run.records)
     if attempt.broken_assumption:
         return CaseOutcome(
             trial, skip_reason=attempt.broken_assumption, is_incomplete=True, may_be_fixed=True

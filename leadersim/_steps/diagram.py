@@ -17,7 +17,7 @@ from analysis.render import Code
 from protocols.api import MS, Entry, NodeId, Reply, Request, label_of
 from protocols.common.tcp import Reset
 from sim.invariants.base import KINDS
-from sim.steps.execution import Execution, Sent, Step
+from sim.steps.execution import Execution, SentMessage, Step
 from sim.trace.wording import join_words
 
 WIDTH = 80
@@ -82,7 +82,7 @@ class _Row:
     changes_leader: bool = False
     is_kept: bool = False  # whether it may show the cause of the violation, and so is never left out
     effects: list[str] = field(default_factory=list)
-    sent: list[Sent] = field(default_factory=list)
+    sent: list[SentMessage] = field(default_factory=list)
 
     @property
     def is_idle(self) -> bool:
@@ -104,8 +104,8 @@ class Diagram:
         self._last_fired: dict[tuple[NodeId, str], _Row] = {}
         self._firings: Counter[tuple[int, NodeId, str]] = Counter()  # by step and timer
         self._last_sent: dict[NodeId, _Row] = {}
-        self._arrivals: dict[Sent, _Row] = {}
-        self._sent_in: dict[Sent, int] = {}
+        self._arrivals: dict[SentMessage, _Row] = {}
+        self._sent_in: dict[SentMessage, int] = {}
         listen = execution.world.listen
         for kind in _EFFECTS:
             listen(kind, partial(self._on_note, kind))
@@ -190,14 +190,14 @@ class Diagram:
         answer = reply.value if is_read else reply.label
         self._effect(f"{node} answers request {reply.serial}: {answer}")
 
-    def _on_sent(self, node: NodeId, sent: Sent) -> None:
+    def _on_sent(self, node: NodeId, sent: SentMessage) -> None:
         self._sent_in[sent] = self._number
         self._rows[-1].sent.append(sent)
         self._last_sent[node] = self._rows[-1]
         if self._verbose:
             self._effect(f"{node} sends {sent.step.value} number {sent.step.number} to {sent.step.node}")
 
-    def _on_received(self, node: NodeId, sent: Sent) -> None:
+    def _on_received(self, node: NodeId, sent: SentMessage) -> None:
         message = _get_content(sent)
         text = label_of(message)
         if not isinstance(message, Reset) and (values := self._fields(message)):
@@ -363,7 +363,7 @@ def _abridge(rows: list[_Row]) -> Iterator[_Row]:
             yield _Row(group[0].number, "", f"... {len(group):,} more events")
 
 
-def _get_content(sent: Sent) -> object:
+def _get_content(sent: SentMessage) -> object:
     """Return a message without the TCP packet that may carry it."""
     return getattr(sent.message, "carried", sent.message)
 

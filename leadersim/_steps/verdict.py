@@ -11,7 +11,7 @@ from sim.attempt import EXCEPTION, describe_error
 from sim.engine.kernel import Livelock
 from sim.engine.watchdog import EndlessLoop, watch_for_loops
 from sim.errors import UserError
-from sim.steps.execution import Execution, Preempted, TooManyTimers
+from sim.steps.execution import Execution, StepPreempted, TooManyTimers
 
 
 def judged(execution: Execution, drive: Callable[[], None]) -> CaseFinding | None:
@@ -21,7 +21,10 @@ def judged(execution: Execution, drive: Callable[[], None]) -> CaseFinding | Non
         with watch_for_loops(lambda: execution.events):
             execution.start()
             drive()
-    except (Preempted, TooManyTimers):  # a candidate of the shrinker, which would make an inconclusive file
+    except (
+        StepPreempted,
+        TooManyTimers,
+    ):  # a candidate of the shrinker, which would make an inconclusive file
         return None
     except NeverRuns as mistake:
         raise UserError(str(mistake)) from None
@@ -32,7 +35,7 @@ def judged(execution: Execution, drive: Callable[[], None]) -> CaseFinding | Non
             EXCEPTION, describe_error(error), execution.now_ns, isinstance(error, Livelock | EndlessLoop)
         )
     decision = linearizability.check(execution.operations.values())
-    if isinstance(decision, linearizability.Conflict):
+    if isinstance(decision, linearizability.NotLinearizable):
         execution.world.report(linearizability.PROPERTY, (), decision.evidence)
     if execution.violation is None:
         return raised

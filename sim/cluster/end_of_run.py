@@ -7,8 +7,8 @@ from dataclasses import fields
 from typing import TYPE_CHECKING, Any
 
 from protocols.common.tcp import MAXIMUM_RTO
-from sim.trace.cluster_state import State
-from sim.trace.records import Followed, Led, Record, get_start
+from sim.trace.cluster_state import ClusterState
+from sim.trace.records import BecameLeader, LostLeadership, Record, get_start
 from sim.workloads.client import RetryingClient
 
 if TYPE_CHECKING:
@@ -43,7 +43,7 @@ class RunEnd:
         self._list_fault_ends = list_fault_ends
         self._extension_ns = extension_ns
         self._is_stalled = is_stalled  # whether that leader has a write pending beyond the client timeout
-        self._state = State(get_start(world.trace.events))
+        self._state = ClusterState(get_start(world.trace.events))
         self._seen = 0
         self._was_released = False  # whether a lock was held and released again during the extension
         self._latest_ns = world.scenario.duration_ns + extension_ns
@@ -92,19 +92,19 @@ class RunEnd:
         process = self._world.nodes[client].process
         return isinstance(process, RetryingClient) and process.failures.is_failing()
 
-    def _current_state(self) -> State:
+    def _current_state(self) -> ClusterState:
         events = self._world.trace.events
         for record in events[self._seen :]:
-            if isinstance(record, (Led, Followed)):
+            if isinstance(record, (BecameLeader, LostLeadership)):
                 self._was_released = self._is_late_release(record, self._state)
             if self._state.apply(record):
                 self._state.raise_fence()
         self._seen = len(events)
         return self._state
 
-    def _is_late_release(self, record: Record, state: State) -> bool:
+    def _is_late_release(self, record: Record, state: ClusterState) -> bool:
         """Return whether an effective, unimpaired holder releases its lock during the extension."""
-        if type(record) is not Followed or not record.released:
+        if type(record) is not LostLeadership or not record.released:
             return False
         is_late = record.at_ns > self._world.scenario.duration_ns
         return is_late and record.node in state.effective_leaders() and not state.is_impaired(record.node)

@@ -13,7 +13,7 @@ from sim.monitors.voters import Voters
 from sim.scenario.model import Liveness
 from sim.syntax.quantities import write_duration
 from sim.syntax.selectors import Nodes, Selector, SelectorContext, resolve, spread_to_machines
-from sim.trace.records import GAVE_UP, Led, Served, get_start
+from sim.trace.records import GAVE_UP, BecameLeader, ReadyToServe, get_start
 from sim.trace.wording import join_words
 
 
@@ -194,7 +194,7 @@ class LivenessPhase:
         leadership = leader, world.leading_term(leader)
         if world.group.resources and world.log(leader) is None:
             return leadership in self._writers
-        return any(type(r) is Served and (r.node, r.term) == leadership for r in world.trace.events)
+        return any(type(r) is ReadyToServe and (r.node, r.term) == leadership for r in world.trace.events)
 
     def _leaders(self) -> tuple[str, ...]:
         available = (node for node in self._world.contenders if node not in self._unavailable)
@@ -206,7 +206,7 @@ class LivenessPhase:
     def _check_split_brain(self) -> None:
         """Report a split brain that has lasted for more than half of `within`."""
         world, leaders = self._world, self._leaders()
-        began = {record.node: record.at_ns for record in world.trace.events if type(record) is Led}
+        began = {record.node: record.at_ns for record in world.trace.events if type(record) is BecameLeader}
         # Under packet loss, a second leader may appear briefly at any time.
         if len(leaders) > 1 and world.now - max(began[node] for node in leaders) > self._half_within_ns:
             world.report("lasting_split", leaders, "these nodes all still lead long after healing")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from protocols.api import DeleteLock
 from sim.engine.world import World
-from sim.trace.records import Led, LockDeleted
+from sim.trace.records import BecameLeader, LockDeleted
 
 
 class LockDeletions:
@@ -23,7 +23,7 @@ class LockDeletions:
         world = self._world
         if only_holder and world.protocol.is_hosted:
             # A program's keys need not form a queue: the oldest may be the heartbeat of a standby.
-            leaders = tuple(record.node for record in world.trace.events if type(record) is Led)
+            leaders = tuple(record.node for record in world.trace.events if type(record) is BecameLeader)
             owners, only_holder = leaders[-1:], False
         command = DeleteLock(len(self._asked), owners, dict(self._sessions), prefix, only_holder)
         self._asked.append((fault, world.now))

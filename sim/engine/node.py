@@ -48,17 +48,17 @@ from sim.engine.supervisor import Supervisor
 from sim.engine.terms import Terms
 from sim.rng.sampling import Sampler
 from sim.trace.records import (
+    BecameLeader,
+    BecameServerLeader,
     Crashed,
     Exited,
-    Followed,
     LeadershipChecked,
-    Led,
+    LostLeadership,
+    LostServerLeadership,
     Measured,
     MessageOutcome,
     Paused,
     Resumed,
-    ServiceFollowed,
-    ServiceLed,
     Started,
     StartRefused,
     TimerFired,
@@ -254,9 +254,11 @@ class Node:
         rank = self.terms.note_leader(self.name, term)
         if self.contends:
             self.trace.emit("leading", self.name)  # the checks of its rivals are recorded first
-            self.trace.announce(Led(self.now, self.name, term, self.has_own_token, rank - term), term)
+            self.trace.announce(
+                BecameLeader(self.now, self.name, term, self.has_own_token, rank - term), term
+            )
         else:
-            self.trace.announce(ServiceLed(self.now, self.name, term), term)
+            self.trace.announce(BecameServerLeader(self.now, self.name, term), term)
 
     def stop_leading(self, reason: str, released: bool = False) -> None:
         """Record that the process has stopped leading, if it was leading; see `Host.follow` and `release`."""
@@ -267,9 +269,9 @@ class Node:
         if released:
             self.trace.emit("released", self.name)
         if self.contends:
-            self.trace.announce(Followed(self.now, self.name, term, reason, released), reason)
+            self.trace.announce(LostLeadership(self.now, self.name, term, reason, released), reason)
         else:
-            self.trace.announce(ServiceFollowed(self.now, self.name, term, reason), reason)
+            self.trace.announce(LostServerLeadership(self.now, self.name, term, reason), reason)
 
     def leads(self) -> int | None:
         """Return the process's token if it considers itself leader now; see `SupportsLeads`."""

@@ -20,7 +20,16 @@ from typing import Any, Literal
 
 from protocols.api import NOTES
 from sim.engine.kernel import Kernel
-from sim.trace.records import Narrated, NodeEvent, Noted, Record, Saved, Synced, kind_of
+from sim.trace.records import (
+    FsyncCompleted,
+    Narrated,
+    NodeEvent,
+    Noted,
+    Record,
+    SaveStarted,
+    get_stored_name,
+    kind_of,
+)
 
 Level = Literal["off", "digest", "summary", "full"]
 LEVELS: tuple[Level, ...] = ("off", "digest", "summary", "full")
@@ -171,7 +180,7 @@ def _integers(record: Record) -> list[int]:
 def _fields_of(cls: type) -> tuple[int, Callable[[Record], tuple[object, ...]]]:
     """Return the code of a record class, and a getter for its fields (always two or more)."""
     digested = [field.name for field in fields(cls) if field.metadata.get("digested", True)]
-    return code_of(cls.__name__), attrgetter(*digested)
+    return code_of(get_stored_name(cls)), attrgetter(*digested)
 
 
 def _code_of_value(value: object) -> int:
@@ -238,10 +247,10 @@ def record_details(trace: Trace) -> None:
     """Record every save, fsync and protocol event from now on."""
 
     def on_saving(node: str, record: object) -> None:
-        trace.detail(Saved(trace.now, node, type(record).__name__, plain_fields(record)))
+        trace.detail(SaveStarted(trace.now, node, type(record).__name__, plain_fields(record)))
 
     def on_saved(node: str, count: int) -> None:
-        trace.detail(Synced(trace.now, node, count))
+        trace.detail(FsyncCompleted(trace.now, node, count))
 
     def on_narrated(node: str, sentence: str, values: dict[str, object]) -> None:
         trace.detail(Narrated(trace.now, node, sentence, plain(values), len(trace.events)))

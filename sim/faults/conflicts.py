@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import islice
 
-from sim.faults.base import NETWORK, Fault, Resource
+from sim.faults.base import NETWORK, AffectedPart, Fault
 from sim.faults.disk_and_clock import DiskFault
 from sim.faults.process import Crash, PowerOff, Restart, Wipe
 from sim.syntax.base import Context, ErrorAt, validation_error
@@ -77,13 +77,13 @@ def _groups(fault: Fault, context: Context) -> tuple[Nodes, ...] | None:
     return known if len(known) == len(groups) else None
 
 
-def _resources(fault: Fault, context: Context) -> frozenset[Resource] | None:
+def _resources(fault: Fault, context: Context) -> frozenset[AffectedPart] | None:
     """Return everything that a fault acts on, or None if that depends on the run."""
     groups = _groups(fault, context)
     return None if groups is None else fault.touches(groups)
 
 
-def _find_shared(first: Fault, second: Fault, context: Context) -> frozenset[Resource] | None:
+def _find_shared(first: Fault, second: Fault, context: Context) -> frozenset[AffectedPart] | None:
     """Return examples of what both faults act on, or None if that depends on the run.
 
     A fault on 1,000 nodes can act on a million links. Nodes that are in the same groups are interchangeable,

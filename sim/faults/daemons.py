@@ -11,7 +11,7 @@ from pydantic import Field
 
 from protocols import api
 from sim.errors import UserError
-from sim.faults.base import ActiveFault, Fault, Resource
+from sim.faults.base import ActiveFault, AffectedPart, Fault
 from sim.faults.wording import describe_selector
 from sim.syntax.selectors import Nodes
 from sim.trace.wording import name_nodes, were
@@ -39,7 +39,7 @@ class ProcessFault(Fault):
             return super().describe(entry)
         return f"{cls.noun} of {entry['process']} on {describe_selector(entry[cls.main_key()])}"
 
-    def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Resource]:
+    def touches(self, groups: tuple[Nodes, ...]) -> frozenset[AffectedPart]:
         """Return the programs that it hits. Without a duration there are none: another may restart them."""
         if self.process is None:
             return super().touches(groups)

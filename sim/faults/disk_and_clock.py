@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Literal, Self
 
 from pydantic import Field, model_validator
 
-from sim.faults.base import ActiveFault, Fault, Resource
+from sim.faults.base import ActiveFault, AffectedPart, Fault
 from sim.faults.wording import describe_selector, with_duration
 from sim.rng.distributions import Constant, Distribution, get_for_node
 from sim.syntax.base import Model, RateError, SignedDuration, validation_error
@@ -154,7 +154,7 @@ class DiskFault(Fault):
         disk.full = False
         disk.assess()
 
-    def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Resource]:
+    def touches(self, groups: tuple[Nodes, ...]) -> frozenset[AffectedPart]:
         """Return the disks with the kind of fault, since different kinds do not conflict."""
         return frozenset((self.disk.kind, node) for node in groups[0])
 

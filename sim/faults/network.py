@@ -10,7 +10,15 @@ from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, NamedTuple,
 
 from pydantic import Field, model_validator
 
-from sim.faults.base import NETWORK, ActiveFault, Fault, Mode, RequiredDuration, Resource, has_timing_jitter
+from sim.faults.base import (
+    NETWORK,
+    ActiveFault,
+    AffectedPart,
+    Fault,
+    Mode,
+    RequiredDuration,
+    has_timing_jitter,
+)
 from sim.faults.triggers import ClassName
 from sim.faults.wording import describe_selector, in_words
 from sim.syntax.base import Model, PositiveDuration, keys_of, validation_error
@@ -326,7 +334,7 @@ class Flap(Fault):
             network.heal(on)
             yield on.env.timeout(self.flap.up)
 
-    def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Resource]:
+    def touches(self, groups: tuple[Nodes, ...]) -> frozenset[AffectedPart]:
         """Return the links in both directions."""
         return super().touches(groups) | super().touches(groups[::-1])
 
@@ -487,7 +495,7 @@ class _OneProperty(LinkFault):
         ends = {} if self.selectors[0] == _ALL else {"to and from": name_nodes(on.groups[0])}
         return f"{_links(ends)} had {_degradations(self._as_written())}"
 
-    def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Resource]:
+    def touches(self, groups: tuple[Nodes, ...]) -> frozenset[AffectedPart]:
         """Return its nodes as one. A second value for just these may be meant to replace the first."""
         return frozenset({(f"{self.main_key()} of {groups[0]}", "")})
 
@@ -565,7 +573,7 @@ class Degrade(LinkFault):
             return f"{links} lost {written['loss']} of {lost}"
         return f"{links} had {_degradations(written)}{_only(written)}"
 
-    def touches(self, groups: tuple[Nodes, ...]) -> frozenset[Resource]:
+    def touches(self, groups: tuple[Nodes, ...]) -> frozenset[AffectedPart]:
         """Return its links. Degradations of different message types do not conflict."""
         only = f" of {self.degrade.message}" if self.degrade.message else ""
         return frozenset((what + only, link) for what, link in super().touches(groups))

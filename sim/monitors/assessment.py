@@ -15,7 +15,7 @@ from protocols.quorum_rules import (
     QuorumRules,
     SynchronousStandbys,
 )
-from sim.trace.cluster_state import DISTURBANCES, State
+from sim.trace.cluster_state import DISTURBANCES, ClusterState
 from sim.trace.records import (
     Crashed,
     DiskBlocked,
@@ -34,13 +34,13 @@ _SYMMETRIC_RULES = QuorumRules, NoQuorum, IndependentServers
 """The rules that give the same answers for nodes in the same situation. A subclass may single out a node."""
 
 
-class Assessor:
+class QuorumAssessor:
     """Follows the trace events of a run, and derives its `NodeAssessed` and `ElectionAssessed` records."""
 
     def __init__(self, start: RunStarted, rules: QuorumRules) -> None:
         self._rules = rules
         self._is_symmetric = type(rules) in _SYMMETRIC_RULES and not rules.never_elected
-        self._state = state = State(start)
+        self._state = state = ClusterState(start)
         self._contenders = frozenset(start.contenders)
         self._blocked: set[str] = set()
         self._daemon_faults: Counter[tuple[int, tuple[str, ...]]] = Counter()  # by (index, targets)

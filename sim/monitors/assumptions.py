@@ -12,7 +12,7 @@ PPB_PER_PPM = 1000
 
 
 @dataclass(frozen=True, slots=True)
-class Broken:
+class BrokenAssumption:
     """An assumption that the run has broken. `guarantees.py` decides what follows from that.
 
     Attributes:

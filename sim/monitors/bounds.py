@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from protocols.api import Assumptions
-from sim.monitors.assumptions import PPB_PER_PPM, Broken, format_duration, ratio
+from sim.monitors.assumptions import PPB_PER_PPM, BrokenAssumption, format_duration, ratio
 from sim.trace.records import BoundMeasured
 from sim.trace.wording import join_words
 
@@ -115,14 +115,14 @@ class Bounds:
 
         return took
 
-    def list_broken(self, property: str | None) -> Iterator[Broken]:
+    def list_broken(self, property: str | None) -> Iterator[BrokenAssumption]:
         """Yield the exceeded bounds of this property, and those that all share."""
         for bound in self._bounds:
             if not bound.properties or property in bound.properties:
                 measured, where = self._measure(bound)
                 if bound.is_broken(measured):
                     text = self._describe(bound, measured, where)
-                    yield Broken(text, bound.name, measured, is_specific=bool(bound.properties))
+                    yield BrokenAssumption(text, bound.name, measured, is_specific=bool(bound.properties))
 
     def measure_worst(self, key: str) -> int:
         """Return the worst value so far, among all nodes of the protocol, of what this key limits."""

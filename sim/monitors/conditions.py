@@ -6,7 +6,7 @@ from collections.abc import Callable, Container, Iterator, Sequence
 
 from protocols.api import ProtocolSpec
 from sim.invariants.registry import Listen
-from sim.monitors.assumptions import Broken, format_duration
+from sim.monitors.assumptions import BrokenAssumption, format_duration
 from sim.monitors.lost_renewals import watch_lost_renewals
 
 
@@ -54,11 +54,11 @@ class Conditions:
             for kind in ("started",) if self.stable_storage else ("led", "leader_known"):
                 listen(kind, lambda node, *values: self.down.discard(node))
 
-    def list_broken(self, property: str | None) -> Iterator[Broken]:
+    def list_broken(self, property: str | None) -> Iterator[BrokenAssumption]:
         """Yield what has broken the assumptions of this property, or those that all share."""
         for name, reason in self._reasons.items():
             if name in (None, property):
-                yield Broken(reason, is_specific=name is not None)
+                yield BrokenAssumption(reason, is_specific=name is not None)
 
     def _break(self, properties: tuple[str, ...], reason: str) -> None:
         for name in properties or (None,):

@@ -31,7 +31,7 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from sim.invariants.registry import OF_LIVENESS, OF_OWN_WRITES
-from sim.monitors.assumptions import Broken
+from sim.monitors.assumptions import BrokenAssumption
 from sim.monitors.bounds import Bounds
 from sim.monitors.conditions import Conditions
 from sim.monitors.lost_state import OF_CONSENSUS, LostState
@@ -51,7 +51,7 @@ def counts_in_steps(conditions: Conditions, property: str) -> bool:
     return not any(broken.is_specific for broken in conditions.list_broken(property))
 
 
-class Guarantees:
+class GuaranteeMonitor:
     """What the protocol still guarantees, after all that has happened in a run."""
 
     def __init__(self, world: World, scenario: Scenario, start: RunStarted) -> None:
@@ -111,16 +111,16 @@ class Guarantees:
         """Return how the run has broken the assumptions that all properties share, or "" if it has not."""
         return _describe(self._drop_tolerated(self._list_broken(None, ()), None))
 
-    def _list_broken(self, property: str | None, nodes: tuple[str, ...]) -> list[Broken]:
+    def _list_broken(self, property: str | None, nodes: tuple[str, ...]) -> list[BrokenAssumption]:
         found = list(self.conditions.list_broken(property))
         if loss := self.lost_state.find_cause(property, nodes):
-            found.append(Broken(loss, "lost_state", is_specific=True))
+            found.append(BrokenAssumption(loss, "lost_state", is_specific=True))
         return [*found, *self.bounds.list_broken(property)]
 
-    def _drop_tolerated(self, found: list[Broken], property: str | None) -> list[Broken]:
+    def _drop_tolerated(self, found: list[BrokenAssumption], property: str | None) -> list[BrokenAssumption]:
         return [broken for broken in found if not self._must_tolerate(broken, property)]
 
-    def _must_tolerate(self, broken: Broken, property: str | None) -> bool:
+    def _must_tolerate(self, broken: BrokenAssumption, property: str | None) -> bool:
         """Return whether the scenario demands the property despite this broken assumption (rule 5)."""
         if broken.key == "lost_state":
             return self._required.lost_state and (property is None or property in _DESPITE_LOST_STATE)
@@ -128,5 +128,5 @@ class Guarantees:
         return limit is not None and broken.measured <= limit
 
 
-def _describe(broken: Iterable[Broken]) -> str:
+def _describe(broken: Iterable[BrokenAssumption]) -> str:
     return "; ".join(each.text for each in broken)

@@ -7,7 +7,14 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from sim.engine.recorder import Trace
-from sim.trace.records import Answered, Campaigned, LeaderKnown, MembersChanged, Served, Stalled
+from sim.trace.records import (
+    Campaigned,
+    FirstAnswerReceived,
+    LeaderKnown,
+    MembersChanged,
+    ReadyToServe,
+    WriteStalled,
+)
 
 if TYPE_CHECKING:
     from protocols.api import Group
@@ -201,12 +208,12 @@ class LeaderEvents:
     def _stalled_until_given_up(self, node: str, term: int, requests: Sequence[_Request]) -> None:
         since_ns, until_ns = min(request.since_ns for request in requests), self._given_up_ns(requests)
         if until_ns - since_ns > self._timeout_ns:
-            self._trace.add_event(Stalled(self._trace.now, node, term, since_ns, until_ns))
+            self._trace.add_event(WriteStalled(self._trace.now, node, term, since_ns, until_ns))
 
     def _serve(self, node: str, term: int) -> None:
         if (node, term) not in self._served:
             self._served.add((node, term))
-            self._trace.announce(Served(self._trace.now, node, term), term)
+            self._trace.announce(ReadyToServe(self._trace.now, node, term), term)
 
     def _is_overdue(self, since_ns: int) -> bool:
         return self._trace.kernel._now - since_ns > self._timeout_ns
@@ -217,7 +224,7 @@ class LeaderEvents:
 
     def _record_stall(self, node: str, term: int, since_ns: int) -> None:
         """Record a stall that has lasted until now."""
-        self._trace.add_event(Stalled(self._trace.now, node, term, since_ns, self._trace.now))
+        self._trace.add_event(WriteStalled(self._trace.now, node, term, since_ns, self._trace.now))
 
     def is_stalled(self, node: str) -> bool:
         """Return whether this leader has had a write pending for longer than the client timeout."""
@@ -234,7 +241,7 @@ class LeaderEvents:
         """Record the first successful answer that a client receives from a new term."""
         if term > self.newest_answer:
             self.newest_answer = term
-            self._trace.add_event(Answered(self._trace.now, client, node, term))
+            self._trace.add_event(FirstAnswerReceived(self._trace.now, client, node, term))
 
     def finish(self) -> None:
         """Record the stalls that are still in progress at the end of the run."""

@@ -24,9 +24,9 @@ from sim.faults.network import Heal, LinkFault, ResetConnections
 from sim.faults.process import Restart
 from sim.faults.requests import Lose
 from sim.invariants.registry import OF_OWN_WRITES
-from sim.monitors.assumptions import Broken
+from sim.monitors.assumptions import BrokenAssumption
 from sim.monitors.bounds import Bounds
-from sim.trace.records import Crashed, FaultStarted, Led, Started
+from sim.trace.records import BecameLeader, Crashed, FaultStarted, Started
 
 if TYPE_CHECKING:
     from sim.engine.world import World
@@ -73,14 +73,14 @@ class ProgramAssumptions:
             return False
         return _may_be_late(self._world, self._faults, nodes[0])
 
-    def list_broken(self, property: str, nodes: tuple[str, ...]) -> list[Broken]:
+    def list_broken(self, property: str, nodes: tuple[str, ...]) -> list[BrokenAssumption]:
         """Return the broken assumptions of a property that these nodes violate now."""
         world = self._world
         if property == "progress" and _has_half_open_connection(world):
-            return [Broken("a connection is half-open, and TCP may take hours to notice that")]
+            return [BrokenAssumption("a connection is half-open, and TCP may take hours to notice that")]
         if self.has_terms and property in (*OF_TERMS, "token_order", "fencing"):
             if loss := _find_lost_state(world):
-                return [Broken(loss, "lost_state")]
+                return [BrokenAssumption(loss, "lost_state")]
             if property in OF_TERMS or (property == "token_order" and self.allows_overlap):
                 return []
         if property not in _OF_THE_LOCK:
@@ -90,13 +90,13 @@ class ProgramAssumptions:
         )  # no deadline stops a write
         return list(dict.fromkeys(self._list_untolerated(tolerated)))
 
-    def _list_untolerated(self, tolerated: set[str]) -> Iterator[Broken]:
+    def _list_untolerated(self, tolerated: set[str]) -> Iterator[BrokenAssumption]:
         happened = _list_faults_so_far(self._world, self._faults)
         for kind, noun in _KINDS.items():
             text = f"{self._world.protocol.name} does not tolerate {noun}"
             for kinds, fault in happened:
                 if kind in kinds - tolerated:
-                    yield Broken(text, *self._measure(fault))
+                    yield BrokenAssumption(text, *self._measure(fault))
 
     def _measure(self, fault: Fault | None) -> tuple[str, int]:
         """Return the key of `must_tolerate` that can cover a fault, and the value that it has to cover."""
@@ -126,7 +126,7 @@ def _may_be_late(world: World, faults: Sequence[Fault], node: str) -> bool:
     """
     term = world.leading_term(node) or 0
     for record in world.trace.events:
-        if type(record) is Led and record.term > term:
+        if type(record) is BecameLeader and record.term > term:
             starts = (each for each in world.trace.events if type(each) is Started and each.node == node)
             is_recent = world.now - record.at_ns <= max(world.protocol.times_ns)
             was_running = max(each.at_ns for each in starts) <= record.at_ns

@@ -1,6 +1,6 @@
 """Reads the `expect:` and `preconditions:` blocks: conditions on metrics, with values in the metric's unit.
 
-`read_expect` turns the block into `Condition` objects. `analysis.checks` checks them later.
+`read_expect` turns the block into `Expectation` objects. `analysis.checks` checks them later.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from sim.trace.expectation import (
     HIGHER_IS_BETTER,
     PERCENTILES,
     VIOLATION_PREFIX,
-    Condition,
+    Expectation,
     MetricInfo,
     MetricUnit,
     split_percentile,
@@ -44,7 +44,7 @@ def expand_safety(metrics: Mapping[str, MetricInfo]) -> dict[str, str]:
     return dict.fromkeys([*harms, *violations, "not_recovered", "missed_faults"], ">= 0")
 
 
-def read_expect(written: object, context: Context) -> tuple[Condition, ...]:
+def read_expect(written: object, context: Context) -> tuple[Expectation, ...]:
     """Parse the `expect:` block of a scenario."""
     if written == SAFETY:
         written = expand_safety(context.metrics)
@@ -52,7 +52,7 @@ def read_expect(written: object, context: Context) -> tuple[Condition, ...]:
         raise ValueError(
             f"found {describe(written)}, expected a mapping such as {{leader_changes: 1}}, or {SAFETY}"
         )
-    parsed: list[Condition] = []
+    parsed: list[Expectation] = []
     with collect_errors() as at:
         for metric, comparison in written.items():
             with at(metric):
@@ -72,7 +72,7 @@ def key_by_metric(written: object) -> object:
     return by_metric if len(by_metric) == len(written) else written
 
 
-def _read_preconditions(written: object, context: Context) -> tuple[Condition, ...]:
+def _read_preconditions(written: object, context: Context) -> tuple[Expectation, ...]:
     if isinstance(written, Mapping):  # as in `expect:`
         lines = (
             f"{each.name} {each.operator} {each.text.lstrip('<>=! ')}"
@@ -81,7 +81,7 @@ def _read_preconditions(written: object, context: Context) -> tuple[Condition, .
         raise OtherForm(written, tuple(lines))
     if not isinstance(written, tuple):
         raise ValueError(f"found {describe(written)}, expected a list such as [leader_changes >= 1]")
-    parsed: list[Condition] = []
+    parsed: list[Expectation] = []
     with collect_errors() as at:
         for index, text in enumerate(written):
             with at(index):
@@ -96,7 +96,7 @@ def _read_preconditions(written: object, context: Context) -> tuple[Condition, .
 
 def _read_conditions(
     name: str, written: object, line: int, metrics: Mapping[str, MetricInfo]
-) -> Iterator[Condition]:
+) -> Iterator[Expectation]:
     """Yield the conditions on one figure. `violations.` may be followed by any invariant's name."""
     unit: MetricUnit
     if name.startswith(VIOLATION_PREFIX) and name not in metrics:
@@ -114,10 +114,12 @@ def _read_conditions(
         if operator == "==" and not text.startswith("==") and unit != "count" and not is_extreme:
             limit = f">= {text}" if metric in HIGHER_IS_BETTER else f"< {text}"
             raise suggest_value(f"found {text} without an operator", written, limit)
-        yield Condition(metric, operator, value, text, line, percentile)
+        yield Expectation(metric, operator, value, text, line, percentile)
 
 
-def parse_conditions(text: object, metrics: Mapping[str, MetricInfo], line: int = 0) -> tuple[Condition, ...]:
+def parse_conditions(
+    text: object, metrics: Mapping[str, MetricInfo], line: int = 0
+) -> tuple[Expectation, ...]:
     """Parse a line of `preconditions:`, such as `availability >= 99%`.
 
     Raises:
@@ -222,7 +224,7 @@ def _guess_figure(name: str, metrics: Mapping[str, MetricInfo]) -> str:
     return anomalies.get(find_meant(name, anomalies), "")
 
 
-def _check_watched(condition: Condition, context: Context) -> None:
+def _check_watched(condition: Expectation, context: Context) -> None:
     """Reject a condition on a property that the run does not check, since no violation would be counted."""
     if not condition.metric.startswith(VIOLATION_PREFIX) or condition.allows_any:
         return
@@ -270,9 +272,9 @@ def build_expect_schema(metrics: Mapping[str, MetricInfo]) -> dict[str, object]:
 
 _PRECONDITIONS_SCHEMA = {"type": "array", "items": {"type": "string", "pattern": _LINE.pattern}}
 Expect = Annotated[
-    tuple[Condition, ...], Syntax(read_expect, dict)
+    tuple[Expectation, ...], Syntax(read_expect, dict)
 ]  # `json_schema` adds `build_expect_schema`
 Preconditions = Annotated[
-    tuple[Condition, ...],
+    tuple[Expectation, ...],
     Syntax(_read_preconditions, lambda: {"anyOf": [_PRECONDITIONS_SCHEMA, {"type": "object"}]}),
 ]

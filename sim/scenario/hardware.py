@@ -14,13 +14,13 @@ from sim.syntax import distributions, histograms, quantities
 from sim.syntax.base import (
     SHARED,
     Context,
+    ConvertAfterValidation,
     Duration,
     Fraction,
     Model,
     PositiveDuration,
     RateBound,
     RateError,
-    Read,
     either,
     validation_error,
 )
@@ -161,15 +161,15 @@ class Clocks(Model):
         description="a bound such as 1%, by which a leader's clock is slow and those of the other contenders "
         "and the servers are fast; or a distribution of rate errors; or {n1: -100ppm, clients: ...}",
     )
-    offset: Annotated[Mapping[str, Distribution], Read(_Offsets, _list_by_node)] = Field(
+    offset: Annotated[Mapping[str, Distribution], ConvertAfterValidation(_Offsets, _list_by_node)] = Field(
         "0s", validate_default=True, description="initial offset of all wall clocks, or {n1: -2s, ...}"
     )
-    drift_model: Annotated[DriftModel, Read(either(Literal["constant"], DriftModel), _read_drift_model)] = (
-        Field(
-            "constant",
-            validate_default=True,
-            description="how the rate error changes over time (default: constant)",
-        )
+    drift_model: Annotated[
+        DriftModel, ConvertAfterValidation(either(Literal["constant"], DriftModel), _read_drift_model)
+    ] = Field(
+        "constant",
+        validate_default=True,
+        description="how the rate error changes over time (default: constant)",
     )
     ntp: Ntp | None = Field(None, description="correction of the wall clocks (default: none)")
 

@@ -40,9 +40,9 @@ from sim.syntax.python_values import FloatOverride, remember_if_passed
 from sim.syntax.quantities import describe, split_range, to_integer
 from sim.syntax.trust import Trust
 from sim.syntax.vocabulary import find_meant, find_synonyms
-from sim.syntax.yaml_document import Document, Path, Place, parse_value
+from sim.syntax.yaml_document import Document, Path, SourcePosition, parse_value
 from sim.trace.expectation import MetricInfo
-from sim.untrusted.file_kinds import FileKind, kind_of, mismatch
+from sim.untrusted.file_kinds import FileKind, detect_file_kind, mismatch
 from sim.untrusted.files import entries, expand_home, keep_tilde, read_file, resolve, walk
 from sim.workloads import registry as workloads
 
@@ -294,8 +294,8 @@ def _switch_protocol(document: Document, name: str, trust: Trust) -> tuple[str, 
         known = [key for key in known if key not in unfit]
     kept = {key: value for key, value in written.items() if key in known}
     document.values["protocol"] = {**kept, "name": name}
-    document.places[("protocol", "name")] = Place(1, 1, 1, 1, argument)
-    document.places.setdefault(("protocol",), Place(1, 1, 1, 1, argument))
+    document.places[("protocol", "name")] = SourcePosition(1, 1, 1, 1, argument)
+    document.places.setdefault(("protocol",), SourcePosition(1, 1, 1, 1, argument))
     document.refused -= {("protocol",), ("protocol", "name")}
     return tuple(key for key in written if key not in known)
 
@@ -332,7 +332,7 @@ def _override(document: Document, argument: str) -> None:
     path = parse_path(argument)
     if not equals or "" in path:
         raise ScenarioError([Problem(shown, 1, 1, "", "expected path=value, such as seed=7")])
-    value = Document(shown, {}, {path: Place(1, 1, 1, 1)})
+    value = Document(shown, {}, {path: SourcePosition(1, 1, 1, 1)})
     # A condition such as `>= 1` is not YAML.
     is_condition = re.match(r"\s*([<>]|[!=]=)", written)
     parsed = written.strip() if is_condition else parse_value(written, value, path)
@@ -351,9 +351,9 @@ def _override(document: Document, argument: str) -> None:
     document.refused = {at for at in document.refused if at[: len(path)] != path}
     document.places = {at: place for at, place in document.places.items() if at[: len(path)] != path}
     for length in range(1, len(path)):
-        document.places.setdefault(path[:length], Place(1, 1, 1, column, shown))
+        document.places.setdefault(path[:length], SourcePosition(1, 1, 1, column, shown))
     for at, place in value.places.items():
-        document.places[at] = Place(1, 1, 1, column + place.value_column - 1, shown)
+        document.places[at] = SourcePosition(1, 1, 1, column + place.value_column - 1, shown)
 
 
 def _copy_protocol_block(document: Document) -> dict[str, Any]:
@@ -530,7 +530,7 @@ def _drop_configs(files: list[FilePath]) -> list[FilePath]:
 
 
 def _is_test(file: FilePath) -> bool:
-    return "protocol" in _peek(file) or kind_of(file) in (FileKind.SCENARIO, FileKind.STEPS)
+    return "protocol" in _peek(file) or detect_file_kind(file) in (FileKind.SCENARIO, FileKind.STEPS)
 
 
 def _peek(file: FilePath, word: bytes = b"") -> Mapping[str, object]:

@@ -141,15 +141,15 @@ class Setup:
         return any(abs(ppb) > ppm * PPB_PER_PPM for ppb in self.drift_ppb.values())
 
 
-class Impossible(Exception):
+class StepImpossible(Exception):
     """A step cannot be taken in the current state. The message is a clause that says why."""
 
 
-class Unsupported(Impossible):
+class StepUnsupported(StepImpossible):
     """A step is impossible in every state. That is a mistake in the steps, not the effect of a bug fix."""
 
 
-class Preempted(Exception):
+class StepPreempted(Exception):
     """A step has fired earlier timers, which cancelled or postponed its own. The execution can continue."""
 
 
@@ -158,7 +158,7 @@ class TooManyTimers(Exception):
 
 
 @dataclass(slots=True, eq=False)
-class Sent:
+class SentMessage:
     """A message that has left its node.
 
     Attributes:
@@ -174,7 +174,7 @@ class Sent:
     message: Any
     sent_in: int
     sent_ns: int
-    channel: deque[Sent] | None
+    channel: deque[SentMessage] | None
     has_arrived: bool = False
 
 
@@ -264,10 +264,10 @@ class StepHost:
         return timer
 
     def get_deadline(self, name: str) -> int:
-        """Return the true time at which a timer is due, or raise `Impossible`."""
+        """Return the true time at which a timer is due, or raise `StepImpossible`."""
         if name not in self.due:
             others = f", only {', '.join(map(repr, self.due))}" if self.due else ""
-            raise Impossible(f"the timer '{name}' of {self.id} is not set{others}")
+            raise StepImpossible(f"the timer '{name}' of {self.id} is not set{others}")
         return self.due[name]
 
     def note(self, kind: str, *values: object) -> None:
@@ -320,14 +320,14 @@ class Execution:
         self.longest_timers: dict[str, int] = {}
         self.may_be_stuck = False
         self.steps: list[Step] = []
-        self.sent: defaultdict[tuple[NodeId, NodeId, str], list[Sent]] = defaultdict(list)
+        self.sent: defaultdict[tuple[NodeId, NodeId, str], list[SentMessage]] = defaultdict(list)
         self.operations: dict[int, Operation] = {}
         self.violation: tuple[str, str] | None = None
         group = replace(group_of(spec, parameters), clients=(CLIENT,) if keeps_log(spec) else ())
         self.world = StepWorld(spec, parameters, group, self._post, self._report)
         self.machines = {node: StepHost(self, node) for node in self.world.roles}
         self._down_at_once = find_common_assumptions(spec, parameters).down_at_once
-        self._channels: defaultdict[tuple[NodeId, NodeId, int, bool], deque[Sent]] = defaultdict(deque)
+        self._channels: defaultdict[tuple[NodeId, NodeId, int, bool], deque[SentMessage]] = defaultdict(deque)
         self._requests: dict[int, tuple[Request, int]] = {}  # each with the newest term that had answered
         self._newest_answer = -1
         self.voters = Voters()
@@ -341,7 +341,7 @@ class Execution:
         self.world.finish_step()
 
     def take(self, step: Step) -> None:
-        """Take a step. Raise `Impossible`, `Preempted`, `TooManyTimers`, or what the protocol raises."""
+        """Take a step. Raise `StepImpossible`, `StepPreempted`, `TooManyTimers`, or what the protocol raises."""
         self._count_event()
         if step.action == "receive" and not step.number:
             step = self._find_message(step).step
@@ -350,7 +350,7 @@ class Execution:
         self.steps.append(step)
         try:
             self._act(step)
-        except Impossible:
+        except StepImpossible:
             self.steps.pop()
             raise
         self.world.finish_step()
@@ -375,7 +375,7 @@ class Execution:
             case "restart":
                 self._restart(self.machines[step.node])
             case _ if step.node not in self.world.processes:
-                raise Impossible(f"{step.node} is not running")
+                raise StepImpossible(f"{step.node} is not running")
             case _:
                 self._act_on_process(step)
 
@@ -404,7 +404,7 @@ class Execution:
     # Messages -----------------------------------------------------------------------------------
 
     def _post(
-        self, source: NodeId, target: NodeId, message: object, channel: deque[Sent] | None = None
+        self, source: NodeId, target: NodeId, message: object, channel: deque[SentMessage] | None = None
     ) -> None:
         if target in self.world.group.clients:
             self._on_reply(source, message)
@@ -414,7 +414,7 @@ class Execution:
         kind = type(getattr(message, "carried", message)).__name__
         alike = self.sent[source, target, kind]
         step = Step("receive", target, kind, source, len(alike) + 1)
-        sent = Sent(step, message, len(self.steps), self.now_ns, channel)
+        sent = SentMessage(step, message, len(self.steps), self.now_ns, channel)
         alike.append(sent)
         if channel is not None:
             channel.append(sent)
@@ -433,7 +433,7 @@ class Execution:
             case _ if type(packet) not in tcp.PACKETS:
                 self._post(source, target, packet)
 
-    def list_tcp_in_flight(self) -> list[Sent]:
+    def list_tcp_in_flight(self) -> list[SentMessage]:
         """Return the messages of TCP that have not arrived, oldest first."""
         return sorted(chain(*self._channels.values()), key=lambda sent: sent.sent_ns)
 
@@ -444,40 +444,40 @@ class Execution:
         )
         return connection is not None and connection.is_open
 
-    def _find_message(self, step: Step) -> Sent:
-        """Return the message that a step would deliver, or raise `Impossible`."""
+    def _find_message(self, step: Step) -> SentMessage:
+        """Return the message that a step would deliver, or raise `StepImpossible`."""
         alike = self.sent[step.source, step.node, step.value]
         if 0 < step.number <= len(alike):
             return alike[step.number - 1]
         if step.number and alike:
-            raise Impossible(f"{step.source} has sent only {len(alike)} {step.value} to {step.node}")
+            raise StepImpossible(f"{step.source} has sent only {len(alike)} {step.value} to {step.node}")
         for sent in reversed(alike):
             if not sent.has_arrived:
                 return sent
-        raise Impossible(f"no {step.value} from {step.source} to {step.node} is in flight")
+        raise StepImpossible(f"no {step.value} from {step.source} to {step.node} is in flight")
 
-    def _receive(self, sent: Sent) -> None:
+    def _receive(self, sent: SentMessage) -> None:
         source, node, world = sent.step.source, sent.step.node, self.world
         if sent.channel is not None and sent.has_arrived:
-            raise Impossible("the message has arrived already, and TCP does not duplicate it")
+            raise StepImpossible("the message has arrived already, and TCP does not duplicate it")
         oldest = sent.channel[0] if sent.channel else sent
         if self.assumed.delay_ns is not None and self.now_ns - oldest.sent_ns > self.assumed.delay_ns:
-            raise Impossible("the message is older than the longest delay that the protocol assumes")
+            raise StepImpossible("the message is older than the longest delay that the protocol assumes")
         if sent.channel is not None:
             while not sent.has_arrived:  # TCP first delivers all that was sent before it
                 self.machines[node].on_packet(source, self._arrive(sent.channel.popleft()))
                 world.finish_step()
         elif node not in world.processes:
             if not self.machines[node].has_power or Refused not in world.handlers[source]:
-                raise Impossible(f"{node} is not running")
+                raise StepImpossible(f"{node} is not running")
             self._arrive(sent)
             self._post(node, source, Refused(node))
         elif type(sent.message) in world.handlers[node]:
             world.receive(source, node, self._arrive(sent))
         else:
-            raise Impossible(f"{node} has no handler for {sent.step.value}")
+            raise StepImpossible(f"{node} has no handler for {sent.step.value}")
 
-    def _arrive(self, sent: Sent) -> object:
+    def _arrive(self, sent: SentMessage) -> object:
         self.world.note(sent.step.node, "received", sent)
         sent.has_arrived = True
         return sent.message
@@ -486,7 +486,7 @@ class Execution:
         connections = self.machines[node].tcp.connections.values()
         broken = [end for end in connections if end.peer == peer and end.is_open and end.opened]
         if not broken:
-            raise Impossible(f"{node} has no connection to {peer}")
+            raise StepImpossible(f"{node} has no connection to {peer}")
         for connection in broken:
             connection.reset()
             connection.fail("reset")
@@ -506,7 +506,7 @@ class Execution:
         nodes = self.machines if self.is_punctual else [machine.id]
         has_fired = self._fire_until(machine.get_deadline(name), nodes, last=(machine.id, name))
         if not has_fired and self.violation is None:
-            raise Preempted(f"an earlier timer has cancelled or postponed '{name}' of {machine.id}")
+            raise StepPreempted(f"an earlier timer has cancelled or postponed '{name}' of {machine.id}")
 
     def _repeat(self, machine: StepHost, name: str) -> None:
         """Fire a timer until its node does something, as when a count of ticks reaches a timeout."""
@@ -519,13 +519,13 @@ class Execution:
 
     def _set_wall_clock(self, machine: StepHost, error_ns: int) -> None:
         if self.assumed.clock_error_ns is not None and abs(error_ns) > self.assumed.clock_error_ns:
-            raise Impossible("the error of the wall clock is larger than the protocol assumes")
+            raise StepImpossible("the error of the wall clock is larger than the protocol assumes")
         machine.wall_error_ns = error_ns
 
     def _wait_until_before(self, machine: StepHost, name: str) -> None:
         duration_ns = machine.get_deadline(name) - BEFORE_TIMER_NS - self.now_ns
         if duration_ns <= 0:
-            raise Impossible(f"the timer '{name}' of {machine.id} is due already")
+            raise StepImpossible(f"the timer '{name}' of {machine.id} is due already")
         self._wait(duration_ns)
 
     def _wait(self, duration_ns: int) -> None:
@@ -565,12 +565,12 @@ class Execution:
         stopping = [host.id for host in self.machines.values() if host.is_stopping]
         down = world.conditions.down | {node, *stopping}
         if self._down_at_once is not None and len(down) > self._down_at_once:
-            raise Impossible("more nodes would be down at once than the protocol assumes")
+            raise StepImpossible("more nodes would be down at once than the protocol assumes")
         if action != "stop" or Stop not in world.handlers[node]:
             machine.has_power = action != "power_off"
             world.crash(node, machine.has_power)
         elif machine.is_stopping:
-            raise Impossible(f"{node} is stopping already")
+            raise StepImpossible(f"{node} is stopping already")
         else:
             machine.is_stopping = True
             world.receive(node, node, Stop(partial(machine.exit, "stopped")))
@@ -587,7 +587,7 @@ class Execution:
 
     def _restart(self, machine: StepHost) -> None:
         if machine.id in self.world.processes:
-            raise Impossible(f"{machine.id} is running")
+            raise StepImpossible(f"{machine.id} is running")
         machine.incarnation += 1
         if not machine.has_power:
             machine.has_power = True
@@ -600,13 +600,13 @@ class Execution:
         if action == "stall_disk":
             self.world.stall_disk(node)
         elif node not in self.world.stalled:
-            raise Impossible(f"the disk of {node} is not stalled")
+            raise StepImpossible(f"the disk of {node} is not stalled")
         elif action == "resume_disk":
             self.world.resume_disk(node)
         elif self.world.stalled[node]:
             self.world.complete_save(node)
         else:
-            raise Impossible(f"{node} has no pending save")
+            raise StepImpossible(f"{node} has no pending save")
 
     # The client and the administrator -----------------------------------------------------------
 
@@ -627,7 +627,9 @@ class Execution:
     def _run_command(self, step: Step) -> None:
         node, world = step.node, self.world
         if not self.supports(node, step.action):
-            raise Unsupported(f"{node} does not support `{step.action}` with this protocol and its settings")
+            raise StepUnsupported(
+                f"{node} does not support `{step.action}` with this protocol and its settings"
+            )
         match step.action:
             case "request":
                 request = self._get_request(step.value, step.number)
@@ -638,7 +640,7 @@ class Execution:
             case "members":
                 world.receive(node, node, step.value)
             case "resign" if node not in world.leading:
-                raise Impossible(f"{node} is not a leader")
+                raise StepImpossible(f"{node} is not a leader")
             case _:
                 check_result(getattr(world.processes[node], step.action)())
 
@@ -646,7 +648,7 @@ class Execution:
         """Return the request with this serial. A put writes its serial, so that all values are distinct."""
         if serial not in self._requests:
             if serial < max(self._requests, default=0):
-                raise Impossible(f"there is no request {serial} to repeat")
+                raise StepImpossible(f"there is no request {serial} to repeat")
             command = ("put", KEY, serial) if operation == "put" else ("get", KEY)
             self.operations[serial] = Operation(
                 self.now_ns, -1, CLIENT, serial, command, "info", None, 1, "", 0
@@ -655,7 +657,7 @@ class Execution:
             self._requests[serial] = Request(CLIENT, serial, oldest, command), self._newest_answer
         request = self._requests[serial][0]
         if request.command[0] != operation:
-            raise Unsupported(f"request {serial} is not a {operation}")
+            raise StepUnsupported(f"request {serial} is not a {operation}")
         return request
 
     def _on_reply(self, node: NodeId, reply: object) -> None:

@@ -8,7 +8,7 @@ from math import inf
 from typing import NamedTuple
 
 from protocols.api import NodeId, fields_of_kind
-from sim.steps.execution import Execution, Impossible, Sent, Step
+from sim.steps.execution import Execution, SentMessage, Step, StepImpossible
 from sim.syntax.quantities import write_duration
 from sim.trace.wording import join_words
 
@@ -48,7 +48,7 @@ class FairRun:
         self._nodes = nodes
         self.timer_ns = timer_ns
         self.latency_ns = latency_ns
-        self._in_flight: deque[Sent] = deque(execution.list_tcp_in_flight())  # old datagrams are lost
+        self._in_flight: deque[SentMessage] = deque(execution.list_tcp_in_flight())  # old datagrams are lost
         self.leaders: list[NodeId] = []
         self._changed_ns, self._changed_at = execution.now_ns, execution.events
         self._began_ns, self._began_at = execution.now_ns, execution.events
@@ -91,7 +91,7 @@ class FairRun:
 
     def _take(self, step: Step) -> None:
         if self._execution.violation is None:
-            with suppress(Impossible):  # such as a message to a node that is down
+            with suppress(StepImpossible):  # such as a message to a node that is down
                 self._execution.take(step)
 
     def _end_faults(self) -> None:

@@ -16,10 +16,10 @@ from sim.scenario.components import Protocol, ProtocolBlock
 from sim.steps.execution import Action, Command, Execution, Setup, Step
 from sim.syntax.base import (
     Context,
+    ConvertAfterValidation,
     Model,
     PositiveDuration,
     RateError,
-    Read,
     SignedDuration,
     nearest,
     validation_error,
@@ -74,7 +74,7 @@ def _check_property(name: str, context: Context) -> str:
     return name
 
 
-Node = Annotated[str, Read(str, _check_node)]
+Node = Annotated[str, ConvertAfterValidation(str, _check_node)]
 Number = Annotated[int, Field(ge=1)]
 
 
@@ -137,7 +137,7 @@ class StepFile(Model):
     protocol: Protocol
     seed: int = Field(0, ge=0)
     drift: dict[Node, RateError] = Field(default_factory=dict)
-    ignore: tuple[Annotated[str, Read(str, _check_property)], ...] = ()
+    ignore: tuple[Annotated[str, ConvertAfterValidation(str, _check_property)], ...] = ()
     steps: tuple[WrittenStep, ...]
     prevented: tuple[Number, ...] = ()
 

@@ -21,7 +21,7 @@ IDLE_TICKS = 3
 """A timer is a tick if it fires so often in a row without an effect, and then makes a contender act."""
 
 
-class Observed(NamedTuple):
+class ObservedBehaviour(NamedTuple):
     """The result of `observe`.
 
     Attributes:
@@ -38,20 +38,20 @@ class Observed(NamedTuple):
     ticks: frozenset[str] = frozenset()
 
 
-_outside_calls: dict[object, list[tuple[ProtocolSpec, Observed]]] = {}
+_outside_calls: dict[object, list[tuple[ProtocolSpec, ObservedBehaviour]]] = {}
 """Takes the place of `call_cache` for code that drives the engine without a public function."""
 
 
-def observe(spec: ProtocolSpec) -> Observed:
+def observe(spec: ProtocolSpec) -> ObservedBehaviour:
     """Return what a protocol shows without faults. It is run once in each call of a public function."""
     # A spec stays the same when its code is patched or edited, so one test must not reuse another's result.
     cache = call_cache.get({} if spec.has_adapter else _outside_calls)
     # The results are kept in a list, because a spec need not be hashable.
-    earlier: list[tuple[ProtocolSpec, Observed]] = cache.setdefault(observe, [])
+    earlier: list[tuple[ProtocolSpec, ObservedBehaviour]] = cache.setdefault(observe, [])
     for known, observed in reversed(earlier):
         if known is spec:
             return observed
-    observed = _observe(spec) if takes_steps(spec) else Observed()
+    observed = _observe(spec) if takes_steps(spec) else ObservedBehaviour()
     earlier.append((spec, observed))
     return observed
 
@@ -61,7 +61,7 @@ def find_longest_timer(spec: ProtocolSpec, parameters: object) -> int:
     return max(longest_timer(parameters), observe(spec).constant_ns) or max(spec.times_ns)
 
 
-def _observe(spec: ProtocolSpec) -> Observed:
+def _observe(spec: ProtocolSpec) -> ObservedBehaviour:
     defaults = spec.parameters()
     execution = Execution(Setup(spec, defaults))
     untouched: set[str] = set()
@@ -83,7 +83,7 @@ def _observe(spec: ProtocolSpec) -> Observed:
     longest_ns = max((ns for name, ns in timers.items() if name not in housekeeping), default=0)
     is_constant = not find_main_timer(defaults) and longest_ns > 2 * declared_ns
     constant_ns = int(float(f"{longest_ns:.1g}")) if is_constant else 0
-    return Observed(constant_ns, housekeeping, not execution.world.terms.invented, frozenset(ticks))
+    return ObservedBehaviour(constant_ns, housekeeping, not execution.world.terms.invented, frozenset(ticks))
 
 
 def _watch_ticks(execution: Execution) -> set[str]:

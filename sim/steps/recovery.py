@@ -15,7 +15,7 @@ from protocols.api import NodeId
 from protocols.quorum_rules import ClusterView
 from sim.monitors.assumptions import find_common_assumptions
 from sim.monitors.guarantees import counts_in_steps
-from sim.steps.execution import Execution, Impossible, Step
+from sim.steps.execution import Execution, Step, StepImpossible
 from sim.steps.fair_run import STEADY, FairRun, OutOfEvents, Undecided
 from sim.steps.observation import find_longest_timer, observe
 
@@ -47,10 +47,10 @@ def recover(execution: Execution, watch_events: float = inf) -> None:
     nodes = [node for node in execution.machines if node in world.processes]
     execution.voters.forget_replaced()
     if not must_recover(execution, set(nodes)):
-        raise Impossible("no leader is guaranteed with these settings and the nodes that are running")
+        raise StepImpossible("no leader is guaranteed with these settings and the nodes that are running")
     machines = execution.machines.values()
     if any(machine.tcp.programs for machine in machines) and not all(each.has_power for each in machines):
-        raise Impossible("a machine has no power, and steps do not simulate the timeouts of TCP")
+        raise StepImpossible("a machine has no power, and steps do not simulate the timeouts of TCP")
     recovery = FairRun(execution, nodes, _find_time_scale(execution))
     try:
         failure = recovery.run(STEADY, watch_events)

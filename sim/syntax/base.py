@@ -377,7 +377,7 @@ def keep_same_release(name: str, known: Iterable[str]) -> list[str]:
 
 
 @dataclass(frozen=True)
-class Read(Generic[T]):
+class ConvertAfterValidation(Generic[T]):
     """Annotation metadata: validate a value as `annotation`, then replace it by `convert(value, context)`."""
 
     annotation: object

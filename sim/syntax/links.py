@@ -15,11 +15,11 @@ from sim.syntax import quantities
 from sim.syntax.base import (
     Bandwidth,
     Context,
+    ConvertAfterValidation,
     Duration,
     Fraction,
     Model,
     Names,
-    Read,
     collect_errors,
     either,
     nearest,
@@ -60,7 +60,7 @@ def _read_loss(loss: _BurstLoss | float, context: Context) -> Loss:
     return Loss(fraction, float(length))
 
 
-LossField = Annotated[Loss, Read(either(Fraction, _BurstLoss), _read_loss)]
+LossField = Annotated[Loss, ConvertAfterValidation(either(Fraction, _BurstLoss), _read_loss)]
 
 
 class Reorder(Model):
@@ -78,7 +78,7 @@ def _read_reorder(reorder: Reorder | float, context: Context) -> Reorder:
     return Reorder.model_construct(probability=reorder, by=Uniform(0, 10_000_000))
 
 
-ReorderField = Annotated[Reorder, Read(either(Fraction, Reorder), _read_reorder)]
+ReorderField = Annotated[Reorder, ConvertAfterValidation(either(Fraction, Reorder), _read_reorder)]
 
 
 class LinkChanges(Model):
@@ -248,7 +248,7 @@ class Network(LinkChanges):
     jitter: Duration | None = Field(
         None, description="variation of a constant latency: 20ms with a jitter of 5ms means 15ms..25ms"
     )
-    regions: Annotated[Regions, Read(_Regions, _read_regions)] | None = Field(
+    regions: Annotated[Regions, ConvertAfterValidation(_Regions, _read_regions)] | None = Field(
         None, description="nodes in regions, with round-trip times between them"
     )
     links: tuple[LinkOverride, ...] = Field(

@@ -35,7 +35,7 @@ _REPAIRS_MAX = 10
 TOO_DEEP = f"found nesting deeper than the limit of {DEPTH_MAX}"
 
 
-class Place(NamedTuple):
+class SourcePosition(NamedTuple):
     """The position of a key and of its value. Lines and columns count from 1.
 
     `source` is the command-line argument that set the value, or "" if it is from the file.
@@ -62,15 +62,15 @@ class Document:
 
     name: str
     values: dict[str, object]
-    places: dict[Path, Place] = field(default_factory=dict)
+    places: dict[Path, SourcePosition] = field(default_factory=dict)
     problems: list[Problem] = field(default_factory=list)
     refused: set[Path] = field(default_factory=set)
 
-    def place(self, path: Path) -> Place:
+    def place(self, path: Path) -> SourcePosition:
         """Return the position of `path`, or of its closest ancestor that is in the file."""
         while path and path not in self.places:
             path = path[:-1]
-        return self.places.get(path, Place(1, 1, 1, 1))
+        return self.places.get(path, SourcePosition(1, 1, 1, 1))
 
     def line(self, path: Path) -> int:
         """Return the line of `path`, counted from 1, or 0 if it is unknown."""
@@ -273,7 +273,7 @@ class _Builder:
         return values
 
     def _build_node(self, event: yaml.Event, path: Path, key: yaml.Event) -> object:
-        self._document.places[path] = Place(*_locate(key), *_locate(event))
+        self._document.places[path] = SourcePosition(*_locate(key), *_locate(event))
         if isinstance(event, yaml.AliasEvent):
             self._document.refused.add(path)
             self._refuse(event, path, f"found the alias *{event.anchor}; write the value out")

@@ -8,7 +8,7 @@ Two questions about a leader are kept apart:
   availability.
 
 Only a leader that is *ready* can be effective. It is ready from its election on or, if it has a replicated
-log, from its first commit, which the record `Served` marks. Writes to an external store need no commit, so
+log, from its first commit, which the record `ReadyToServe` marks. Writes to an external store need no commit, so
 with one every leader is ready at once.
 
 An isolated leader is impaired and not effective. The holder of a lease that is cut off only from the lock
@@ -21,26 +21,26 @@ from collections.abc import Collection, Container
 
 from sim.trace.records import (
     LOST_COMMIT,
+    BecameLeader,
+    BecameServerLeader,
     Crashed,
     DiskBlocked,
     ElectionAssessed,
     FaultEnded,
     FaultStarted,
-    Followed,
     LeaderKnown,
     LeadershipChecked,
-    Led,
     LinksCut,
     LinksHealed,
+    LostLeadership,
+    LostServerLeadership,
     MembersChanged,
     NodeAssessed,
     Paused,
+    ReadyToServe,
     Record,
     Resumed,
     RunStarted,
-    Served,
-    ServiceFollowed,
-    ServiceLed,
     Started,
     StateLost,
     Violated,
@@ -48,12 +48,12 @@ from sim.trace.records import (
 
 DISTURBANCES = frozenset({
     Started, Crashed, Paused, Resumed, DiskBlocked, LinksCut, LinksHealed, FaultStarted, FaultEnded,
-    MembersChanged, ServiceLed, ServiceFollowed,
+    MembersChanged, BecameServerLeader, LostServerLeadership,
 })  # fmt: skip
 """The kinds of record that can change an answer of the `QuorumRules`."""
 
 
-class State:
+class ClusterState:
     """The global state of the cluster after the records applied so far.
 
     A node is *live* from its start to its crash, and *running* while it is live and not paused. A crash ends
@@ -75,7 +75,7 @@ class State:
             for node in self.peers
         }
         self.election = ElectionAssessed(0, blocked=None, explanation="")
-        self.ranks: dict[str, int] = {}  # of each node's latest leadership; see `Led.rank`
+        self.ranks: dict[str, int] = {}  # of each node's latest leadership; see `BecameLeader.rank`
         self._awaited: set[str] = set()  # the nodes whose loss of state the protocol has not got over yet
         self._has_lost_history = False  # whether a loss has cost commits, or the order of the terms
         self._has_lost_state = self._has_service_leader = False
@@ -95,7 +95,7 @@ class State:
                 self.nodes[record.node] = record
             case ElectionAssessed():
                 self.election = record
-            case Led():
+            case BecameLeader():
                 self.leader_terms[record.node] = record.term
                 self.passes_check[record.node] = True
                 self.ranks[record.node] = record.rank
@@ -103,9 +103,9 @@ class State:
                     self._ready.add((record.node, record.term))
             case LeadershipChecked():
                 self.passes_check[record.node] = record.passes
-            case Served():
+            case ReadyToServe():
                 self._ready.add((record.node, record.term))
-            case Followed():
+            case LostLeadership():
                 self.leader_terms.pop(record.node, None)
             case _:
                 return is_about_a_loss
@@ -123,7 +123,7 @@ class State:
                 self._awaited.update(node for node in record.nodes if node not in hidden)
             case LeaderKnown():
                 self._awaited.discard(record.node)
-            case Led():
+            case BecameLeader():
                 self._awaited.discard(record.node)
                 self._awaited.intersection_update(self.start.contenders)
                 self._has_lost_history |= record.term_offset > 0
@@ -170,10 +170,10 @@ class State:
                 self.cut.difference_update(record.links)
             case FaultStarted(category="crash", graceful=True):
                 self.stopping |= {node: record for node in record.targets if node in self.live}
-            case ServiceLed():
+            case BecameServerLeader():
                 self.service_leaders[record.node] = record.term
                 self._has_service_leader = True
-            case ServiceFollowed():
+            case LostServerLeadership():
                 self.service_leaders.pop(record.node, None)
 
     # The recorded answers of the protocol -------------------------------------------------------

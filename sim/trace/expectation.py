@@ -39,7 +39,7 @@ class MetricInfo:
 
 
 @dataclass(frozen=True, slots=True)
-class Condition:
+class Expectation:
     """A comparison such as `failover_time < 1.0`, with `value` in the metric's unit.
 
     `text` is the comparison as the user wrote it ("< 1s"), and `line` its line in the file, or 0. With

@@ -19,7 +19,7 @@ from sim.rng.distributions import Constant, Distribution
 from sim.rng.sampling import Sampler
 from sim.trace.records import WorkCancelled, WritePending
 from sim.workloads.connection_pool import ConnectionPool
-from sim.workloads.fencing import Claim, OwnerQuery, OwnerReply
+from sim.workloads.fencing import OwnerQuery, OwnerReply, OwnershipTracker
 from sim.workloads.registry import RESOURCE
 from sim.workloads.resource import (
     Action,
@@ -40,7 +40,7 @@ OnReply = Callable[[StoreReply], None]
 REQUEST_IDS_PER_INCARNATION = 1_000_000_000
 """The size of the range of request numbers that is reserved for each incarnation of a process."""
 RETRY_BUDGET = 10
-"""The `Calls.retry_budget` of a leader that serves clients, whose retries could keep a store overloaded."""
+"""The `StoreRequests.retry_budget` of a leader that serves clients, whose retries could keep a store overloaded."""
 
 
 class _Call(NamedTuple):
@@ -51,7 +51,7 @@ class _Call(NamedTuple):
     deadline_ns: int | None
 
 
-class Calls:
+class StoreRequests:
     """Sends requests to the resource, and retries each one until it is answered or its term has ended.
 
     `needs_claim` is whether the resource is fenced by compare-and-set. For `patience_ns`, see
@@ -62,7 +62,9 @@ class Calls:
         assert node.host is not None
         self._node = node
         self.pool = ConnectionPool(node, self.on_reply, max(retry_ns, patience_ns))
-        self.claim = Claim(node, lambda: self.pool.send(RESOURCE, OwnerQuery())) if needs_claim else None
+        self.claim = (
+            OwnershipTracker(node, lambda: self.pool.send(RESOURCE, OwnerQuery())) if needs_claim else None
+        )
         self._number = node.incarnation * REQUEST_IDS_PER_INCARNATION
         self._pending: dict[int, _Call] = {}
         self._retry_ns = retry_ns
@@ -170,7 +172,7 @@ class Application:
         self.fenced = fenced
         self._has_ntp = world.scenario.clocks.ntp is not None
         needs_claim = fenced and not world.protocol.ordered_terms
-        self.calls = Calls(node, retry_ns, needs_claim, world.scenario.client_timeout_ns)
+        self.calls = StoreRequests(node, retry_ns, needs_claim, world.scenario.client_timeout_ns)
         self.claim = self.calls.claim
         self.handlers: dict[type, Handler] = {}
         durations = Sampler(work, world.seed.key(f"{node.name} work"))

@@ -47,7 +47,7 @@ NONE_ADMITTED = Admitted()
 class Fence:
     """The rule by which a resource admits requests. This base class admits all of them: no fencing.
 
-    Besides its term, a request may carry a `claim`: an explicit fencing token in `ByOrder`, and the
+    Besides its term, a request may carry a `claim`: an explicit fencing token in `OrderedTokenFence`, and the
     expected current owner where fencing is by compare-and-set.
     """
 
@@ -64,7 +64,7 @@ class Fence:
         return True
 
 
-class ByOrder(Fence):
+class OrderedTokenFence(Fence):
     """Fencing with ordered tokens. The token is the request's claim if it has one, and otherwise its term."""
 
     fenced = True
@@ -79,7 +79,7 @@ class ByOrder(Fence):
         return self.token(term, claim) >= admitted.token
 
 
-class ByOwner(Fence):
+class CompareAndSetFence(Fence):
     """Fencing by compare-and-set. The claim is the token of the owner that the sender expects to succeed."""
 
     fenced = True
@@ -99,7 +99,7 @@ def choose_fence(fenced: bool, ordered: bool) -> Fence:
     """Return the fencing rule of a resource. `ordered` is whether the leaders' tokens are ordered."""
     if not fenced:
         return Fence()
-    return ByOrder() if ordered else ByOwner()
+    return OrderedTokenFence() if ordered else CompareAndSetFence()
 
 
 # The contender's side of compare-and-set fencing ----------------------------------------------------
@@ -124,7 +124,7 @@ class OwnerReply:
     label = "current owner"
 
 
-class Claim:
+class OwnershipTracker:
     """Tracks the owner of a compare-and-set resource for one process of a contender.
 
     The contender polls the resource. When it starts to acquire the lock, it fixes the owner that it knows as

@@ -6,7 +6,7 @@ from collections import Counter
 
 from protocols.api import Reply, Request
 from sim.engine.recorder import Trace
-from sim.trace.records import Overloaded
+from sim.trace.records import CpuOverloaded
 from sim.workloads.resource import Durable
 
 MIN_SHARE = 0.1
@@ -17,11 +17,11 @@ It is low because each of them causes several others, such as an acknowledgement
 
 
 def watch_for_overload(trace: Trace) -> None:
-    """Write an `Overloaded` record whenever a node is saturated, unless that is the protocol's doing."""
+    """Write an `CpuOverloaded` record whenever a node is saturated, unless that is the protocol's doing."""
 
     def on_saturated(node: str, since_ns: int, arrivals: Counter[type]) -> None:
         own = arrivals[Request] + arrivals[Reply] + arrivals[Durable]
         if own >= MIN_SHARE * arrivals.total():
-            trace.add_observation(Overloaded(trace.now, node, since_ns))
+            trace.add_observation(CpuOverloaded(trace.now, node, since_ns))
 
     trace.listen("saturated", on_saturated)

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Self
 
 from protocols.api import Handler, Host, NodeId, message, record
 from protocols.common.tcp import Connection, Connections
-from sim.trace.records import AnomalyDetected, AnomalyTotal, WriteJudged, WritePending, get_start
+from sim.trace.records import AnomalyDetected, AnomalyTotal, WritePending, WriteReachedStore, get_start
 from sim.workloads.fencing import NONE_ADMITTED, Admitted, OwnerQuery, OwnerReply, choose_fence
 from sim.workloads.registry import ExtraNode
 
@@ -214,7 +214,7 @@ def count_accepted(world: World) -> None:
         world.writes_accepted += 1
 
 
-def report_write(world: World, write: WriteJudged, fenced: bool) -> None:
+def report_write(world: World, write: WriteReachedStore, fenced: bool) -> None:
     """Tell the invariants of a write, and record it. A stale or rejected one is kept at every trace level."""
     world.trace.emit("store_write", write.resource, write.node, write.term, write.accepted, fenced)
     if write.is_outdated or not write.accepted:
@@ -332,7 +332,7 @@ class Resource:
             self._highest_term = max(highest, rank)
         if accepted:
             count_accepted(world)
-        judged = WriteJudged(world.now, resource, node, term, accepted, highest, rank - term)
+        judged = WriteReachedStore(world.now, resource, node, term, accepted, highest, rank - term)
         report_write(world, judged, self.fence.fenced)
         if accepted:
             self.checker.on_write(resource, node, rank, write.action, result)

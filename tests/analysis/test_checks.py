@@ -12,34 +12,34 @@ from analysis.measures.metrics import Metrics
 from analysis.result import Result
 from analysis.verdict import Verdict
 from leadersim._run.loading import from_dict
-from sim.trace.expectation import Condition
+from sim.trace.expectation import Expectation
 from sim.trace.records import (
     AnomalyTotal,
-    Followed,
+    BecameLeader,
     LastContact,
-    Led,
+    LostLeadership,
+    ReadyToServe,
     Record,
-    Served,
     Started,
     Violated,
-    WriteJudged,
+    WriteReachedStore,
 )
 from sim.workloads.registry import LOST_WRITE_PERIOD
 from tests.support.handmade_runs import crash, crash_fault, elected, fault, recorded, run
 from tests.support.verdicts import list_expected, list_failed_properties, list_reasons
 
-SERVICE: list[Record] = [Led(6, "a", 1), Served(10, "a", 1)]
+SERVICE: list[Record] = [BecameLeader(6, "a", 1), ReadyToServe(10, "a", 1)]
 EXPECTED = "unsafe_as_expected"
 OUTCOME = {True: "ok", False: "failed", None: "unknown"}
 
 
-def line(text: str) -> Condition:
+def line(text: str) -> Expectation:
     """Return the condition written as "metric operator value"."""
     metric, operator, value = text.split()
-    return Condition(metric, operator, float(value), f"{operator} {value}")
+    return Expectation(metric, operator, float(value), f"{operator} {value}")
 
 
-def judge(metrics: Metrics, preconditions: Sequence[Condition], expect: Sequence[Condition]) -> Verdict:
+def judge(metrics: Metrics, preconditions: Sequence[Expectation], expect: Sequence[Expectation]) -> Verdict:
     """Return the verdict on the run that these metrics measure."""
     result = metrics.facts.run
     assert isinstance(result, Result)
@@ -75,7 +75,7 @@ def test_a_run_passes_if_all_its_conditions_hold() -> None:
 
 def test_a_stale_write_that_also_violates_a_property_is_one_finding() -> None:
     """The violation and the metric `stale_writes` report the same write."""
-    stale = WriteJudged(50, "store", "a", 1, True, 2)
+    stale = WriteReachedStore(50, "store", "a", 1, True, 2)
     found = judge(
         Metrics(run(recorded(*SERVICE, stale, violated("stale_write"), resources=("store",)))), (), ()
     )
@@ -202,7 +202,7 @@ def test_one_demanded_violation_does_not_allow_another() -> None:
 
 def test_expecting_one_harm_allows_no_other() -> None:
     """Two leaders of one term also violate election_safety, which must be expected by its own name."""
-    twin: list[Record] = [Followed(20, "a", 1, "x"), *elected(21, "b", 1), violated("election_safety")]
+    twin: list[Record] = [LostLeadership(20, "a", 1, "x"), *elected(21, "b", 1), violated("election_safety")]
     lost = AnomalyTotal(50, "updates_lost", 1)
 
     assert verdict(*twin, expect="same_term >= 1").status == "fail"
@@ -296,7 +296,7 @@ def test_a_percentile_of_a_run_does_not_pool_a_blocked_change_with_the_others() 
 
 @pytest.mark.parametrize(("limit", "status"), [("<= 15e-9", "pass"), ("< 15e-9", "fail")])
 def test_a_limit_covers_a_change_without_a_cause(limit: str, status: str) -> None:
-    events = [LastContact(20, "a", 15), Followed(20, "a", 1, "x"), *elected(30, "b", 2)]
+    events = [LastContact(20, "a", 15), LostLeadership(20, "a", 1, "x"), *elected(30, "b", 2)]
 
     assert verdict(*events, expect=f"election_time {limit}").status == status
 
@@ -362,7 +362,7 @@ def test_a_condition_on_no_metric_is_refused() -> None:
 )
 def test_damage_fails_a_run_unless_it_is_expected(demand: str, status: str) -> None:
     """Two leaders in one term; no checker has reported a violation."""
-    found = verdict(Led(20, "b", 1), Followed(30, "b", 1, "x"), expect=demand)
+    found = verdict(BecameLeader(20, "b", 1), LostLeadership(30, "b", 1, "x"), expect=demand)
 
     assert found.status == status
     assert demand or "same-term" in list_reasons(found)

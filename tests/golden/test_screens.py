@@ -11,13 +11,13 @@ from pathlib import Path
 import pytest
 
 import leadersim
-from analysis.render.terminal import Look, render
+from analysis.render.terminal import OutputCapabilities, render
 from leadersim._cli import status
 from leadersim._cli.output.screens import of_only_run
 from tests.conftest import Golden
 
 SCREENS = Path(__file__).parent / "screens"
-TERMINAL = Look(watched=True)
+TERMINAL = OutputCapabilities(watched=True)
 
 FREEZE = """
 schema: 2
@@ -40,7 +40,7 @@ def freeze(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
     return "k8s-freeze.yaml"
 
 
-def screen(scenario: str, look: Look) -> str:
+def screen(scenario: str, look: OutputCapabilities) -> str:
     """Return what `leadersim run` prints of a scenario."""
     return render(of_only_run(leadersim.run(scenario), verbose=False), look)
 
@@ -55,7 +55,7 @@ def test_run_that_passes(golden: Golden) -> None:
 
 def test_run_that_fails(golden: Golden, freeze: str) -> None:
     """The verdict names the damage, and is followed by the mitigation and the replay."""
-    golden.check(SCREENS / "run-fails.txt", screen(freeze, Look()))
+    golden.check(SCREENS / "run-fails.txt", screen(freeze, OutputCapabilities()))
 
 
 QUICK = """

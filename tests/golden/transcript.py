@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from leadersim import run
-from sim.trace.records import FaultEnded, FaultStarted, Followed, Message, Noted, get_start
+from sim.trace.records import FaultEnded, FaultStarted, LostLeadership, Message, Noted, get_start
 
 Values = Mapping[str, Any]
 
@@ -24,7 +24,7 @@ def transcript(scenario: Mapping[str, Any], title: str, *, quiet: Sequence[str] 
         [each for each in records if each.at_ns < end_ns] for records in (result.records, result.details)
     )
     faults = [record for record in events if type(record) in (FaultStarted, FaultEnded)]
-    deposed = [record for record in events if type(record) is Followed]
+    deposed = [record for record in events if type(record) is LostLeadership]
     details = [each for each in written if type(each) in (Message, Noted)]
     # What is done to the servers comes before what they do in the same instant.
     story = sorted([*faults, *details, *deposed], key=lambda record: record.at_ns)
@@ -39,7 +39,7 @@ def _line(record: Any, quiet: Sequence[str]) -> str:
         return f"{time}  * {record.action} {', '.join(record.targets)}"
     if type(record) is FaultEnded:
         return f"{time}  * end of {record.action} {', '.join(record.targets)}"
-    if type(record) is Followed:
+    if type(record) is LostLeadership:
         return f"{time}      {record.node} leads no more in term {record.term}: {record.reason}"
     if type(record) is Message:
         return "" if record.type in quiet else f"{time}  {_message(record)}"

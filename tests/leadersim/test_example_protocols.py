@@ -18,7 +18,7 @@ from leadersim.errors import UserError
 from leadersim.examples import lease, raft, zookeeper
 from leadersim.protocol import MS, EmptyStorage, Group, NodeId, ProtocolSpec
 from leadersim.testing import RecordingHost
-from sim.trace.records import Led
+from sim.trace.records import BecameLeader
 
 SEEDS = 100
 
@@ -165,7 +165,7 @@ WITHOUT_TERMS, TIMED_FROM_THE_REPLY = with_contender(WithoutTerms), with_contend
 def test_leaderships_without_a_term_are_numbered() -> None:
     """A renewal does not begin a leadership, and the successor gets the next number."""
     result = leadersim.run("04-lease", protocol=f"{__name__}:WITHOUT_TERMS")
-    first, second = (record for record in result.records if type(record) is Led)
+    first, second = (record for record in result.records if type(record) is BecameLeader)
 
     assert first.term == 1
     assert second.term == 2

@@ -5,12 +5,14 @@ from __future__ import annotations
 import pytest
 
 import leadersim
-from analysis.render import Displayed
-from analysis.verdict import Judged
+from analysis.render import Displayable
+from analysis.verdict import HasVerdict
 
 PUBLIC = [value for name in leadersim.__all__ if isinstance(value := getattr(leadersim, name), type)]
 RESULTS = [
-    kind for kind in PUBLIC if issubclass(kind, Displayed) or "status" in (*dir(kind), *kind.__annotations__)
+    kind
+    for kind in PUBLIC
+    if issubclass(kind, Displayable) or "status" in (*dir(kind), *kind.__annotations__)
 ]
 
 
@@ -18,7 +20,7 @@ RESULTS = [
 def test_a_result_is_true_exactly_if_it_passed(kind: type) -> None:
     assert "status" in (*dir(kind), *kind.__annotations__)
     for status in ("pass", "unsafe_as_expected", "fail", "inconclusive", "crashed", "error"):
-        result: Judged = object.__new__(type("WithStatus", (kind,), {"status": status}))
+        result: HasVerdict = object.__new__(type("WithStatus", (kind,), {"status": status}))
         is_true, is_ok = bool(result), result.ok
 
         assert is_true == is_ok == (status in ("pass", "unsafe_as_expected"))

@@ -30,7 +30,7 @@ from protocols.products.kubernetes import (
     UpdateLease,
 )
 from protocols.products.redlock import NO_KEY, DeleteIfEqual, Key, RedisNode, RedlockContender, SetIfAbsent
-from sim.workloads.fencing import ByOrder
+from sim.workloads.fencing import OrderedTokenFence
 from tests.support.lease import Outcome, outcome, world_of
 
 Entry = dict[str, Any]
@@ -608,7 +608,7 @@ REDLOCK: dict[str, Mutant] = {
 MUTANTS: dict[str, Mutant] = {**KUBERNETES, **LOCK_SERVER, **DATABASES, **REDLOCK}
 
 
-class AsNumbers(ByOrder):
+class AsNumbers(OrderedTokenFence):
     """L07, of a resource: compares tokens that have no order."""
 
     def token(self, term: int, claim: int | None) -> int:

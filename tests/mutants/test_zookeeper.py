@@ -36,7 +36,7 @@ from protocols.zookeeper.server import Follower, Leader, Learner
 from protocols.zookeeper.tree import DataTree, Outcome, SessionTracker
 from sim.cluster.topology import Topology
 from sim.run import build
-from sim.trace.records import Led, Violated
+from sim.trace.records import BecameLeader, Violated
 from tests.support.zookeeper import Desk, Looking
 
 # Servers ----------------------------------------------------------------------------------------
@@ -263,7 +263,7 @@ def findings(scenario: dict[str, Any], seed: int, mutant: Mutant | None = None) 
     found = {record.property for record in records if isinstance(record, Violated)}
     if cluster.now > cluster.scenario.duration_ns:  # the run went on until somebody led
         found.add("no leader")
-    if sum(isinstance(record, Led) for record in records) > 1:
+    if sum(isinstance(record, BecameLeader) for record in records) > 1:
         found.add("a change of leader")
     return found
 

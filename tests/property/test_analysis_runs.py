@@ -18,20 +18,20 @@ from analysis.measures.facts import Facts
 from analysis.measures.leaderships import find_leaderships
 from analysis.measures.timeline import build_timeline
 from sim.trace.records import (
+    BecameLeader,
     Campaigned,
     Crashed,
-    Followed,
-    Led,
     LinksCut,
     LinksHealed,
+    LostLeadership,
     Paused,
+    ReadyToServe,
     Record,
     Resumed,
     RunEnded,
     RunStarted,
-    Served,
-    Stalled,
     Started,
+    WriteStalled,
     get_start,
 )
 from tests.support.handmade_runs import assessed, crash_fault, fault, run
@@ -55,13 +55,13 @@ def events(node: st.SearchStrategy[str]) -> st.SearchStrategy[Callable[[int], li
         st.builds(lambda n: lambda at: [Resumed(at, n)], node),
         st.builds(lambda cut: lambda at: [LinksCut(at, cut)], links),
         st.builds(lambda cut: lambda at: [LinksHealed(at, cut)], links),
-        st.builds(lambda n, e: lambda at: [Led(at, n, e)], node, term),
+        st.builds(lambda n, e: lambda at: [BecameLeader(at, n, e)], node, term),
         st.builds(lambda n, e: lambda at: [Campaigned(at, n, e)], node, term),
-        st.builds(lambda n, e: lambda at: [Led(at, n, e), Served(at, n, e)], node, term),
-        st.builds(lambda n, e: lambda at: [Served(at, n, e)], node, term),
-        st.builds(lambda n: lambda at: [Followed(at, n, 0, "x")], node),
+        st.builds(lambda n, e: lambda at: [BecameLeader(at, n, e), ReadyToServe(at, n, e)], node, term),
+        st.builds(lambda n, e: lambda at: [ReadyToServe(at, n, e)], node, term),
+        st.builds(lambda n: lambda at: [LostLeadership(at, n, 0, "x")], node),
         st.builds(
-            lambda n, e, ago: lambda at: [Stalled(at, n, e, max(0, at - 2 * ago), at)],
+            lambda n, e, ago: lambda at: [WriteStalled(at, n, e, max(0, at - 2 * ago), at)],
             node,
             term,
             st.integers(1, 4),
@@ -92,7 +92,7 @@ class Truth:
         self.nodes = set(get_start(records).contenders)
         self.past = [record for record in records if record.at_ns <= moment]
         self.stalled = {
-            (r.node, r.term) for r in records if type(r) is Stalled and r.since_ns <= moment < r.until_ns
+            (r.node, r.term) for r in records if type(r) is WriteStalled and r.since_ns <= moment < r.until_ns
         }
 
     def latest(self, name: str, *kinds: type) -> Record | None:
@@ -109,8 +109,8 @@ class Truth:
 
     def belief(self, name: str) -> int | None:
         """Return the term that the node believes to lead."""
-        last = self.latest(name, Led, Followed, Crashed)
-        return last.term if type(last) is Led else None
+        last = self.latest(name, BecameLeader, LostLeadership, Crashed)
+        return last.term if type(last) is BecameLeader else None
 
     def cut(self, one: str, other: str) -> bool:
         """Return whether the link carries nothing."""
@@ -130,7 +130,7 @@ class Truth:
     def serves(self, name: str) -> bool:
         """Return whether the node leads and a command would commit."""
         own = self.belief(name)
-        served = any(type(r) is Served and (r.node, r.term) == (name, own) for r in self.past)
+        served = any(type(r) is ReadyToServe and (r.node, r.term) == (name, own) for r in self.past)
         newest = all(other <= (own or 0) for _, other in self.beliefs())
         able = self.quorate(name) and newest if self.has_log else self.runs(name)
         is_alone = all(self.cut(name, other) or self.cut(other, name) for other in self.nodes - {name})

@@ -23,7 +23,7 @@ import yaml
 import leadersim
 from analysis.formatting import format_duration, format_time_share
 from analysis.render.catalogue import catalogue
-from analysis.render.terminal import Look, render
+from analysis.render.terminal import OutputCapabilities, render
 from leadersim._cli import status
 from leadersim._cli.output.console import Exit
 from protocols import registry
@@ -269,7 +269,9 @@ def test_all_forms_show_the_same_figures(line: str) -> None:
     if "text" not in document:  # as for one run
         document = document["summary"]
     card = re.sub("<details.*</details>", "", result._repr_html_(), flags=re.DOTALL)
-    whole = figures(render(result._answer(), Look(width=200)))  # with the optional columns of a comparison
+    whole = figures(
+        render(result._answer(), OutputCapabilities(width=200))
+    )  # with the optional columns of a comparison
 
     assert len(shown) >= 3
     assert figures(str(result)) == shown <= whole

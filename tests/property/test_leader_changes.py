@@ -20,7 +20,7 @@ from protocols import registry
 from protocols.api import SECOND
 from protocols.quorum_rules import NoQuorum
 from sim.faults import FAULTS
-from sim.trace.records import Crashed, Followed, Led, Record
+from sim.trace.records import BecameLeader, Crashed, LostLeadership, Record
 from tests.property import generated_scenarios as generated
 from tests.property import matrix
 from tests.property.generated_scenarios import Entry, Written
@@ -55,7 +55,9 @@ def comparable_times(ours: Metrics, theirs: Metrics) -> tuple[list[float], list[
 
 def leaderships(metrics: Metrics) -> list[Record]:
     """Return the events with which a leadership began or ended."""
-    return [record for record in metrics.facts.run.records if isinstance(record, (Led, Followed))]
+    return [
+        record for record in metrics.facts.run.records if isinstance(record, (BecameLeader, LostLeadership))
+    ]
 
 
 def struck_a_single_leader(metrics: Metrics) -> bool:
@@ -103,11 +105,11 @@ def without_repeated_announcements(records: Iterable[Record]) -> Iterator[Record
     """Yield the records, except where a leader announces itself again, as in Bully and the ring."""
     leaders: set[str] = set()
     for record in records:
-        if type(record) is Led:
+        if type(record) is BecameLeader:
             if record.node in leaders:
                 continue
             leaders.add(record.node)
-        elif isinstance(record, (Followed, Crashed)):
+        elif isinstance(record, (LostLeadership, Crashed)):
             leaders.discard(record.node)
         yield record
 
@@ -117,7 +119,7 @@ def is_released_after_the_fault(metrics: Metrics) -> bool:
     fault = metrics.facts.faults[0]
     events = (record for record in leaderships(metrics) if record.at_ns > fault.from_ns)
     first = next(events, None)
-    return type(first) is Followed and first.released and first.at_ns >= fault.to_ns > fault.from_ns
+    return type(first) is LostLeadership and first.released and first.at_ns >= fault.to_ns > fault.from_ns
 
 
 def compare_with_conformance(coverage: Coverage, written: Written, seed: int) -> None:

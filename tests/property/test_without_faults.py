@@ -10,7 +10,7 @@ import pytest
 import leadersim
 from protocols import registry
 from sim.run import topology_of
-from sim.trace.records import Followed, Led
+from sim.trace.records import BecameLeader, LostLeadership
 from sim.workloads import registry as workloads
 from tests.support.answers import serious_codes
 
@@ -41,7 +41,7 @@ def assert_undamaged(result: leadersim.Result) -> None:
     # Some take long for so short a run, and the other warning is of ZooKeeper's default settings.
     assert {*serious_codes(result.summary)} <= {"first-leader-late", "session-too-short"}
     assert metrics["availability"] == 1
-    assert all(followed.released for followed in metrics.facts.of(Followed))
+    assert all(followed.released for followed in metrics.facts.of(LostLeadership))
     for name in (
         "outages",
         "leader_changes",
@@ -103,13 +103,13 @@ def test_a_short_job_ends_the_extension_of_its_run() -> None:
 @pytest.mark.parametrize("protocol", [name for name in PROTOCOLS if not registry.get(name).is_hosted])
 def test_only_a_lock_service_releases_the_lock_and_the_result_says_so(protocol: str) -> None:
     result = run(protocol, "distributed-lock")
-    was_released = any(isinstance(record, Followed) for record in result.records)
+    was_released = any(isinstance(record, LostLeadership) for record in result.records)
 
     assert_undamaged(result)
     assert was_released == (protocol in LOCK_SERVICES)
     assert result.summary.system.endswith("(never released)") != was_released
     if not was_released:
-        assert sum(isinstance(record, Led) for record in result.records) == 1
+        assert sum(isinstance(record, BecameLeader) for record in result.records) == 1
 
 
 @pytest.mark.parametrize(

@@ -15,7 +15,7 @@ import pytest
 import yaml
 
 import leadersim
-from sim.trace.records import Led
+from sim.trace.records import BecameLeader
 from tests.support.answers import codes
 from tests.support.paths import DOCUMENTS
 from tests.support.scenarios import scenario_file
@@ -170,7 +170,7 @@ def test_the_failover_of_each_protocol_takes_the_calculated_time(protocol: str) 
 def test_overlapping_leaders_are_reported_without_writes() -> None:
     """Two put their names into etcd at the same time, and lead to the end of the run."""
     found = leadersim.run(scenario_file("etcd-naive-blind-put-start"), seed=1)
-    _, second, *_ = sorted(record.at_ns for record in found.records if type(record) is Led)
+    _, second, *_ = sorted(record.at_ns for record in found.records if type(record) is BecameLeader)
 
     assert found.metrics["split_brain_time"] == pytest.approx((found.records[-1].at_ns - second) / 1e9)
     assert "split-brain" in codes(found.summary)

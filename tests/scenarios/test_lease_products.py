@@ -9,7 +9,7 @@ import pytest
 from leadersim._run.loading import from_dict
 from protocols.api import SECOND
 from sim.run import build
-from sim.trace.records import Followed, Started
+from sim.trace.records import LostLeadership, Started
 from tests.support.lease import outcome, takeover_s, world_of
 
 NETWORK = {"latency": "2ms"}
@@ -20,7 +20,7 @@ def losses(seed: int = 1, **blocks: Any) -> int:
     """Return how often a Kubernetes leader stopped leading."""
     cluster = build(world_of("kubernetes", **{"network": NETWORK, **blocks}), seed, "off")
     cluster.run()
-    return sum(type(record) is Followed for record in cluster.trace.events)
+    return sum(type(record) is LostLeadership for record in cluster.trace.events)
 
 
 def notices(protocol: str, faults: Any = (), **settings: Any) -> str:
@@ -95,7 +95,7 @@ def test_a_controller_that_loses_its_lease_is_restarted_with_back_off() -> None:
     cluster = build(world_of("kubernetes", settings={"nodes": 1}, network=NETWORK, faults=faults), 1, "off")
     cluster.run()
     events = cluster.trace.events
-    exits = [record.at_ns for record in events if type(record) is Followed]
+    exits = [record.at_ns for record in events if type(record) is LostLeadership]
     starts = [record.at_ns for record in events if type(record) is Started and record.incarnation]
 
     delays = [(start - end) / SECOND for end, start in zip(exits, starts, strict=True)]

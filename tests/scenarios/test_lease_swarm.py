@@ -12,9 +12,9 @@ import pytest
 
 from leadersim._run.loading import from_dict
 from sim.run import simulate
-from sim.trace.records import Led, Violated, WriteJudged, get_start
+from sim.trace.records import BecameLeader, Violated, WriteReachedStore, get_start
 from sim.workloads import resource
-from sim.workloads.fencing import ByOwner, Claim
+from sim.workloads.fencing import CompareAndSetFence, OwnershipTracker
 from tests.mutants.leases import AsNumbers
 from tests.scenarios.lease_swarm import ORDERED, UNORDERED, lease_swarm
 from tests.support.lease import outcome, world_of
@@ -48,9 +48,9 @@ def trial(protocols: tuple[str, ...], fenced: bool, seed: int) -> Trial:
     return Trial(
         get_start(records).protocol,
         frozenset(record.property for record in records if type(record) is Violated),
-        sum(type(record) is Led for record in records),
+        sum(type(record) is BecameLeader for record in records),
         result.writes_accepted,
-        sum(type(record) is WriteJudged and not record.accepted for record in records),
+        sum(type(record) is WriteReachedStore and not record.accepted for record in records),
     )
 
 
@@ -101,19 +101,24 @@ def test_the_fence_of_each_protocol_lets_nothing_stale_through(protocol: str) ->
 # A fence by compare-and-set that is wrong --------------------------------------------------------
 
 
-def expects_what_it_heard_last(self: Claim, token: int) -> int | None:
+def expects_what_it_heard_last(self: OwnershipTracker, token: int) -> int | None:
     """Expect the owner that was heard of last, even after the attempt to acquire began."""
     return None if self._known is None else self._known.token
 
 
-def trusts_the_ignorant(self: ByOwner, admitted: Any, term: int, claim: int | None) -> bool:
+def trusts_the_ignorant(self: CompareAndSetFence, admitted: Any, term: int, claim: int | None) -> bool:
     """Lets in who has not heard of any owner."""
     return claim is None or admitted.token in (term, claim)
 
 
 WRONG: dict[str, tuple[Any, str, Any, range]] = {
-    "expects what it heard last": (Claim, "get_predecessor", expects_what_it_heard_last, range(1, 21)),
-    "trusts the ignorant": (ByOwner, "passes", trusts_the_ignorant, range(1, 21)),
+    "expects what it heard last": (
+        OwnershipTracker,
+        "get_predecessor",
+        expects_what_it_heard_last,
+        range(1, 21),
+    ),
+    "trusts the ignorant": (CompareAndSetFence, "passes", trusts_the_ignorant, range(1, 21)),
     # Mostly that locks the rightful leader out; it lets a deposed one in with the only one of 600 seeds.
     "compares as numbers": (resource, "choose_fence", lambda fenced, ordered: AsNumbers(), range(399, 400)),
 }

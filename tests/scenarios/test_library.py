@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from analysis.render import Severity
-from analysis.render.terminal import Look, render
+from analysis.render.terminal import OutputCapabilities, render
 from leadersim import Result, run
 from leadersim._run.loading import load
 from protocols.registry import BUILT_IN
@@ -69,7 +69,7 @@ def assert_passed_means_safe(result: Result) -> None:
 def assert_screen_fits(result: Result) -> None:
     """Assert that no line exceeds a terminal of 80 columns, with or without --verbose."""
     for answer in (result._answer(), result._answer(verbose=True)):
-        assert too_wide(render(answer, Look(width=80, watched=True)), 80) == []
+        assert too_wide(render(answer, OutputCapabilities(width=80, watched=True)), 80) == []
 
 
 @pytest.mark.soak

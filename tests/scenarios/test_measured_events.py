@@ -14,7 +14,7 @@ from leadersim._explain.chain import causal_chain
 from leadersim.examples import lease
 from leadersim.faults import ActiveFault, Fault, Targets
 from protocols.api import SECOND
-from sim.trace.records import FaultStarted, Led, LockDeleted, Served
+from sim.trace.records import BecameLeader, FaultStarted, LockDeleted, ReadyToServe
 from tests.support.verdicts import list_expected, list_reasons
 
 
@@ -104,7 +104,7 @@ def test_faults_wait_for_one_leader_after_another() -> None:
     facts = run("lease, nodes: 4", f"faults: [{crashes}]").metrics.facts
 
     waited = [(fault.fault, fault.at_ns, fault.targets) for fault in facts.of(FaultStarted)[1:]]
-    second, third = facts.of(Served)[1:3]
+    second, third = facts.of(ReadyToServe)[1:3]
     assert waited == [(1, second.at_ns + 1, (second.node,)), (2, third.at_ns + 1, (third.node,))]
 
 
@@ -161,7 +161,7 @@ def test_the_lock_of_a_dead_leader_is_deleted_at_once(protocol: str) -> None:
     ).metrics.facts
 
     deleted = [(each.node, each.asked_ns) for each in facts.of(LockDeleted)]
-    assert deleted == [(facts.of(Led)[0].node, 1_100_000_000)]
+    assert deleted == [(facts.of(BecameLeader)[0].node, 1_100_000_000)]
 
 
 # Causes and deviations ------------------------------------------------------------------------------

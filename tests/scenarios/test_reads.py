@@ -6,7 +6,7 @@ from functools import partial
 
 import pytest
 
-from analysis.measures.linearizability import Conflict, Linearizable, check
+from analysis.measures.linearizability import Linearizable, NotLinearizable, check
 from leadersim import explain, run
 from leadersim._explain.ablation import diagnose
 from leadersim._run.loading import load
@@ -25,7 +25,7 @@ def verdicts(reads: str) -> list[type]:
 @pytest.mark.slow
 def test_etcds_lease_read_is_stale_although_all_clocks_agree() -> None:
     """Whether a read is stale depends on when CheckQuorum comes due."""
-    assert Conflict in verdicts("unsafe-lease")
+    assert NotLinearizable in verdicts("unsafe-lease")
 
 
 @pytest.mark.slow

@@ -11,7 +11,7 @@ import pytest
 from leadersim import run
 from protocols.common.tcp import Connection
 from protocols.zookeeper.service import ClientService
-from sim.trace.records import Led
+from sim.trace.records import BecameLeader
 
 CRASH_NS = 10_000_000_000
 
@@ -40,7 +40,7 @@ def change(recipe: str, contenders: int) -> tuple[int, int]:
     }
     with patch.object(ClientService, "_notify", count):
         result = run(scenario, seed=1)
-    return notifications["after"], sum(isinstance(record, Led) for record in result.records)
+    return notifications["after"], sum(isinstance(record, BecameLeader) for record in result.records)
 
 
 def split_brain(recipe: str, seed: int) -> Any:

@@ -17,12 +17,12 @@ from itertools import pairwise
 
 from protocols.api import MS
 from sim.trace.records import (
+    BecameLeader,
     Crashed,
     FaultStarted,
-    Followed,
-    Led,
     LinksCut,
     LinksHealed,
+    LostLeadership,
     Message,
     Operation,
     Paused,
@@ -30,7 +30,7 @@ from sim.trace.records import (
     Resumed,
     RunEnded,
     RunStarted,
-    Saved,
+    SaveStarted,
     Started,
 )
 
@@ -75,12 +75,12 @@ class BlackBox:
         self.startup_ns = startup_ns
         self.end_ns = next(each.at_ns for each in records if isinstance(each, RunEnded))
         self.faults = [each for each in records if isinstance(each, FaultStarted) and not each.missed]
-        seen = (Led, Followed, Started, Crashed, Paused, Resumed)
+        seen = (BecameLeader, LostLeadership, Started, Crashed, Paused, Resumed)
         self.events = [each for each in records if isinstance(each, seen)]
-        self.elections = [each for each in self.events if isinstance(each, Led)]
+        self.elections = [each for each in self.events if isinstance(each, BecameLeader)]
         self.halts = [each for each in self.events if isinstance(each, Crashed | Paused)]
         self.messages = [record for record in records if isinstance(record, Message)]
-        self.saves = [record for record in records if isinstance(record, Saved)]
+        self.saves = [record for record in records if isinstance(record, SaveStarted)]
         self.operations = [record for record in records if isinstance(record, Operation)]
         self.operations.sort(key=lambda request: request.at_ns)
         sent = [request for request in self.operations if request.at_ns >= startup_ns]
@@ -176,8 +176,10 @@ class BlackBox:
     def _periods(self) -> Iterator[Period]:
         changes = [(self.start.at_ns, "running", "", False), (self.end_ns, "running", "", False)]
         for event in self.events:
-            state = "claiming" if isinstance(event, Led | Followed) else "running"
-            changes.append((event.at_ns, state, event.node, isinstance(event, Led | Started | Resumed)))
+            state = "claiming" if isinstance(event, BecameLeader | LostLeadership) else "running"
+            changes.append(
+                (event.at_ns, state, event.node, isinstance(event, BecameLeader | Started | Resumed))
+            )
         for client, failures in self.failures.items():
             for from_ns, to_ns in failures:
                 changes += [(from_ns, "failing", client, True), (to_ns, "failing", client, False)]
@@ -239,7 +241,7 @@ def _count_seconds(box: BlackBox, spans: Iterable[Span]) -> float:
 def _find_times_without_leader(box: BlackBox, client: str) -> Iterator[Span]:
     """Yield the times in which nobody who claims to lead has a link to both the client and the store."""
     rewirings = [record for record in box.records if isinstance(record, LinksCut | LinksHealed)]
-    claims = [event for event in box.events if isinstance(event, Led | Followed)]
+    claims = [event for event in box.events if isinstance(event, BecameLeader | LostLeadership)]
     instants_ns = sorted({box.end_ns, *(record.at_ns for record in (*rewirings, *box.events))})
     for from_ns, to_ns in pairwise(instants_ns):
         earlier = [claim for claim in claims if claim.at_ns <= from_ns]
@@ -257,7 +259,7 @@ def _find_times_without_leader(box: BlackBox, client: str) -> Iterator[Span]:
 
 def _is_release(box: BlackBox, record: Record) -> bool:
     """Return whether a holder gave its lock back, which it cannot do over a link that is cut."""
-    if not isinstance(record, Followed) or not record.released:
+    if not isinstance(record, LostLeadership) or not record.released:
         return False
     sent = (message for message in box.messages if message.sent_at_ns == record.at_ns)
     return not any(message.source == record.node and message.outcome == "cut" for message in sent)
@@ -268,7 +270,7 @@ def _find_doubtful_gaps(box: BlackBox, client: str) -> Iterator[Span]:
 
     In any other gap the client was served, since it was before and afterwards, and nothing has changed.
     """
-    losses = [record for record in box.records if isinstance(record, LinksCut | Followed | Paused)]
+    losses = [record for record in box.records if isinstance(record, LinksCut | LostLeadership | Paused)]
     losses_ns = [loss.at_ns for loss in losses if not _is_release(box, loss)]
     for last_ns, next_ns in pairwise([box.startup_ns, *box.list_arrivals(client), box.end_ns]):
         is_long = next_ns - last_ns > box.interval_ns + box.start.client_timeout_ns
@@ -326,9 +328,9 @@ def has_overlapping_sections(box: BlackBox) -> bool:
     leaders: set[str] = set()
     inside: set[str] = set()
     for each in sorted([*box.events, *box.list_delivered("StoreWrite")], key=lambda each: each.at_ns):
-        if isinstance(each, Led):
+        if isinstance(each, BecameLeader):
             leaders.add(each.node)
-        elif isinstance(each, Followed | Crashed):
+        elif isinstance(each, LostLeadership | Crashed):
             leaders.discard(each.node)
             inside.discard(each.node)
         elif isinstance(each, Message) and each.fields["action"][0] == "leave":

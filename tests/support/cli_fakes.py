@@ -15,17 +15,17 @@ from leadersim._run.replay_command import find_command
 from sim.faults import FAULTS
 from sim.scenario.model import File
 from sim.trace.client_stats import Costs, OperationTally
-from sim.trace.expectation import Condition
+from sim.trace.expectation import Expectation
 from sim.trace.records import (
+    BecameLeader,
     Campaigned,
     Crashed,
-    Followed,
     LeaderKnown,
-    Led,
+    LostLeadership,
+    ReadyToServe,
     Record,
     RunEnded,
     RunStarted,
-    Served,
     Started,
     Violated,
 )
@@ -74,14 +74,14 @@ def leader_crash() -> list[Record]:
         begun(),
         *all_started(),
         Campaigned(1 * S, "n1", 1),
-        Led(2 * S, "n1", 1),
+        BecameLeader(2 * S, "n1", 1),
         LeaderKnown(2 * S, "n2", "n1", 1),
-        Served(2 * S, "n1", 1),
-        Followed(5 * S, "n1", 1, "crashed"),
+        ReadyToServe(2 * S, "n1", 1),
+        LostLeadership(5 * S, "n1", 1, "crashed"),
         Crashed(5 * S, "n1", "fault 0", True),
         Campaigned(6 * S, "n2", 2),
-        Led(7 * S, "n2", 2),
-        Served(7 * S, "n2", 2),
+        BecameLeader(7 * S, "n2", 2),
+        ReadyToServe(7 * S, "n2", 2),
         LeaderKnown(8 * S, "n3", "n2", 2),
         RunEnded(10 * S, "duration"),
     ]
@@ -109,8 +109,8 @@ def result(
     records: list[Record] | None = None,
     *,
     seed: int = 7,
-    preconditions: tuple[Condition, ...] = (),
-    expect: tuple[Condition, ...] = (),
+    preconditions: tuple[Expectation, ...] = (),
+    expect: tuple[Expectation, ...] = (),
     scenario: Any = None,
     drawn: dict[str, str] | None = None,
 ) -> Result:
@@ -137,8 +137,8 @@ def toys(number: int) -> list[FakeScenario]:
     return [FakeScenario(seed=seed) for seed in range(number)]
 
 
-NO_VIOLATION = Condition("violations", "==", 0, "0")
-TWO_CHANGES = Condition("leader_changes", ">=", 2, ">= 2")
+NO_VIOLATION = Expectation("violations", "==", 0, "0")
+TWO_CHANGES = Expectation("leader_changes", ">=", 2, ">= 2")
 
 
 def passing(scenario: Any, seed: int) -> Result:

@@ -11,22 +11,22 @@ from typing import Any
 from analysis.result import Result
 from protocols.quorum_rules import QuorumRules
 from sim.faults import FAULTS
-from sim.monitors.assessment import Assessor
+from sim.monitors.assessment import QuorumAssessor
 from sim.trace.client_stats import Costs, OperationTally
 from sim.trace.records import (
+    BecameLeader,
     Crashed,
     FaultEnded,
     FaultStarted,
-    Followed,
-    Led,
     LinksCut,
     LinksHealed,
+    LostLeadership,
     Paused,
+    ReadyToServe,
     Record,
     Resumed,
     RunEnded,
     RunStarted,
-    Served,
     Started,
     get_start,
 )
@@ -85,7 +85,7 @@ def recorded(
 
 def assessed(records: Sequence[Record], rules: QuorumRules = TO_SERVE) -> list[Record]:
     """Return trace events with the answers of the `rules` among them, as a run would have recorded them."""
-    assessor, result = Assessor(get_start(records), rules), []
+    assessor, result = QuorumAssessor(get_start(records), rules), []
     for record in records:
         result.append(record)
         if assessor.apply(record):
@@ -95,12 +95,12 @@ def assessed(records: Sequence[Record], rules: QuorumRules = TO_SERVE) -> list[R
 
 def elected(at: int, node: str, term: int) -> list[Record]:
     """Return the records of a leader that is ready as soon as it is elected."""
-    return [Led(at, node, term), Served(at, node, term)]
+    return [BecameLeader(at, node, term), ReadyToServe(at, node, term)]
 
 
 def crash(at: int, node: str, term: int | None = None) -> list[Record]:
     """Return the records of a crash; of a leader of `term` in the order in which they are written."""
-    fall = [] if term is None else [Followed(at, node, term, "crashed")]
+    fall = [] if term is None else [LostLeadership(at, node, term, "crashed")]
     return [*fall, Crashed(at, node, "crash", True)]
 
 

@@ -11,7 +11,7 @@ from protocols.api import SECOND, ProtocolSpec
 from sim.cluster.cluster import Cluster
 from sim.cluster.topology import Topology
 from sim.run import build
-from sim.trace.records import Followed, Led, Violated, WriteJudged
+from sim.trace.records import BecameLeader, LostLeadership, Violated, WriteReachedStore
 
 GOLDEN = 0.6180339887498949
 """Multiples of it, modulo 1, cover every phase evenly, however many there are."""
@@ -52,7 +52,7 @@ def outcome(layout: Topology, seed: int = 1) -> Outcome:
     cluster.trace.listen("store_write", lambda *judged: taken.append(cluster.now))
     cluster.run()
     records = cluster.trace.events
-    led = [record.at_ns for record in records if type(record) is Led]
+    led = [record.at_ns for record in records if type(record) is BecameLeader]
     return Outcome(
         longest_overlap_s(cluster),
         frozenset(
@@ -63,7 +63,7 @@ def outcome(layout: Topology, seed: int = 1) -> Outcome:
         led[0] / SECOND if led else None,
         any(cluster.leading_term(node) is not None for node in cluster.contenders),
         longest_gap_s(cluster),
-        sum(type(r) is WriteJudged and not r.accepted and r.term >= r.highest for r in records),
+        sum(type(r) is WriteReachedStore and not r.accepted and r.term >= r.highest for r in records),
         (cluster.now - taken[-1]) / SECOND,
     )
 
@@ -77,11 +77,11 @@ def longest_gap_s(cluster: Cluster) -> float:
     leading: set[str] = set()
     longest, since = 0, None
     for record in cluster.trace.events:
-        if type(record) is Led:
+        if type(record) is BecameLeader:
             if not leading and since is not None:
                 longest = max(longest, record.at_ns - since)
             leading.add(record.node)
-        elif type(record) is Followed:
+        elif type(record) is LostLeadership:
             leading.discard(record.node)
             since = record.at_ns
     return longest / SECOND
@@ -99,9 +99,9 @@ def longest_overlap_s(cluster: Cluster) -> float:
             longest = max(longest, at_ns - max(began, other))
 
     for record in cluster.trace.events:
-        if type(record) is Led:
+        if type(record) is BecameLeader:
             leading.setdefault(record.node, record.at_ns)
-        elif type(record) is Followed and record.node in leading:
+        elif type(record) is LostLeadership and record.node in leading:
             end(record.node, record.at_ns)
     for node in tuple(leading):
         end(node, cluster.now)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from analysis.checks import Check
+from analysis.checks import CheckResult
 from analysis.findings import explain_check
 from analysis.verdict import Verdict
 from sim.trace.expectation import VIOLATION_PREFIX
@@ -20,6 +20,6 @@ def list_failed_properties(verdict: Verdict) -> tuple[str, ...]:
     return tuple(name.removeprefix(VIOLATION_PREFIX) for name in failed if name.startswith(VIOLATION_PREFIX))
 
 
-def list_expected(verdict: Verdict) -> list[Check]:
+def list_expected(verdict: Verdict) -> list[CheckResult]:
     """Return the checks of the entries of `expect:`."""
     return [check for check in verdict.checks if check.kind == "expect"]

@@ -11,14 +11,14 @@ from pydantic import TypeAdapter
 
 from leadersim._cli.commands.show import show
 from protocols.registry import BUILT_IN, get
-from sim.accuracy import Condition, list_deviations, load_protocols
-from sim.trace.records import Harm
+from sim.accuracy import LimitationCondition, list_deviations, load_protocols
+from sim.trace.records import HiddenProblem
 from validation.conformance import page
 from validation.conformance.build import release
 from validation.conformance.combinations import LIBRARIES, Library
 from validation.conformance.known import KNOWN
 
-CONDITION = TypeAdapter(Condition)
+CONDITION = TypeAdapter(LimitationCondition)
 
 
 def test_every_protocol_and_preset_has_an_entry() -> None:
@@ -75,7 +75,7 @@ def test_a_deviation_has_a_valid_condition_or_says_why_it_needs_none(name: str) 
     for deviation in list_deviations(name):
         when = deviation.when
         assert bool(when) == bool(deviation.name) == bool(deviation.warning) != bool(deviation.no_warning)
-        assert deviation.hides in (None, *get_args(Harm))
+        assert deviation.hides in (None, *get_args(HiddenProblem))
         if when is None:
             assert not deviation.hides
             continue

@@ -7,18 +7,18 @@ from typing import Any, Literal
 
 import pytest
 
-from analysis.measures.linearizability import Conflict, check
+from analysis.measures.linearizability import NotLinearizable, check
 from leadersim import Result, run
 from protocols.api import MS
 from sim.trace.client_stats import Costs, OperationTally
 from sim.trace.records import (
+    BecameLeader,
     Campaigned,
     Crashed,
     FaultEnded,
     FaultStarted,
-    Followed,
     LeaderKnown,
-    Led,
+    LostLeadership,
     Operation,
     Paused,
     Resumed,
@@ -39,13 +39,13 @@ def result(*records: Any, reason: str = "stop_when", operations: Sequence[Operat
     return Result([*records, ended], list(operations), OperationTally(MS), Costs(weigh=False), 0)
 
 
-FIRST = Led(100 * MS, "n1", 1)
+FIRST = BecameLeader(100 * MS, "n1", 1)
 CRASH = Crashed(300 * MS, "n1", "crash", False)
 
 
 @pytest.mark.parametrize(
     ("records", "expected"),
-    [((), 1.0), ((FIRST,), 0.0), ((Led(5 * MS, "n2", 2),), 1.0)],
+    [((), 1.0), ((FIRST,), 0.0), ((BecameLeader(5 * MS, "n2", 2),), 1.0)],
 )
 def test_a_split_vote_is_a_first_term_without_a_leader(records: tuple[Any, ...], expected: float) -> None:
     assert measures.split_vote_share(result(*records)) == expected
@@ -57,7 +57,7 @@ def test_the_elected_share_is_one_if_any_node_has_led() -> None:
 
 def test_the_stable_leader_is_the_last_one() -> None:
     """One that was deposed before does not count, nor does any that the end of the run cut off."""
-    deposed = (FIRST, Followed(110 * MS, "n1", 1, "higher_term"), Led(250 * MS, "n2", 2))
+    deposed = (FIRST, LostLeadership(110 * MS, "n1", 1, "higher_term"), BecameLeader(250 * MS, "n2", 2))
 
     assert measures.stable_leader_ms(result(*deposed)) == 250.0
     assert measures.stable_leader_ms(result(*deposed, reason="duration")) is None
@@ -77,10 +77,11 @@ def test_heard_is_the_first_news_of_a_later_leader() -> None:
 
 def test_two_leaders_are_measured_by_their_longest_overlap() -> None:
     started = RunStarted(0, "x", "raft", 1, 1000 * MS, NODES, NODES, (), (), MS)
-    led = Led(10 * MS, "n1", 1), Led(100 * MS, "n2", 2)
+    led = BecameLeader(10 * MS, "n1", 1), BecameLeader(100 * MS, "n2", 2)
 
     assert (
-        measures.leader_overlap_ms(result(started, *led, Followed(130 * MS, "n1", 1, "quorum_lost"))) == 30.0
+        measures.leader_overlap_ms(result(started, *led, LostLeadership(130 * MS, "n1", 1, "quorum_lost")))
+        == 30.0
     )
 
 
@@ -92,7 +93,7 @@ HEALED = FaultEnded(800 * MS, 0, "partition", ("n1", "n2"))
 
 def test_elections_count_within_the_partition() -> None:
     """From the beginning to before the end; late ones are those of its second half."""
-    leaders = [Led(at * MS, "n2", at) for at in (399, 400, 599, 600, 799, 800)]
+    leaders = [BecameLeader(at * MS, "n2", at) for at in (399, 400, 599, 600, 799, 800)]
     records = [*leaders[:1], CUT, *leaders[1:5], HEALED, leaders[5]]
 
     assert measures.elections(result(*records)) == 4.0
@@ -100,7 +101,7 @@ def test_elections_count_within_the_partition() -> None:
 
 
 def test_a_partition_for_good_ends_with_the_run() -> None:
-    assert measures.elections(result(CUT, Led(900 * MS, "n2", 9))) == 1.0
+    assert measures.elections(result(CUT, BecameLeader(900 * MS, "n2", 9))) == 1.0
 
 
 @pytest.mark.parametrize(
@@ -137,9 +138,9 @@ def cluster(*records: Any, operations: Sequence[Operation] = ()) -> Result:
 def test_measures_begin_with_the_fault() -> None:
     """What was before it does not count, nor what the old leader does."""
     found = cluster(
-        Campaigned(0, "n2", 1), Led(1, "n1", 1), *PAUSE, Campaigned(150 * MS, "n1", 2),
-        Campaigned(160 * MS, "n2", 2), Campaigned(170 * MS, "n3", 3), Led(200 * MS, "n3", 3),
-        Followed(230 * MS, "n1", 1, "quorum_lost"), Campaigned(300 * MS, "n2", 4),
+        Campaigned(0, "n2", 1), BecameLeader(1, "n1", 1), *PAUSE, Campaigned(150 * MS, "n1", 2),
+        Campaigned(160 * MS, "n2", 2), Campaigned(170 * MS, "n3", 3), BecameLeader(200 * MS, "n3", 3),
+        LostLeadership(230 * MS, "n1", 1, "quorum_lost"), Campaigned(300 * MS, "n2", 4),
     )  # fmt: skip
 
     assert [each(found) for each in EACH] == [(100.0,), (130.0,), (30.0,), (1.0,)]
@@ -150,9 +151,9 @@ def test_trials_in_a_row_are_told_apart() -> None:
     early = FaultStarted(5, 0, "pause", (), "", missed=True)
     second = FaultStarted(900 * MS, 0, "pause", ("n3",), ""), Paused(900 * MS, "n3")
     found = cluster(
-        early, Led(10, "n1", 1), *PAUSE, Campaigned(150 * MS, "n3", 2), Led(200 * MS, "n3", 2),
-        Resumed(230 * MS, "n1"), Followed(230 * MS, "n1", 1, "quorum_lost"), *second,
-        Followed(905 * MS, "n3", 2, "quorum_lost"), Led(950 * MS, "n2", 3),
+        early, BecameLeader(10, "n1", 1), *PAUSE, Campaigned(150 * MS, "n3", 2), BecameLeader(200 * MS, "n3", 2),
+        Resumed(230 * MS, "n1"), LostLeadership(230 * MS, "n1", 1, "quorum_lost"), *second,
+        LostLeadership(905 * MS, "n3", 2, "quorum_lost"), BecameLeader(950 * MS, "n2", 3),
     )  # fmt: skip
 
     assert [each(found) for each in EACH] == [(100.0, 50.0), (130.0, 5.0), (30.0, 0.0), (0.0, 0.0)]
@@ -162,8 +163,8 @@ def test_trials_in_a_row_are_told_apart() -> None:
 def test_the_time_to_a_leader_is_none_if_no_leader_follows_the_fault() -> None:
     """No fault, nobody who led, nobody who leads after it."""
     assert measures.leader_ms(cluster(FIRST)) == ()
-    assert measures.leader_ms(cluster(*PAUSE, Led(101 * MS, "n2", 1))) == ()
-    stuck = cluster(Led(1, "n1", 1), *PAUSE)
+    assert measures.leader_ms(cluster(*PAUSE, BecameLeader(101 * MS, "n2", 1))) == ()
+    stuck = cluster(BecameLeader(1, "n1", 1), *PAUSE)
     assert [each(stuck) for each in EACH] == [(None,)] * 4
     assert measures.last_leader_ms(stuck) is None
 
@@ -177,7 +178,13 @@ def put(node: str, at_ms: int = 110, command: tuple[Any, ...] = ("put", "k", 1))
 def test_writes_during_a_cut_count_if_the_old_leader_acknowledged_them() -> None:
     """Reads do not count, nor do writes begun outside the cut. Without any write the measure is undefined."""
     healed = FaultEnded(300 * MS, 0, "partition", ("n1",))
-    records = [Led(1, "n1", 1), FAULT, Led(200 * MS, "n2", 2), healed, Led(400 * MS, "n1", 3)]
+    records = [
+        BecameLeader(1, "n1", 1),
+        FAULT,
+        BecameLeader(200 * MS, "n2", 2),
+        healed,
+        BecameLeader(400 * MS, "n1", 3),
+    ]
 
     def writes(*operations: Operation) -> Any:
         return measures.acknowledged_writes(cluster(*records, operations=operations))
@@ -205,7 +212,7 @@ def stale(*operations: Operation) -> bool:
     """Return whether any read is stale; such a history must not pass as linearizable."""
     found = bool(measures.stale_read_share(result(operations=operations)))
     if found:
-        assert isinstance(check(operations), Conflict)
+        assert isinstance(check(operations), NotLinearizable)
     return found
 
 

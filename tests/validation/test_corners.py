@@ -12,7 +12,7 @@ from leadersim._run.loading import from_dict
 from protocols.api import MS
 from sim.run import simulate
 from sim.scenario import ScenarioError
-from sim.trace.records import Followed, Led
+from sim.trace.records import BecameLeader, LostLeadership
 from tests.support.raft import measured
 from validation.conformance.outcomes import QUANTILES, quantiles_agree
 
@@ -24,7 +24,7 @@ REJOINS_MS = (
 heartbeats every 300 ms and an election timeout of 1.5 s."""
 
 
-def times_ms(records: Any, kind: type[Led | Followed]) -> list[int]:
+def times_ms(records: Any, kind: type[BecameLeader | LostLeadership]) -> list[int]:
     return [record.at_ns // MS for record in records if type(record) is kind]
 
 
@@ -44,7 +44,7 @@ def test_a_stale_member_that_returns_to_etcd_delays_the_election_again_and_again
 
     runs = [simulate(scenario, seed, "off").records for seed in range(60)]
 
-    gaps = [times_ms(records, Led)[1] - times_ms(records, Followed)[0] for records in runs]
+    gaps = [times_ms(records, BecameLeader)[1] - times_ms(records, LostLeadership)[0] for records in runs]
     for level in QUANTILES.values():
         assert quantiles_agree([10 * gap for gap in REJOINS_MS], gaps, level)
 
@@ -56,7 +56,9 @@ def test_sentinel_with_a_short_down_after_sometimes_promotes_a_second_replica() 
     faults = [{"at": "3s..5s", "crash": "leader"}]
     scenario = from_dict({"duration": "10s", "protocol": protocol, "faults": faults})
 
-    twice = sum(len(times_ms(simulate(scenario, seed, "off").records, Led)) > 2 for seed in range(60))
+    twice = sum(
+        len(times_ms(simulate(scenario, seed, "off").records, BecameLeader)) > 2 for seed in range(60)
+    )
 
     assert twice > 0
     assert fisher_exact([[twice, 60 - twice], [1, 28]]).pvalue > 0.05
@@ -66,7 +68,7 @@ def test_etcd_has_only_one_model_and_that_loses_leaders_under_heavy_packet_loss(
     keys = {"duration": "2min", "network": {"latency": {"uniform": ["1ms", "3ms"]}, "loss": "25%"}}
     cluster = from_dict({**keys, "protocol": {"name": "etcd-cluster", "preset": "etcd-3.5"}})
 
-    assert times_ms(simulate(cluster, 1, "off").records, Followed)
+    assert times_ms(simulate(cluster, 1, "off").records, LostLeadership)
     with pytest.raises(ScenarioError, match="etcd-cluster"):
         from_dict({**keys, "protocol": {"name": "raft", "preset": "etcd-3.5"}})
 

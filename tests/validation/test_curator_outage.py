@@ -9,7 +9,7 @@ import pytest
 
 import leadersim
 from protocols.api import SECOND
-from sim.trace.records import Led
+from sim.trace.records import BecameLeader
 from tests.support.paths import ROOT
 
 with (ROOT / "validation/calibration/curator_outage.csv").open(encoding="utf-8", newline="") as file:
@@ -28,7 +28,7 @@ def test_a_latch_leads_again_when_the_real_one_did(fault: str, outage_s: str) ->
     for seed, trial in enumerate(trials * 4):
         outage = {"at": f"{FAULT_S}s", fault: "s1", length: f"{trial['serving_s']}s"}
         result = leadersim.run({"duration": "60s", "protocol": CURATOR, "faults": [outage]}, seed=seed)
-        before, after = (record for record in result.records if type(record) is Led)
+        before, after = (record for record in result.records if type(record) is BecameLeader)
         simulated_s.append(after.at_ns / SECOND - FAULT_S)
         if fault != "wipe":  # after which a new znode can have the czxid of the old one
             assert str(after.term == before.term) == trial["same_znode"]

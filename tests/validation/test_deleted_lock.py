@@ -8,7 +8,7 @@ import pytest
 
 import leadersim
 from protocols.api import SECOND
-from sim.trace.records import Followed, Led
+from sim.trace.records import BecameLeader, LostLeadership
 from tests.support.paths import ROOT
 
 with (ROOT / "validation/calibration/deleted_lock.csv").open(encoding="utf-8", newline="") as file:
@@ -44,8 +44,8 @@ def test_the_same_clients_lead_as_in_each_real_trial(client: str, deleted: str) 
         "faults": FAULTS[deleted],
     }
     records = leadersim.run(scenario).records
-    holder, *successors = (record for record in records if type(record) is Led)
-    stopped = [record.node for record in records if type(record) is Followed]
+    holder, *successors = (record for record in records if type(record) is BecameLeader)
+    stopped = [record.node for record in records if type(record) is LostLeadership]
 
     assert trials
     assert holder.node == "n1"

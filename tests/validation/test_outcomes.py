@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from protocols.api import MS
-from sim.trace.records import FaultStarted, Followed, Led, Paused, Resumed
+from sim.trace.records import BecameLeader, FaultStarted, LostLeadership, Paused, Resumed
 from validation.conformance.combinations import CLIENT_GO, Combination
 from validation.conformance.outcomes import Outcome, differences, measure, misses_split_brain
 
@@ -11,13 +11,13 @@ from validation.conformance.outcomes import Outcome, differences, measure, misse
 def test_a_paused_leader_causes_split_brain_only_after_it_resumes() -> None:
     """The fault starts at 100 ms, n2 leads from 350 ms, and n1 runs again from 500 ms to 540 ms."""
     records = [
-        Led(10 * MS, "n1", 1),
+        BecameLeader(10 * MS, "n1", 1),
         FaultStarted(100 * MS, 0, "pause", ("n1",), ""),
         Paused(100 * MS, "n1"),
-        Led(350 * MS, "n2", 2),
+        BecameLeader(350 * MS, "n2", 2),
         Resumed(500 * MS, "n1"),
-        Followed(540 * MS, "n1", 1, "higher term"),
-        Followed(1001 * MS, "n2", 2, "after the end"),
+        LostLeadership(540 * MS, "n1", 1, "higher term"),
+        LostLeadership(1001 * MS, "n2", 2, "after the end"),
     ]
 
     assert measure(records, 1000 * MS) == Outcome(failover_ms=250, lost=1, split_brain_ms=40)

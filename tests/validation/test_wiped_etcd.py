@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from sim.trace.records import Exited, Served
+from sim.trace.records import Exited, ReadyToServe
 from tests.support.faults import at, of, world
 from validation.calibration import measure_etcd_wipe
 
@@ -57,4 +57,4 @@ def test_the_same_members_exit_and_rejoin(row: dict[str, str]) -> None:
     final_leader = cluster.leader()
     assert " and ".join(exits) == row["exits"]
     assert sum(log is not None and log.last_index > 0 for log in logs) == int(row["rejoined"])
-    assert str(any(record.node == final_leader for record in of(cluster, Served))) == row["serves"]
+    assert str(any(record.node == final_leader for record in of(cluster, ReadyToServe))) == row["serves"]

@@ -23,7 +23,7 @@ import griffe
 from pydantic import BaseModel
 
 import leadersim
-from analysis.verdict import Judged
+from analysis.verdict import HasVerdict
 from sim.faults import FAULTS, Fault
 from tools.documents.markdown import escape, fence, make_anchor
 
@@ -78,7 +78,7 @@ def _describe_class(name: str, cls: type) -> Iterator[str]:
     if cls in ACTIONS:  # its members are those of Fault
         yield f"\nSee [the keys of `{ACTIONS[cls]}`](scenarios.md#{ACTIONS[cls]})."
         return
-    shows_inherited = cls is leadersim.Scenario or issubclass(cls, Judged)
+    shows_inherited = cls is leadersim.Scenario or issubclass(cls, HasVerdict)
     owners = [base for base in cls.__mro__ if _read_class(base)] if shows_inherited else [cls]
     shown = set()
     for owner in owners:

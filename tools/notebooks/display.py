@@ -15,7 +15,7 @@ from matplotlib.figure import Figure
 from matplotlib.ticker import FixedLocator
 from PIL import Image
 
-from analysis.render.displayed import Displayed
+from analysis.render.displayable import Displayable
 from analysis.result import Result
 from leadersim._run import notebook_progress
 from leadersim._sweep import pools
@@ -31,7 +31,7 @@ def configure(shell: Any) -> None:
     formatters["image/png"].for_type(Figure, _draw)
     formatters["text/plain"].for_type(Figure, lambda figure, page, _: page.text(describe(figure)))
     # A viewer removes the styles and scripts of a result's card, so its text is kept instead.
-    formatters["text/html"].for_type(Displayed, lambda result: None)
+    formatters["text/html"].for_type(Displayable, lambda result: None)
     formatters["text/plain"].for_type(Result, lambda result, page, _: page.text(str(result)))
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import leadersim
 from analysis.render.lanes import strikes
 from protocols.api import SECOND
-from sim.trace.records import WriteJudged
+from sim.trace.records import WriteReachedStore
 from tools.pictures.svg import HERE, render
 
 
@@ -25,5 +25,5 @@ def draw() -> str:
         cut_s=partition.from_ns / SECOND,
         healed_s=partition.to_ns / SECOND,
         end_s=run.metrics.facts.duration_ns // SECOND,
-        writes=[record for record in (*run.records, *run.details) if isinstance(record, WriteJudged)],
+        writes=[record for record in (*run.records, *run.details) if isinstance(record, WriteReachedStore)],
     )

@@ -10,7 +10,7 @@ from math import inf
 from typing import NamedTuple
 
 from protocols.api import SECOND
-from sim.trace.records import FaultEnded, FaultStarted, Followed, Led, Record
+from sim.trace.records import BecameLeader, FaultEnded, FaultStarted, LostLeadership, Record
 
 NONVOTER = "n4"
 
@@ -39,10 +39,10 @@ class History(NamedTuple):
         for record in records:
             now = record.at_ns / SECOND
             match record:
-                case Led():
+                case BecameLeader():
                     current[record.node] = len(leaderships)
                     leaderships.append(Leadership(record.node, now))
-                case Followed():
+                case LostLeadership():
                     index = current.pop(record.node)
                     leaderships[index] = leaderships[index]._replace(end=now)
                 case FaultStarted():

@@ -30,7 +30,7 @@ from protocols.products.etcd.messages import (
 )
 from protocols.products.etcd.parameters import EtcdParameters
 from protocols.products.etcd.spec import make_spec
-from sim.trace.records import ServiceLed
+from sim.trace.records import BecameServerLeader
 from validation.calibration.measure_etcd_stall import AFTERWARDS_S, EXPERIMENTS, RENEWAL_INTERVAL_S, TTL_S
 
 PRESETS = {"3.4.23": "etcd-3.4", "3.5.37": "etcd-3.5", "3.6.18": "etcd-3.6"}
@@ -158,7 +158,7 @@ def simulate(version: str, name: str, seed: int) -> list[LeaseHistory]:
     }
     leadersim.protocol.register(make_spec("pinned-clients", contender=create_client))
     records = leadersim.run(scenario, seed=seed).records
-    first, *later = (record for record in records if isinstance(record, ServiceLed))
+    first, *later = (record for record in records if isinstance(record, BecameServerLeader))
     assert first.node == LEADER
     for history in histories.values():
         history.new_leader_s = later[0].at_ns / SECOND - BEGINS_S if later else None

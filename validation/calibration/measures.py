@@ -13,13 +13,13 @@ from itertools import accumulate, pairwise
 
 from leadersim import Result
 from sim.trace.records import (
+    BecameLeader,
     Campaigned,
     Crashed,
     FaultEnded,
     FaultStarted,
-    Followed,
     LeaderKnown,
-    Led,
+    LostLeadership,
     Operation,
     Record,
     RunEnded,
@@ -30,18 +30,18 @@ MS = 1e6
 
 def split_vote_share(result: Result) -> float:
     """Return 1 if nobody was elected in the first term, else 0."""
-    return float(not any(type(record) is Led and record.term == 1 for record in result.records))
+    return float(not any(type(record) is BecameLeader and record.term == 1 for record in result.records))
 
 
 def elected_share(result: Result) -> float:
     """Return 1 if anybody was ever elected, else 0."""
-    return float(any(type(record) is Led for record in result.records))
+    return float(any(type(record) is BecameLeader for record in result.records))
 
 
 def stable_leader_ms(result: Result) -> float | None:
     """Return when the last leader was elected, of a run that such a leader ends."""
     end = result.records[-1]
-    elected_ns = [record.at_ns for record in result.records if type(record) is Led]
+    elected_ns = [record.at_ns for record in result.records if type(record) is BecameLeader]
     stopped = type(end) is RunEnded and end.reason != "duration"
     return elected_ns[-1] / MS if stopped and elected_ns else None
 
@@ -51,7 +51,7 @@ def heard_ms(result: Result) -> float | None:
     leading: dict[str, int] = {}
     crashed_ns, term = None, 0
     for record in result.records:
-        if type(record) is Led:
+        if type(record) is BecameLeader:
             leading[record.node] = record.term
         elif type(record) is Crashed and crashed_ns is None:
             crashed_ns, term = record.at_ns, leading.get(record.node, 0)
@@ -92,7 +92,7 @@ def late_elections(result: Result) -> float:
 
 
 def _elected(result: Result, from_ns: int, to_ns: int) -> float:
-    return float(sum(type(r) is Led and from_ns <= r.at_ns < to_ns for r in result.records))
+    return float(sum(type(r) is BecameLeader and from_ns <= r.at_ns < to_ns for r in result.records))
 
 
 def _partition(result: Result) -> tuple[int, int]:
@@ -122,7 +122,9 @@ class Trial:
     @property
     def stepped_down_ms(self) -> float | None:
         """How long after the fault the old leader no longer thought that it leads."""
-        return self._after(r.at_ns for r in self.records if type(r) is Followed and r.node == self.leader)
+        return self._after(
+            r.at_ns for r in self.records if type(r) is LostLeadership and r.node == self.leader
+        )
 
     def _after(self, times_ns: Iterable[int]) -> float | None:
         return next(((at_ns - self.fault_ns) / MS for at_ns in times_ns), None)
@@ -139,7 +141,7 @@ def trials(result: Result) -> list[Trial]:
     found = []
     leader, seen = "", 0
     for start, stop in pairwise([*starts, len(records)]):
-        leader = next((r.node for r in reversed(records[seen:start]) if type(r) is Led), leader)
+        leader = next((r.node for r in reversed(records[seen:start]) if type(r) is BecameLeader), leader)
         seen = start
         if leader:
             changes = (each for each in result.metrics.facts.leader_changes if each.fault is records[start])

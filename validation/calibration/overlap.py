@@ -19,7 +19,7 @@ from statistics import mean
 
 import leadersim
 from protocols.api import SECOND
-from sim.trace.records import Followed, Led
+from sim.trace.records import BecameLeader, LostLeadership
 
 ZOOKEEPER = {"name": "zookeeper", "session_timeout": "10s", "tick_time": "2s"}
 ETCD = {"name": "etcd", "preset": "etcd-3.4", "recipe": "mutex", "ttl": "10s"}
@@ -57,8 +57,8 @@ class Experiment:
             "faults": faults,
         }
         records = leadersim.run(scenario, seed=seed).records
-        (stopped,) = (record for record in records if isinstance(record, Followed))
-        _, started = (record for record in records if isinstance(record, Led))
+        (stopped,) = (record for record in records if isinstance(record, LostLeadership))
+        _, started = (record for record in records if isinstance(record, BecameLeader))
         return (stopped.at_ns - started.at_ns) / SECOND
 
 

@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 import leadersim
 from leadersim._run.loading import from_dict
 from protocols.api import MS, SECOND
-from sim.trace.records import FaultStarted, Led
+from sim.trace.records import BecameLeader, FaultStarted
 from validation.calibration import measured
 
 TABLE = Path(__file__).with_name("sentinel.csv")
@@ -62,7 +62,9 @@ def of_model(group: measured.Group, runs: int) -> Medians:
     for seed in range(runs):
         result = leadersim.run(case, seed=seed)
         began = next(record.at_ns for record in result.records if type(record) is FaultStarted)
-        promotions = (record.at_ns for record in result.records if type(record) is Led and record.term)
+        promotions = (
+            record.at_ns for record in result.records if type(record) is BecameLeader and record.term
+        )
         failovers.append((next(promotions, math.inf) - began) / MS)
         periods.append((result.metrics["lost_write_period"] or 0) * SECOND / MS)
     return Medians(median(failovers), median(periods))

@@ -20,7 +20,7 @@ from numpy import quantile
 from leadersim._run.loading import from_dict
 from protocols.api import MS
 from sim.run import simulate
-from sim.trace.records import FaultStarted, Followed, Led, Paused, Resumed
+from sim.trace.records import BecameLeader, FaultStarted, LostLeadership, Paused, Resumed
 from validation.conformance.combinations import Combination, Library
 
 TABLES = Path(__file__).parent / "results"
@@ -53,18 +53,21 @@ def measure(records: Iterable[Any], end_ns: int, blocks_ms: float = 0) -> Outcom
     fault_ns = failover_ms = None
     lost = split_ns = now_ns = 0
     for record in records:
-        if not isinstance(record, FaultStarted | Led | Followed | Paused | Resumed) or record.at_ns > end_ns:
+        if (
+            not isinstance(record, FaultStarted | BecameLeader | LostLeadership | Paused | Resumed)
+            or record.at_ns > end_ns
+        ):
             continue
         split_ns += (record.at_ns - now_ns) * (len(leaders - paused) > 1)
         now_ns = record.at_ns
         match record:
             case FaultStarted():
                 fault_ns = now_ns
-            case Led():
+            case BecameLeader():
                 leaders.add(record.node)
                 if fault_ns is not None and failover_ms is None:
                     failover_ms = round((now_ns - fault_ns) / MS - blocks_ms)
-            case Followed():
+            case LostLeadership():
                 leaders.discard(record.node)
                 lost += fault_ns is not None
             case Paused():

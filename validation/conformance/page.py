@@ -6,7 +6,7 @@ import re
 from collections import defaultdict
 from collections.abc import Iterator
 
-from sim.accuracy import Deviation, load_general_deviations, load_protocols
+from sim.accuracy import KnownLimitation, load_general_deviations, load_protocols
 from tests.support.paths import ROOT
 from validation.conformance.build import release
 from validation.conformance.combinations import LIBRARIES
@@ -28,7 +28,7 @@ def _code(names: tuple[str, ...]) -> str:
     return ", ".join(f"`{name}`" for name in names)
 
 
-def _item(deviation: Deviation) -> str:
+def _item(deviation: KnownLimitation) -> str:
     """Return a deviation. Its warning would repeat it, so that is left to the run and to `leadersim show`."""
     if deviation.hides:
         return f"- {deviation.text} *(`{deviation.name}` can hide {deviation.hides})*"

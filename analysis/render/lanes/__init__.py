@@ -5,8 +5,8 @@
 
 from analysis.render.lanes.data import (
     NOBODY,
+    FaultOccurrence,
     LaneSegment,
-    Strike,
     build_drawing,
     first_anomalies,
     outages,
@@ -17,8 +17,8 @@ from analysis.render.lanes.data import (
 
 __all__ = [
     "NOBODY",
+    "FaultOccurrence",
     "LaneSegment",
-    "Strike",
     "build_drawing",
     "first_anomalies",
     "outages",

@@ -15,20 +15,20 @@ from typing import Any, NamedTuple
 from analysis.measures.state_history import end_ns, nodes_of
 from analysis.render.lanes.messages import HIDDEN, MAX_LABEL
 from sim.trace.records import (
+    BecameLeader,
+    BecameServerLeader,
     Campaigned,
     Crashed,
-    Followed,
-    Led,
+    LostLeadership,
+    LostServerLeadership,
     Message,
     Noted,
     Record,
     RunStarted,
-    ServiceFollowed,
-    ServiceLed,
     Started,
     TimerFired,
     TimerSet,
-    WriteJudged,
+    WriteReachedStore,
     get_start,
 )
 from sim.trace.run_data import Run
@@ -120,9 +120,9 @@ def animation(
     }
 
 
-def _writes(trace: Sequence[Record], from_us: int) -> Iterator[WriteJudged]:
+def _writes(trace: Sequence[Record], from_us: int) -> Iterator[WriteReachedStore]:
     """Yield the writes since `from_us`. Of the earlier ones, a store shows the harmful ones and the last."""
-    writes = [record for record in trace if type(record) is WriteJudged]
+    writes = [record for record in trace if type(record) is WriteReachedStore]
     last = {
         write.resource: write for write in writes if write.at_ns < from_us * 1000 and not _is_harmful(write)
     }
@@ -131,7 +131,7 @@ def _writes(trace: Sequence[Record], from_us: int) -> Iterator[WriteJudged]:
             yield write
 
 
-def _is_harmful(write: WriteJudged) -> bool:
+def _is_harmful(write: WriteReachedStore) -> bool:
     return write.is_stale or not write.accepted
 
 
@@ -208,7 +208,7 @@ def _settings(trace: Sequence[Record]) -> Iterator[tuple[Record, _Key, int]]:
                 key = _Key(record.node, "session", clients[str(session)], str(session))
                 noted[key] = None
                 yield record, key, record.values.get("length", 0)
-            case Crashed() | ServiceFollowed():
+            case Crashed() | LostServerLeadership():
                 yield from ((record, key, 0) for key in noted if key.node == record.node)
 
 
@@ -239,13 +239,13 @@ def _terms(trace: Sequence[Record]) -> Iterator[Change]:
     for record in trace:
         at_us = record.at_ns // 1000
         match record:
-            case Led() if record.node in holders and start.resources and start.term_name:
+            case BecameLeader() if record.node in holders and start.resources and start.term_name:
                 yield Change(record.node, "term", at_us, f"token {record.term}")
-            case Followed() if record.node in holders:
+            case LostLeadership() if record.node in holders:
                 yield Change(record.node, "term", at_us, "")
             case (
-                Led(term=term)
-                | ServiceLed(term=term)
+                BecameLeader(term=term)
+                | BecameServerLeader(term=term)
                 | Campaigned(term=term)
                 | Noted(note="term_seen" | "leader_known", values={"term": term})
             ) if record.node not in holders and (name := _term_name(start, record.node)):
@@ -281,7 +281,7 @@ def _tallies(trace: Sequence[Record]) -> Iterator[Change]:
                 yield Change(record.node, "tally", at_us, f"{votes} of {voters} votes" if votes else "")
             case Noted(note="pre_votes_counted", values={"votes": votes, "voters": voters}):
                 yield Change(record.node, "tally", at_us, f"{votes} of {voters} pre-votes" if votes else "")
-            case Noted(note="campaigned") | Started() | Followed() | ServiceFollowed():
+            case Noted(note="campaigned") | Started() | LostLeadership() | LostServerLeadership():
                 yield Change(record.node, "tally", at_us, "")
 
 

@@ -25,21 +25,21 @@ from analysis.render.downtime import downtime_of, remarks_on
 from analysis.render.finding import CODE_OF_ANOMALY, Finding, violation_code
 from sim.trace.records import (
     AnomalyDetected,
+    BecameLeader,
     Campaigned,
     ClockChanged,
     Crashed,
     Exited,
     LeaderKnown,
-    Led,
     LinksCut,
     LinksHealed,
     Paused,
+    ReadyToServe,
     Record,
     Resumed,
-    Served,
     Started,
     Violated,
-    WriteJudged,
+    WriteReachedStore,
     get_start,
 )
 
@@ -173,7 +173,7 @@ class OutageBand:
 def outages(facts: Facts) -> list[OutageBand]:
     """Return the outages, or the whole run if no leader ever served."""
     if facts.first_leader_ns is None:
-        what = "the leader never served" if facts.of(Led) else "never had a leader"
+        what = "the leader never served" if facts.of(BecameLeader) else "never had a leader"
         return [OutageBand(0, facts.duration_ns, what)]
     bands = []
     for outage in facts.outages:
@@ -194,7 +194,7 @@ def outages(facts: Facts) -> list[OutageBand]:
 
 
 @dataclass(frozen=True, slots=True)
-class Strike:
+class FaultOccurrence:
     """One occurrence of a fault: its index in the scenario, its kind, the affected nodes and the interval.
 
     `description` is the user's name for it, or "".
@@ -208,7 +208,7 @@ class Strike:
     to_ns: int
 
 
-def strikes(records: Sequence[Record]) -> list[Strike]:
+def strikes(records: Sequence[Record]) -> list[FaultOccurrence]:
     """Return the occurrences of faults in order. A partition is shown on the nodes that lost most links."""
     lost: dict[int, Counter[str]] = {}
     for record in records:
@@ -222,7 +222,7 @@ def strikes(records: Sequence[Record]) -> list[Strike]:
             nodes = nodes or tuple(links)  # a ring partition has no targets
             nodes = tuple(node for node in nodes if links[node] == max(links[other] for other in nodes))
         occurrences.append(
-            Strike(fault.fault, fault.noun, fault.description, nodes, span.from_ns, span.to_ns)
+            FaultOccurrence(fault.fault, fault.noun, fault.description, nodes, span.from_ns, span.to_ns)
         )
     return occurrences
 
@@ -250,7 +250,7 @@ def build_drawing(metrics: Metrics) -> dict[str, Any]:
     start, led = facts.start, facts.leaderships
     nodes, places = nodes_of(records), leadership_numbers(led)
     lane = {node: place for place, node in enumerate(nodes)}
-    judged = [record for record in facts.of(WriteJudged) if record.node in lane]
+    judged = [record for record in facts.of(WriteReachedStore) if record.node in lane]
     return {
         "end": max(1, _us(end_ns(records))),
         "time_of_day": None if start.time_of_day_ns is None else _us(start.time_of_day_ns),
@@ -286,7 +286,7 @@ def build_drawing(metrics: Metrics) -> dict[str, Any]:
         ],
         "owners": [
             [places[record.node, record.term], _us(record.at_ns)]
-            for record in facts.of(Served)
+            for record in facts.of(ReadyToServe)
             if (record.node, record.term) in places
         ],
         "faults": [
@@ -342,7 +342,7 @@ VISIBLE_IN_LANES = ("convergence", "stale_write", "exclusive_leadership")
 
 
 @dataclass(frozen=True, slots=True)
-class Mark:
+class ViolationMark:
     """An occurrence of a harm.
 
     Attributes:
@@ -356,19 +356,19 @@ class Mark:
     victim: str = ""
 
 
-def _anomalies(records: Sequence[Record]) -> Iterator[Mark]:
+def _anomalies(records: Sequence[Record]) -> Iterator[ViolationMark]:
     """Yield each occurrence of a violation or a serious anomaly that the lanes do not already show."""
     for record in records:
         if type(record) is Violated and violation_code(record) and record.property not in VISIBLE_IN_LANES:
-            yield Mark(record.at_ns, "", record.property.replace("_", " "))
+            yield ViolationMark(record.at_ns, "", record.property.replace("_", " "))
         elif type(record) is AnomalyDetected and record.anomaly in CODE_OF_ANOMALY:
             finding = Finding(CODE_OF_ANOMALY[record.anomaly])
             if finding.is_serious and finding.code != "stale-write":
                 for victim, at_ns in record.victims or [(record.resource, record.began_ns)]:
-                    yield Mark(at_ns, finding.code, finding.title, victim)
+                    yield ViolationMark(at_ns, finding.code, finding.title, victim)
 
 
-def first_anomalies(records: Sequence[Record]) -> list[Mark]:
+def first_anomalies(records: Sequence[Record]) -> list[ViolationMark]:
     """Return the first occurrence of each violation or serious anomaly that the lanes do not already show."""
     by_kind = group_by(_anomalies(records), attrgetter("code", "title"))
     return [min(marks, key=attrgetter("at_ns")) for marks in by_kind.values()]
@@ -390,7 +390,7 @@ def _excerpts(facts: Facts) -> Iterator[tuple[str, int, tuple[int, int, int], st
     """
     # Each of these keeps the earliest time of a leadership.
     campaigned = {(record.node, record.term): record.at_ns for record in reversed(facts.of(Campaigned))}
-    served = {(record.node, record.term): record.at_ns for record in reversed(facts.of(Served))}
+    served = {(record.node, record.term): record.at_ns for record in reversed(facts.of(ReadyToServe))}
     elected = {
         (leadership.node, leadership.term): leadership.from_ns for leadership in reversed(facts.leaderships)
     }

@@ -6,7 +6,7 @@ from collections import defaultdict, deque
 from collections.abc import Container, Mapping, Sequence
 from operator import attrgetter
 
-from sim.trace.records import Message, Record, Saved, Synced, TimerFired
+from sim.trace.records import FsyncCompleted, Message, Record, SaveStarted, TimerFired
 
 MAX_MESSAGES = 1500
 MAX_LABEL = 40
@@ -48,9 +48,9 @@ def _causes(details: Sequence[Record], sent: Sequence[Message]) -> dict[tuple[st
     }
     saving: defaultdict[str, deque[int]] = defaultdict(deque)
     for record in details:
-        if type(record) is Saved:
+        if type(record) is SaveStarted:
             saving[record.node].append(record.at_ns)
-        elif type(record) is Synced:
+        elif type(record) is FsyncCompleted:
             saves = [
                 saving[record.node].popleft() for _ in range(min(record.records, len(saving[record.node])))
             ]

@@ -23,7 +23,7 @@ from leadersim._run.loading import from_dict
 from sim.errors import UserError
 from sim.run import simulate
 from sim.scenario import Scenario
-from sim.trace.records import FaultStarted, MetDeviation
+from sim.trace.records import FaultStarted, MetLimitation
 
 SEEDS_MAX = 10_000
 DRIFT_MAX = 60
@@ -177,7 +177,7 @@ class LimitSearch:
     def run(self) -> Limit:
         """Return the limit. Raise UserError if hardly any run has a leader for the fault to hit."""
         sizes, used = self._sizes(), dict[int, int]()
-        met: list[MetDeviation] = []
+        met: list[MetLimitation] = []
 
         def crosses(level: int, seed: int) -> bool:
             # A run whose fault met no leader proves nothing, so another seed takes its place.

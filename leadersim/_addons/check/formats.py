@@ -21,7 +21,7 @@ def _message(finding: FileFinding) -> str:
     return f"{name}: {finding.text}".removeprefix(": ")
 
 
-def lines(findings: Sequence[FileFinding], look: terminal.Look | None = None) -> str:
+def lines(findings: Sequence[FileFinding], look: terminal.OutputCapabilities | None = None) -> str:
     """Return a line for each finding, in the form that editors can follow. Only a terminal wraps it."""
     texts = [
         f"{finding.location}: {finding.severity} [{finding.code}] {_message(finding)}" for finding in findings

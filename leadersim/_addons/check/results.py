@@ -23,7 +23,7 @@ from analysis.render import (
     markdown,
     terminal,
 )
-from analysis.verdict import Judged, decide
+from analysis.verdict import HasVerdict, decide
 from leadersim._addons.check import formats, replays, screen
 from leadersim._addons.check.assessment import Assessment, Detail, assess, lint
 from leadersim._addons.check.election import FileFinding, Options, ParsedFiles
@@ -48,7 +48,7 @@ UNREADABLE = ("unreadable-file", "value-unresolved")
 
 
 @dataclass(frozen=True, repr=False)
-class Check(Judged):
+class Check(HasVerdict):
     """The findings and figures of the elections in some files. `print` shows them as the command does."""
 
     _files: ParsedFiles
@@ -204,7 +204,7 @@ class Check(Judged):
     def _overview(self) -> Answer:
         return replace(self._ending(), title="leadersim check", findings=self._shown)
 
-    def _after_findings(self, look: terminal.Look | None = None) -> str:
+    def _after_findings(self, look: terminal.OutputCapabilities | None = None) -> str:
         """Return what a terminal shows below the findings."""
         answers = [*self._screens(), self._ending()]
         text = "\n".join(terminal.render(answer, look) for answer in answers)

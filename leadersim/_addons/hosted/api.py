@@ -13,7 +13,7 @@ from itertools import islice
 from typing import TYPE_CHECKING, Any, cast, get_args
 
 from leadersim._addons.hosted import fork_server
-from leadersim._addons.hosted.servers.registry import Ensemble, kind_of
+from leadersim._addons.hosted.servers.registry import Ensemble, server_kind
 from leadersim._addons.hosted.write_checker import own_writes
 from leadersim._arguments import checked
 from protocols.api import SECOND, EmptyStorage, Group, Process, ProtocolSpec, Role, parameter
@@ -277,7 +277,9 @@ class _Placement:
     @property
     def api_server(self) -> str | None:
         """The host name of the Kubernetes API server, if there is one."""
-        return next((name for name, server in self.programs.items() if kind_of(server) == "kubernetes"), None)
+        return next(
+            (name for name, server in self.programs.items() if server_kind(server) == "kubernetes"), None
+        )
 
     def of(self, nodes: tuple[str, ...]) -> dict[str, tuple[str, ...]]:
         """Divide `nodes` among the servers, and return the nodes of each server by its name."""
@@ -307,14 +309,14 @@ class _Placement:
 
     def tolerated(self, writes: tuple[str, ...]) -> tuple[str, ...]:
         """Return the faults that do not free a lock on these servers, apart from those in `writes`."""
-        kinds = {kind_of(server) for name, server in self.programs.items() if name not in writes}
+        kinds = {server_kind(server) for name, server in self.programs.items() if name not in writes}
         if "postgres" in kinds:  # an advisory lock ends with its connection
             return ()
         return ("reset", "restart") if kinds <= {"ensemble", "kubernetes"} else ("reset",)
 
     def lock_servers(self, writes: tuple[str, ...]) -> tuple[str, ...]:
         """Return the nodes of the servers that are not in `writes`, if their kind shows who owns a key."""
-        kinds = {name: kind_of(server) for name, server in self.programs.items() if name not in writes}
+        kinds = {name: server_kind(server) for name, server in self.programs.items() if name not in writes}
         if set(kinds.values()) not in ({"ensemble"}, {"kubernetes"}, {"redis"}):
             return ()
         return tuple(node for name in kinds for node in self.nodes[name])

@@ -31,7 +31,7 @@ from leadersim._addons.hosted.writes import count_calls
 from protocols.api import MS, SECOND, DeleteLock, Handler, Stop
 from sim.errors import NotSimulated, UserError
 from sim.trace.records import GAVE_UP, ProcessWaiting, get_start
-from sim.workloads.application import Calls
+from sim.workloads.application import StoreRequests
 from sim.workloads.registry import RESOURCE
 
 if TYPE_CHECKING:
@@ -93,9 +93,11 @@ class HostedProcess:
         self._last_term = NEVER_LED
         self._work = 0  # the number of calls of listed functions that are in progress
         self._has_other_peers = False  # whether it has sent anything to a host that is not listed
-        self._calls: Calls | None = None
+        self._calls: StoreRequests | None = None
         if any(":" in name for name in writes):
-            self._calls = Calls(node, 0, patience_ns=WriteChecker.current.world.scenario.client_timeout_ns)
+            self._calls = StoreRequests(
+                node, 0, patience_ns=WriteChecker.current.world.scenario.client_timeout_ns
+            )
         self._started = self._gone = False
         self._is_overdue = False  # whether `until` last returned a deadline in the past
         # A deadline also passes while the process is paused: its code would see that when it resumes.

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from leadersim._addons.hosted.describe import describe, is_complete, may_answer
 from protocols.common.tcp import Connection
-from sim.engine.collector import quiet_collector
+from sim.engine.garbage_collection import quiet_collector
 from sim.faults.triggers import REQUEST_SENT, Request
 from sim.monitors.programs import tolerated_by
 from sim.run import build, execute, extract_run, topology_of

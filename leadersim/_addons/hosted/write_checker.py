@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, ClassVar
 
 from protocols.api import NodeId, record
-from sim.trace.records import WriteJudged, WritePending
+from sim.trace.records import WritePending, WriteReachedStore
 from sim.workloads.registry import RESOURCE, STALE_WRITES, ExtraNode, WorkloadSpec
 from sim.workloads.resource import (
     AnomalyChecker,
@@ -150,7 +150,9 @@ class WriteChecker(AnomalyChecker):
                 evidence = f"{node} wrote at {origin.line}, although its process had never been leader"
                 self._report("leader_writes", (node,), evidence)
             return
-        judged = WriteJudged(world.now, server, node, origin.term, accepted, highest, term - origin.term)
+        judged = WriteReachedStore(
+            world.now, server, node, origin.term, accepted, highest, term - origin.term
+        )
         report_write(world, judged, self.fenced)
         if judged.is_stale:
             self.made_at = origin.line

@@ -115,7 +115,7 @@ def fuzz(
     A service first gets each fault at each of its distinct requests, and is inconclusive until all were
     tried. Its search goes on after a counterexample, and saves one for each cause.
     """
-    from analysis.render import Step
+    from analysis.render import NextStep
     from leadersim._fuzz.corpus import Corpus
     from leadersim._fuzz.fuzzer import FuzzCampaign, fuzz_target
     from leadersim._fuzz.search import SearchLimits, first_case
@@ -153,7 +153,7 @@ def fuzz(
     elif not (quiet and result.ok) or result.skipped:
         answer = result._answer()
         if campaign.counterexample and stopped:
-            answer = replace(answer, steps=[*answer.steps, Step("shrink", command=result.command)])
+            answer = replace(answer, steps=[*answer.steps, NextStep("shrink", command=result.command)])
         sys.stdout.write(rendered(answer))
     return worst([*codes, OF_VERDICT[result.status]])
 

@@ -6,7 +6,7 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-from analysis.render import Answer, Step
+from analysis.render import Answer, NextStep
 from analysis.replay_command import ReplayCommand
 from leadersim._cli.options import SAFETY_ONLY, Request
 from leadersim._cli.output.console import OF_VERDICT, Exit, json_of, rendered, warn, worst
@@ -74,7 +74,7 @@ def _verdict(result: Replay, request: Request) -> str:
         command = ReplayCommand(
             result.name, request.protocol or "", _overrides(request), request.trusted is True
         )
-        steps.append(Step("replay", command=command.format(seed=None)))
+        steps.append(NextStep("replay", command=command.format(seed=None)))
     return rendered(Answer(result.name)) + rendered(
         Answer(conclusion=result._answer().conclusion, steps=steps)
     )

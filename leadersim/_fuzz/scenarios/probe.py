@@ -18,12 +18,12 @@ from leadersim._run.loading import from_dict
 from protocols.api import ChangeMembers, TransferLeadership
 from sim.cluster.cluster import Cluster
 from sim.cluster.topology import Topology
-from sim.engine.collector import quiet_collector
+from sim.engine.garbage_collection import quiet_collector
 from sim.engine.watchdog import EndlessLoop, watch_for_loops
 from sim.errors import AdapterError, CannotBeFenced
 from sim.faults.triggers import EVENTS, REQUEST_SENT
 from sim.run import build
-from sim.trace.records import Led
+from sim.trace.records import BecameLeader
 
 STEPS = 3000
 """The step budget of a probe run. If no failover fits into it, a short test case will hardly see one."""
@@ -78,7 +78,7 @@ def _measure_failover(cluster: Cluster, silent: bool) -> tuple[int, int]:
         kernel.step()
         if len(records) == seen:
             continue
-        leaders = [record for record in records[seen:] if type(record) is Led]
+        leaders = [record for record in records[seen:] if type(record) is BecameLeader]
         seen = len(records)
         if leaders and died_ns:
             return cluster.now - died_ns, steps

@@ -19,7 +19,7 @@ from typing import Any
 
 from protocols.api import ChangeMembers, NodeId, Stop
 from sim.rng.streams import Stream
-from sim.steps.execution import Action, Execution, Impossible, Sent, Step
+from sim.steps.execution import Action, Execution, SentMessage, Step, StepImpossible
 from sim.steps.fair_run import Undecided
 from sim.steps.observation import observe
 from sim.steps.recovery import RECOVER, must_recover, recover
@@ -56,7 +56,7 @@ def try_step(execution: Execution, step: Step) -> bool:
             recover(execution, WATCH_EVENTS)
         else:
             execution.take(step)
-    except (Impossible, Undecided):
+    except (StepImpossible, Undecided):
         return False
     return True
 
@@ -74,16 +74,16 @@ class StepScheduler:
         self._contenders = world.group.contenders
         # Contenders elect nobody while their service is in trouble, so some test cases leave it alone.
         self._targets = self._contenders if rng.chance(0.5) else self._nodes
-        self._ready: list[Sent | NodeId] = []  # messages to deliver, and nodes with a save to complete
-        self._held: list[Sent] = []  # lost, unless a move releases them
+        self._ready: list[SentMessage | NodeId] = []  # messages to deliver, and nodes with a save to complete
+        self._held: list[SentMessage] = []  # lost, unless a move releases them
         self._cut: set[tuple[NodeId, NodeId]] = set()
         self._cut_off: Sequence[NodeId] = ()
-        self._delayed: list[Sent] = []  # by the current partition
+        self._delayed: list[SentMessage] = []  # by the current partition
         self._stuck_disk: NodeId | None = None
         self._planned: dict[int, tuple[Move, NodeId]] = {}  # by turn
         self._turn = self._progress_at = self._recovery_events = self.elections = 0
         self._seen: Counter[str] = Counter()  # messages by class, and timers by name
-        self._intercepted: set[Sent] = set()
+        self._intercepted: set[SentMessage] = set()
         self._last_heard: dict[NodeId, NodeId] = {}
         self._reactions: list[Move] = []
         self._lease_timer = ""  # the timer that last ended a leadership
@@ -122,7 +122,7 @@ class StepScheduler:
                 move(node)
             elif ready and not rng.chance(self._interrupt):
                 work = ready.pop(rng.randrange(0, len(ready)) if rng.chance(self._reorder) else 0)
-                if isinstance(work, Sent):
+                if isinstance(work, SentMessage):
                     self._deliver(work)
                 else:
                     self._complete_save(work)
@@ -174,7 +174,7 @@ class StepScheduler:
 
     def _do_oldest_work(self) -> None:
         work = self._ready.pop(0)
-        if not isinstance(work, Sent):
+        if not isinstance(work, SentMessage):
             self._complete_save(work)
         elif not self._is_delayed(work):
             self._take(work.step)
@@ -273,7 +273,7 @@ class StepScheduler:
 
     # Routine work -------------------------------------------------------------------------------
 
-    def _deliver(self, sent: Sent) -> None:
+    def _deliver(self, sent: SentMessage) -> None:
         step, rng = sent.step, self._rng
         if sent.channel is not None and sent.has_arrived:
             return
@@ -296,7 +296,7 @@ class StepScheduler:
         self._run_handler(step)
         self._react(step.value, step.node)
 
-    def _is_delayed(self, sent: Sent) -> bool:
+    def _is_delayed(self, sent: SentMessage) -> bool:
         """Return whether the partition holds a message back, and if so, keep it until that ends."""
         is_cut = (sent.step.source, sent.step.node) in self._cut
         if is_cut:
@@ -577,7 +577,9 @@ class StepScheduler:
         events = execution.events
         self._take(RECOVER)
         self._recovery_events += execution.events - events
-        self._ready[:] = [work for work in self._ready if not (isinstance(work, Sent) and work.has_arrived)]
+        self._ready[:] = [
+            work for work in self._ready if not (isinstance(work, SentMessage) and work.has_arrived)
+        ]
         self._planned.clear()
 
     # Moves: the client and the administrator ----------------------------------------------------
@@ -608,7 +610,7 @@ class StepScheduler:
     def _overtake(self, node: NodeId) -> None:
         """Delay the messages of a node while the lock is released, so that it acts on stale facts."""
         rng, ready = self._rng, self._ready
-        delayed = [work for work in ready if isinstance(work, Sent) and node in work.step.nodes]
+        delayed = [work for work in ready if isinstance(work, SentMessage) and node in work.step.nodes]
         ready[:] = [work for work in ready if work not in delayed]
         self._hand_over(self._holder())
         self._work(rng.choice((1, 2, 4, 10, 30)))

@@ -17,7 +17,7 @@ from protocols.api import SECOND
 from protocols.products.sentinel.parameters import TILT_PERIOD
 from protocols.products.sentinel.sentinel import TILT_TRIGGER
 from sim.run import build
-from sim.trace.records import Followed
+from sim.trace.records import LostLeadership
 from tests.support.lease import phase, takeover_s, world_of
 
 SYMPTOMS = {symptom.name: symptom for symptom in symptoms()}
@@ -43,7 +43,9 @@ def losses_s(protocol: str, fault: dict[str, Any], duration: str = "60s", **bloc
     for seed in range(SEEDS):
         cluster = build(world, seed, "off")
         cluster.run()
-        times += [record.at_ns / SECOND for record in cluster.trace.events if type(record) is Followed][:1]
+        times += [record.at_ns / SECOND for record in cluster.trace.events if type(record) is LostLeadership][
+            :1
+        ]
     return times
 
 

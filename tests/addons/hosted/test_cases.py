@@ -11,7 +11,7 @@ import pytest
 
 import leadersim
 from leadersim._addons.hosted import fork_server
-from sim.trace.records import Exited, Led, ProcessRaised
+from sim.trace.records import BecameLeader, Exited, ProcessRaised
 from tests.addons.hosted.test_locks import scenario
 from tests.support.paths import ROOT
 from tests.support.verdicts import list_reasons
@@ -50,7 +50,7 @@ def test_an_exit_during_a_partition_frees_the_advisory_lock_afterwards() -> None
     result = run("exit_in_partition", {"at": "10s", "isolate": "leader", "for": "10s"})
 
     assert result.verdict.status == "pass"
-    first, second = of(Led, result)
+    first, second = of(BecameLeader, result)
     assert second.node != first.node
     assert 64 * 0.2 <= second.at_ns / 1e9 - 10 <= 2 + 64 * 0.22
 
@@ -61,7 +61,7 @@ def test_one_node_leads_a_run_without_faults(case: str) -> None:
     result = run(case)
 
     assert result.verdict.status == "pass"
-    assert len(of(Led, result)) == 1
+    assert len(of(BecameLeader, result)) == 1
     assert result.metrics["stale_writes"] == 0
     assert not of(ProcessRaised, result)
 

@@ -9,7 +9,7 @@ import pytest
 
 import leadersim
 from leadersim.errors import NotSimulated, ScenarioError
-from sim.trace.records import Led, LockDeleted, Violated
+from sim.trace.records import BecameLeader, LockDeleted, Violated
 from tests.addons.hosted.patroni import support
 
 pytestmark = pytest.mark.slow
@@ -55,7 +55,7 @@ def scenario(protocol: str, fault: dict[str, Any]) -> dict[str, Any]:
 @pytest.mark.parametrize("library", ["redis_threads", "kubernetes_threads", "kazoo_election", "etcd3gw_lock"])
 def test_the_lock_of_a_library_is_found_and_the_library_is_not_blamed(library: str) -> None:
     records = leadersim.run(scenario(f"validation.gallery.hardened.{library}:SPEC", DELETE)).records
-    holder = next(record for record in records if type(record) is Led)
+    holder = next(record for record in records if type(record) is BecameLeader)
 
     assert [record.node for record in records if type(record) is LockDeleted] == [holder.node]
     assert all(record.broken_assumption for record in records if type(record) is Violated)

@@ -9,7 +9,7 @@ import pytest
 import leadersim
 from leadersim.errors import UserError
 from protocols.api import SECOND
-from sim.trace.records import AnomalyDetected, Led
+from sim.trace.records import AnomalyDetected, BecameLeader
 from tests.addons.hosted.cases import jobs
 from tests.support.verdicts import list_failed_properties, list_reasons
 
@@ -132,7 +132,10 @@ def test_the_seed_decides_who_leads_first() -> None:
         run("together:one_or_zero", {}, seed, duration="1s", network={"latency": "1ms"}) for seed in range(6)
     )
 
-    assert {record.node for each in runs for record in each.records if type(record) is Led} == {"n1", "n2"}
+    assert {record.node for each in runs for record in each.records if type(record) is BecameLeader} == {
+        "n1",
+        "n2",
+    }
 
 
 def test_a_clock_check_does_not_stop_a_write_that_is_on_its_way() -> None:

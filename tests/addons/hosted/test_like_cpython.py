@@ -15,7 +15,7 @@ import pytest
 
 import leadersim
 from leadersim._addons.hosted import fork_server
-from sim.trace.records import Crashed, Followed, Resumed
+from sim.trace.records import Crashed, LostLeadership, Resumed
 from tests.addons.hosted import programs
 
 pytestmark = pytest.mark.slow
@@ -85,7 +85,7 @@ def test_hosted_program_agrees_with_a_real_process(
     faults = [{"at": "100ms", **FAULTS[line]} for line in expected[0] if line in FAULTS]
     records = leadersim.run(scenario(name, faults), trace="full").records
     said = [line.partition("said: ")[2].rstrip() for line in output.read().splitlines() if "  said: " in line]
-    reason = next((record.reason for record in records if type(record) is Followed), "still running")
+    reason = next((record.reason for record in records if type(record) is LostLeadership), "still running")
     statuses = {"crashed": -signal.SIGTERM, "killed by SIGTERM": -signal.SIGTERM, "ended by KeyError": 1}
 
     assert (said, statuses.get(reason) or int(reason.removeprefix("exited with status "))) == expected

@@ -11,7 +11,7 @@ import pytest
 import leadersim
 from leadersim._addons.hosted import fork_server
 from sim.scenario import Scenario
-from sim.trace.records import Followed, Led
+from sim.trace.records import BecameLeader, LostLeadership
 
 STORE = {"name": "external-store", "rate": "20/s", "work": "10ms"}
 LOCKS = ("COROUTINE", "THREAD")
@@ -52,7 +52,7 @@ def test_failover_follows_the_expiry_of_an_isolated_leaders_lease(lock: str) -> 
     """The 5 s lease was renewed at most 1.5 s before the partition, and the others poll every 1.5 s."""
     result = leadersim.run(scenario(lock, CUT))
     (change,) = result.metrics.facts.leader_changes
-    successor = next(r.at_ns for r in result.records if type(r) is Led and r.at_ns > 20e9)
+    successor = next(r.at_ns for r in result.records if type(r) is BecameLeader and r.at_ns > 20e9)
 
     assert 5 - 1.5 - 0.01 <= successor / 1e9 - 20 <= 5 + 1.5 + 0.01
     assert result.metrics["election_time"] == pytest.approx(successor / 1e9 - 20)
@@ -96,7 +96,7 @@ def test_checking_the_lease_on_the_local_clock_prevents_only_split_brain() -> No
 def test_a_lease_ends_at_the_time_that_the_service_names() -> None:
     """The lease ends at its deadline even though the service's loop is blocked on an unreachable server."""
     result = leadersim.run(scenario("THREAD", CUT, checked=True))
-    ended = next(r.at_ns for r in result.records if type(r) is Followed)
+    ended = next(r.at_ns for r in result.records if type(r) is LostLeadership)
 
     assert 20 + 5 - 1.5 - 0.02 <= ended / 1e9 <= 20 + 5
 

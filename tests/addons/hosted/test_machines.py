@@ -11,7 +11,7 @@ import pytest
 
 import leadersim
 from leadersim.errors import NotSimulated
-from sim.trace.records import Crashed, Followed, ProcessRaised
+from sim.trace.records import Crashed, LostLeadership, ProcessRaised
 
 
 def run(
@@ -229,7 +229,7 @@ def test_a_process_that_ignores_sigterm_is_killed_after_the_grace_period() -> No
 def test_a_boolean_that_depends_on_the_clock_ends_on_time() -> None:
     """The leadership ends on time even during a pause, before the successor begins one millisecond later."""
     result = run("looking_at_the_clock", {"at": "1s", "pause": "n1", "for": "9s"})
-    ends = [record.at_ns / 1e9 for record in result.records if type(record) is Followed]
+    ends = [record.at_ns / 1e9 for record in result.records if type(record) is LostLeadership]
 
     assert ends == pytest.approx([3, 6], abs=0.015)
     assert not result.violations

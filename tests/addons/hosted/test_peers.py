@@ -12,7 +12,7 @@ from leadersim._fuzz.fuzzer import fuzz_target
 from leadersim._run.loading import from_dict
 from leadersim.errors import UserError
 from protocols.api import SECOND
-from sim.trace.records import Led, Message
+from sim.trace.records import BecameLeader, Message
 from tests.addons.hosted import peers
 from tests.support.verdicts import list_failed_properties
 
@@ -100,7 +100,7 @@ def test_late_votes_may_elect_the_leader_of_an_old_term() -> None:
     frozen = {"when": {"event": "received"}, "clock": {"of": "n1", "rate": "-99%"}, "for": "4s"}
     result = run("SPEC", slow, held, frozen)
 
-    terms = [record.term for record in result.records if type(record) is Led]
+    terms = [record.term for record in result.records if type(record) is BecameLeader]
     assert terms[:2] == [2, 1]
     assert result.verdict.violations == ()
 

@@ -12,7 +12,7 @@ from leadersim import servers, service
 from leadersim._addons.hosted.requests import PendingRequests
 from leadersim._run.loading import from_dict
 from sim.errors import UserError
-from sim.trace.records import Led, LinksCut, LinksHealed
+from sim.trace.records import BecameLeader, LinksCut, LinksHealed
 from tests.addons.hosted import planted
 from tests.support.verdicts import list_failed_properties
 
@@ -36,7 +36,7 @@ def scenario(name: str, *faults: dict[str, Any], nodes: int = 2, **keys: Any) ->
 def test_only_a_request_whose_reply_is_lost_is_executed(lose: str, executed: int) -> None:
     run = leadersim.run(scenario("COUNTING", {"when": SECOND_COUNT, "lose": lose}, nodes=1))
 
-    assert [record.term for record in run.records if type(record) is Led] == [executed]
+    assert [record.term for record in run.records if type(record) is BecameLeader] == [executed]
     (reported,) = (each for each in run.verdict.findings if each.code == "exception-reported")
     assert (reported.fields["exception"], reported.fields["count"]) == ("ConnectionResetError", 1)
     assert run.verdict.ok
@@ -91,7 +91,7 @@ def test_each_copy_must_lead_after_the_one_before_was_killed(name: str, stuck: i
     liveness = {"heal_at": "500ms", "within": "8s", "each_must_lead": True}
     run = leadersim.run(scenario(name, nodes=3, liveness=liveness))
 
-    assert len({record.node for record in run.records if type(record) is Led}) == 3 - stuck
+    assert len({record.node for record in run.records if type(record) is BecameLeader}) == 3 - stuck
     assert [(each.property, len(each.nodes)) for each in run.violations] == [("progress", stuck)] * bool(
         stuck
     )

@@ -12,7 +12,7 @@ import pytest
 import leadersim
 from leadersim import leading, servers, service
 from sim.errors import UserError
-from sim.trace.records import Led
+from sim.trace.records import BecameLeader
 from tests.addons.hosted.test_locks import scenario
 
 
@@ -39,7 +39,7 @@ def test_servers_answer_what_libraries_ask_first() -> None:
     """A wrong response makes the service raise, and the run reports the line."""
     asked = scenario("", []) | {"protocol": {"name": f"{__name__}:SPEC", "nodes": 1}, "duration": "10s"}
 
-    assert any(type(record) is Led for record in leadersim.run(asked).records)
+    assert any(type(record) is BecameLeader for record in leadersim.run(asked).records)
 
 
 @pytest.mark.slow

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 import leadersim
-from sim.trace.records import Followed, Led
+from sim.trace.records import BecameLeader, LostLeadership
 from tests.addons.hosted.test_locks import CUT, scenario
 
 pytestmark = pytest.mark.slow
@@ -29,8 +29,8 @@ def run(fault: dict[str, Any]) -> leadersim.Result:
 def test_an_isolated_leader_steps_down_before_its_session_expires() -> None:
     """The session ends after its timeout since the last ping; the leader misses the next answer."""
     result = run(CUT[0])
-    lost = next(r.at_ns / 1e9 - 20 for r in result.records if type(r) is Followed)
-    successor = next(r.at_ns / 1e9 - 20 for r in result.records if type(r) is Led and r.at_ns > 20e9)
+    lost = next(r.at_ns / 1e9 - 20 for r in result.records if type(r) is LostLeadership)
+    successor = next(r.at_ns / 1e9 - 20 for r in result.records if type(r) is BecameLeader and r.at_ns > 20e9)
 
     assert lost <= 2 * PING + SLACK
     assert SESSION - PING - SLACK <= successor <= SESSION + TICK + SLACK

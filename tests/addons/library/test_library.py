@@ -29,7 +29,7 @@ from leadersim.protocol import MS, ProtocolSpec, parameter, register
 from leadersim.testing import Bench
 from sim.engine import run_limits
 from sim.steps.observation import observe
-from sim.trace.records import Led
+from sim.trace.records import BecameLeader
 from tests.addons.library import specs
 from tests.support import program
 from tests.support.paths import ROOT
@@ -274,7 +274,7 @@ def test_the_adapter_never_hears_of_a_server_that_validation_has_created() -> No
 
     result = leadersim.run(loaded)
 
-    assert [record.node for record in result.records if type(record) is Led] == ["n2"]
+    assert [record.node for record in result.records if type(record) is BecameLeader] == ["n2"]
 
 
 @pytest.mark.parametrize("value", ["", "request", "request 5", "request (", "request ('c1', 1, ('drop',))"])

@@ -18,7 +18,7 @@ from analysis.compare.dimensions import describe_configurations, find_varied_dim
 from analysis.render import Finding
 from analysis.summary.figures import format_mean
 from analysis.summary.summary import Summary
-from analysis.summary.varied import Number
+from analysis.summary.varied import VariedNumber
 from analysis.sweep import Sweep
 from sim.errors import UserError
 from sim.trace.records import Record
@@ -34,7 +34,7 @@ def at(label: str, latency_ms: int, *runs: Iterable[Record]) -> Summary:
     """Return a configuration with these runs, each of which has nine seconds with a first leader."""
     summary = summary_of(runs.__getitem__, len(runs), label, needs_quorum_to_serve=False)
     summary.varied = {LATENCY: f"{latency_ms}ms"}
-    summary.numbers = {LATENCY: Number(latency_ms / 1000, "seconds")}
+    summary.numbers = {LATENCY: VariedNumber(latency_ms / 1000, "seconds")}
     return summary
 
 

@@ -8,7 +8,7 @@ from typing import Any
 from analysis.compare.comparison import Comparison
 from analysis.render import Finding, terminal
 from analysis.summary.summary import Summary
-from sim.trace.records import Record, WriteJudged
+from sim.trace.records import Record, WriteReachedStore
 from tests.support.cli_fakes import S
 from tests.support.handmade_runs import crash, elected
 from tests.support.handmade_summaries import failover, summary_of
@@ -16,7 +16,7 @@ from tests.support.handmade_summaries import failover, summary_of
 FENCED: dict[str, Any] = {"needs_quorum_to_serve": False, "resources": ("r1",), "fenced": True}
 SPLIT = [*elected(5 * S, "n2", 2), *crash(8 * S, "n1", 1)]
 """Two nodes lead for three of the nine seconds that count."""
-LATE = [*failover(S), WriteJudged(7 * S, "r1", "n1", 1, False, 2)]
+LATE = [*failover(S), WriteReachedStore(7 * S, "r1", "n1", 1, False, 2)]
 
 
 def configure(scenario: str, protocol: str, *runs: Iterable[Record]) -> Summary:
@@ -63,7 +63,7 @@ def test_a_median_has_an_interval_and_a_mean_of_few_runs_a_range() -> None:
 
 def test_a_narrow_terminal_drops_nothing_and_keeps_one_table() -> None:
     comparison = Comparison([configure("x", "A", LATE), configure("x", "B", SPLIT)])
-    table = terminal.render(comparison._answer(), terminal.Look(width=50)).split("\n\n")[1]
+    table = terminal.render(comparison._answer(), terminal.OutputCapabilities(width=50)).split("\n\n")[1]
 
     assert all(cell in table for row in comparison._tabulate().rows for cell in row)
     assert max(map(len, table.splitlines())) <= 50

@@ -6,12 +6,20 @@ import pytest
 
 from analysis.measures.election_phases import Phases
 from analysis.measures.facts import Facts
-from sim.trace.records import Answered, Campaigned, LeaderKnown, Led, Record, Served, Started
+from sim.trace.records import (
+    BecameLeader,
+    Campaigned,
+    FirstAnswerReceived,
+    LeaderKnown,
+    ReadyToServe,
+    Record,
+    Started,
+)
 from tests.support.handmade_runs import crash, crash_fault, elected, recorded, run
 
 FIRST: list[Record] = [Campaigned(4, "a", 3), *elected(6, "a", 3), LeaderKnown(8, "b", "a", 3)]
 ELECTION: list[Record] = [
-    Campaigned(43, "c", 4), Campaigned(50, "c", 5), Campaigned(52, "b", 5), Led(57, "b", 5),
+    Campaigned(43, "c", 4), Campaigned(50, "c", 5), Campaigned(52, "b", 5), BecameLeader(57, "b", 5),
 ]  # fmt: skip
 """Term 4 has no winner. In term 5, c campaigns first, and b wins."""
 
@@ -27,7 +35,11 @@ def phases(*events: Record) -> Phases:
 
 
 def test_a_split_vote_counts_as_a_failed_round() -> None:
-    known: list[Record] = [LeaderKnown(59, "c", "b", 5), Served(61, "b", 5), Answered(64, "k", "b", 5)]
+    known: list[Record] = [
+        LeaderKnown(59, "c", "b", 5),
+        ReadyToServe(61, "b", 5),
+        FirstAnswerReceived(64, "k", "b", 5),
+    ]
 
     assert phases(*ELECTION, *known) == Phases(
         detection_ns=3, failed_rounds_ns=7, candidacy_ns=2, votes_ns=5, announced_ns=19, answered_ns=24,
@@ -48,21 +60,31 @@ def test_blocked_time_is_left_out_of_the_phase_in_which_it_lies(
 
 def test_without_a_candidacy_of_the_winner_all_of_it_is_detection() -> None:
     """One from before the old leadership, or after the election, cannot have won it."""
-    assert phases(Led(57, "b", 5)) == Phases(detection_ns=17)
-    assert phases(Campaigned(5, "b", 5), Led(57, "b", 5)) == Phases(detection_ns=17)
-    assert phases(Led(57, "b", 5), Campaigned(58, "b", 5)) == Phases(detection_ns=17)
+    assert phases(BecameLeader(57, "b", 5)) == Phases(detection_ns=17)
+    assert phases(Campaigned(5, "b", 5), BecameLeader(57, "b", 5)) == Phases(detection_ns=17)
+    assert phases(BecameLeader(57, "b", 5), Campaigned(58, "b", 5)) == Phases(detection_ns=17)
 
 
 def test_a_candidacy_that_began_before_the_onset_counts_from_there() -> None:
-    assert phases(Campaigned(38, "b", 4), Led(47, "b", 4))[:4] == (0, 0, 0, 7)
+    assert phases(Campaigned(38, "b", 4), BecameLeader(47, "b", 4))[:4] == (0, 0, 0, 7)
 
 
 def test_a_candidacy_in_an_old_term_does_not_end_the_detection() -> None:
-    assert phases(Campaigned(42, "c", 3), Campaigned(45, "b", 4), Led(47, "b", 4))[:4] == (5, 0, 0, 2)
+    assert phases(Campaigned(42, "c", 3), Campaigned(45, "b", 4), BecameLeader(47, "b", 4))[:4] == (
+        5,
+        0,
+        0,
+        2,
+    )
 
 
 def test_a_repeated_candidacy_counts_from_its_start() -> None:
-    assert phases(Campaigned(42, "b", 4), Campaigned(45, "b", 4), Led(47, "b", 4))[:4] == (2, 0, 0, 5)
+    assert phases(Campaigned(42, "b", 4), Campaigned(45, "b", 4), BecameLeader(47, "b", 4))[:4] == (
+        2,
+        0,
+        0,
+        5,
+    )
 
 
 def test_an_election_without_a_winner_has_no_phases() -> None:
@@ -78,4 +100,4 @@ def test_a_leader_is_announced_when_a_majority_of_the_contenders_know_it() -> No
 
 
 def test_a_late_answer_of_the_old_leader_is_not_one_of_the_new() -> None:
-    assert phases(*ELECTION, Answered(41, "k", "a", 3)).answered_ns is None
+    assert phases(*ELECTION, FirstAnswerReceived(41, "k", "a", 3)).answered_ns is None

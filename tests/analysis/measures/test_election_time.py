@@ -15,17 +15,17 @@ from analysis.measures.metrics import Metrics
 from analysis.measures.succession import Leader
 from protocols.api import SECOND
 from sim.trace.records import (
+    BecameLeader,
     Crashed,
     FaultEnded,
-    Followed,
     LastContact,
-    Led,
     LinksCut,
+    LostLeadership,
+    ReadyToServe,
     Record,
     RunEnded,
-    Served,
-    Stalled,
     Started,
+    WriteStalled,
 )
 from tests.support.handmade_runs import (
     END,
@@ -42,7 +42,7 @@ from tests.support.handmade_runs import (
     run,
 )
 
-SUCCESSOR: list[Record] = [Led(50, "b", 2), Served(53, "b", 2)]
+SUCCESSOR: list[Record] = [BecameLeader(50, "b", 2), ReadyToServe(53, "b", 2)]
 UNRELATED = fault(1, 9, "disk", "c")
 """A fault that impairs nobody, and never ends."""
 
@@ -61,7 +61,7 @@ def change(*events: Record, **cluster: Any) -> LeaderChange:
 
 def lost_at(lost: int, *events: Record, **cluster: Any) -> LeaderChange:
     """Return the change in which a steps down at `lost`, and b is elected ten units later."""
-    ending = [Followed(lost, "a", 1, "timeout"), *elected(lost + 10, "b", 2)]
+    ending = [LostLeadership(lost, "a", 1, "timeout"), *elected(lost + 10, "b", 2)]
     return change(*events, *ending, end=lost + 20, **cluster)
 
 
@@ -90,7 +90,7 @@ def test_the_election_time_ends_with_the_election_and_the_failover_time_with_an_
 
 def test_a_holder_that_goes_on_serving_is_timed_from_its_fault() -> None:
     """It is cut off from the lock servers at 20, and serves its client until 45."""
-    events = [*isolate_fault(20, "a"), Followed(45, "a", 1, "lease lost"), *SUCCESSOR]
+    events = [*isolate_fault(20, "a"), LostLeadership(45, "a", 1, "lease lost"), *SUCCESSOR]
     metrics = measured(*events, clients="k", rules=TO_ELECT)
 
     assert (times(metrics), metrics["downtime"]) == ((30e-9, 33e-9, None), 8e-9)
@@ -130,7 +130,7 @@ def test_a_change_that_is_still_due_is_censored_and_not_counted() -> None:
 
 def test_election_and_failover_are_censored_separately() -> None:
     """b is elected, but is not ready when the run ends."""
-    metrics = measured(*crash_fault(40, "a", 1), Led(99, "b", 2))
+    metrics = measured(*crash_fault(40, "a", 1), BecameLeader(99, "b", 2))
 
     assert (metrics["election_time"], metrics["failover_time"]) == (59e-9, None)
     assert (metrics.at_least("failover_time"), metrics["not_recovered"]) == (60e-9, 1)
@@ -138,7 +138,7 @@ def test_election_and_failover_are_censored_separately() -> None:
 
 def test_a_failover_lasts_until_a_later_leader_if_the_next_one_is_never_effective() -> None:
     """b crashes before it is ready, which begins a second change."""
-    first = [*crash_fault(20, "a", 1), Started(25, "a", 1), Led(30, "b", 2)]
+    first = [*crash_fault(20, "a", 1), Started(25, "a", 1), BecameLeader(30, "b", 2)]
     changes = measured(*first, *crash_fault(35, "b", 2), *elected(60, "c", 3)).facts.leader_changes
 
     assert [(change.election, change.failover) for change in changes] == [
@@ -148,7 +148,7 @@ def test_a_failover_lasts_until_a_later_leader_if_the_next_one_is_never_effectiv
 
 
 def test_the_downtime_of_a_change_includes_a_stall_that_precedes_its_onset() -> None:
-    found = change(Stalled(20, "a", 1, 12, 20), *crash_fault(20, "a", 1), *SUCCESSOR)
+    found = change(WriteStalled(20, "a", 1, 12, 20), *crash_fault(20, "a", 1), *SUCCESSOR)
 
     assert (found.from_ns, found.downtime_ns, found.failover) == (12, 41, Observed(33e-9))
 
@@ -165,8 +165,8 @@ def test_a_run_reports_its_longest_failure_and_its_longest_handover_separately()
     metrics = measured(
         *crash_fault(10, "a", 1), Started(11, "a", 1), *elected(14, "b", 2),
         *crash_fault(20, "b", 2), Started(21, "b", 1), *elected(29, "c", 3),
-        fault(40, 1, "transfer", "c"), Followed(41, "c", 3, "higher term"),
-        Led(58, "a", 4), Served(60, "a", 4),
+        fault(40, 1, "transfer", "c"), LostLeadership(41, "c", 3, "higher term"),
+        BecameLeader(58, "a", 4), ReadyToServe(60, "a", 4),
     )  # fmt: skip
 
     assert (times(metrics), metrics["leader_changes"]) == ((9e-9, 9e-9, 20e-9), 3)
@@ -176,12 +176,12 @@ def test_a_graceful_stop_is_planned_only_if_it_is_the_leader_that_is_stopped() -
     """Stopping its peers makes it fail. They exit at 24, and b is back at 30."""
     leader: list[Record] = [
         fault(20, 0, "stop", "a"),
-        Followed(24, "a", 1, "released", released=True),
+        LostLeadership(24, "a", 1, "released", released=True),
         Crashed(24, "a", "stop", True),
     ]
     peers: list[Record] = [
         fault(20, 0, "stop", "b", "c"), Crashed(24, "b", "stop", True), Crashed(24, "c", "stop", True),
-        Followed(28, "a", 1, "no majority"), Started(30, "b", 1),
+        LostLeadership(28, "a", 1, "no majority"), Started(30, "b", 1),
     ]  # fmt: skip
 
     assert times(measured(*leader, *SUCCESSOR)) == (None, None, 33e-9)
@@ -353,13 +353,15 @@ def test_an_impairment_comes_before_the_last_contact_which_is_still_reported() -
 @pytest.mark.parametrize(
     ("stalls", "cluster", "expected"),
     [
-        pytest.param([Stalled(40, "a", 1, 15, 40)], {}, 15, id="earlier"),
-        pytest.param([Stalled(40, "a", 1, 30, 40)], {}, 25, id="later"),
-        pytest.param([Stalled(39, "a", 1, 15, 39)], {}, 25, id="ended"),
-        pytest.param([Stalled(20, "a", 1, 12, 20), Stalled(40, "a", 1, 18, 40)], {}, 12, id="overlapping"),
-        pytest.param([Stalled(40, "c", 1, 15, 40)], {}, 25, id="of another node"),
-        pytest.param([Stalled(40, "a", 1, 15, 40)], {"resources": "r"}, 25, id="of a store"),
-        pytest.param([Stalled(40, "a", 1, 15, 40)], {"replication": True}, 25, id="of a primary"),
+        pytest.param([WriteStalled(40, "a", 1, 15, 40)], {}, 15, id="earlier"),
+        pytest.param([WriteStalled(40, "a", 1, 30, 40)], {}, 25, id="later"),
+        pytest.param([WriteStalled(39, "a", 1, 15, 39)], {}, 25, id="ended"),
+        pytest.param(
+            [WriteStalled(20, "a", 1, 12, 20), WriteStalled(40, "a", 1, 18, 40)], {}, 12, id="overlapping"
+        ),
+        pytest.param([WriteStalled(40, "c", 1, 15, 40)], {}, 25, id="of another node"),
+        pytest.param([WriteStalled(40, "a", 1, 15, 40)], {"resources": "r"}, 25, id="of a store"),
+        pytest.param([WriteStalled(40, "a", 1, 15, 40)], {"replication": True}, 25, id="of a primary"),
     ],
 )
 def test_a_stall_of_the_log_is_the_onset_if_it_began_earlier_and_never_ended(
@@ -503,8 +505,8 @@ def test_beside_packet_loss_only_a_partial_partition_stays_a_suspect(
 
 
 def test_no_fault_is_suspected_once_a_leader_was_lost_without_any() -> None:
-    needless = [Followed(8, "a", 1, "timeout"), *elected(9, "a", 2)]
-    changes = measured(*needless, DISK, Followed(40, "a", 2, "timeout"), *elected(50, "b", 3))
+    needless = [LostLeadership(8, "a", 1, "timeout"), *elected(9, "a", 2)]
+    changes = measured(*needless, DISK, LostLeadership(40, "a", 2, "timeout"), *elected(50, "b", 3))
 
     assert [change.cause for change in changes.facts.leader_changes] == ["none", "unknown"]
 
@@ -519,8 +521,8 @@ def test_a_partition_is_no_cause_once_the_timers_have_run_out(last_contact: int,
 
 def test_a_crash_is_no_cause_for_a_leader_that_was_elected_after_the_restart() -> None:
     crash = replace(DISK, action="crash", category="crash")
-    first = [Followed(15, "a", 1, "timeout"), disk_ends(20), *elected(21, "b", 2)]
-    second = [Followed(23, "b", 2, "timeout"), *elected(30, "a", 3)]
+    first = [LostLeadership(15, "a", 1, "timeout"), disk_ends(20), *elected(21, "b", 2)]
+    second = [LostLeadership(23, "b", 2, "timeout"), *elected(30, "a", 3)]
     changes = measured(crash, *first, *second, timer_ns=5).facts.leader_changes
 
     assert [change.cause for change in changes] == ["crash", "unknown"]

@@ -12,7 +12,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 import leadersim
-from analysis.measures.linearizability import METRIC, Conflict, Linearizable, Undecided, check
+from analysis.measures.linearizability import METRIC, Linearizable, NotLinearizable, Undecided, check
 from leadersim.protocol import MS, workload
 from sim.trace.records import Operation
 from tests.support.answers import finding_of
@@ -73,18 +73,18 @@ def test_a_linearizable_history_is_accepted(name: str) -> None:
 def test_a_conflict_has_the_operations_that_contradict_each_other_and_no_others(name: str) -> None:
     conflict = check([put(8, 10, 11), *CONFLICTS[name], get(8, 12, 13)])
 
-    assert isinstance(conflict, Conflict)
+    assert isinstance(conflict, NotLinearizable)
     assert list(conflict.operations) == CONFLICTS[name]
 
 
 def test_a_failed_write_must_not_be_read() -> None:
-    assert isinstance(check([put(1, 0, 1, "fail"), get(1, 2, 3)]), Conflict)
+    assert isinstance(check([put(1, 0, 1, "fail"), get(1, 2, 3)]), NotLinearizable)
 
 
 def test_the_evidence_names_the_first_of_several_stale_reads() -> None:
     conflict = check([put(1, 0, 1), put(2, 2, 3), get(1, 4, 5), get(1, 6, 7)])
 
-    assert isinstance(conflict, Conflict)
+    assert isinstance(conflict, NotLinearizable)
     assert conflict.at_ns == 5 * 10**9
     assert conflict.evidence == (
         "key 'k' cannot be linearized: c1 wrote 1 (0.000000 s to 1.000000 s), "
@@ -95,7 +95,7 @@ def test_the_evidence_names_the_first_of_several_stale_reads() -> None:
 def test_the_evidence_has_both_orders_if_reads_disagree_about_concurrent_writes() -> None:
     conflict = check([put(1, 0, 2), put(2, 1, 3), get(2, 4, 5), get(1, 6, 7)])
 
-    assert isinstance(conflict, Conflict)
+    assert isinstance(conflict, NotLinearizable)
     assert conflict.contradiction == (
         "c1 wrote 1 (0.000000 s to 2.000000 s), then c2 read 2 (4.000000 s to 5.000000 s); "
         "but c1 wrote 2 (1.000000 s to 3.000000 s), then c2 read 1 (6.000000 s to 7.000000 s)"
@@ -154,7 +154,7 @@ def is_linearization(order: Sequence[Operation]) -> bool:
     return True
 
 
-def proof(conflict: Conflict, history: Sequence[Operation]) -> list[Operation]:
+def proof(conflict: NotLinearizable, history: Sequence[Operation]) -> list[Operation]:
     """Return the operations of a conflict, and the writes of the values that they read."""
     read = {operation.value for operation in conflict.operations}
     writes = [
@@ -190,8 +190,8 @@ def test_the_check_agrees_with_a_search_of_all_orders(history: list[Operation]) 
     """The operations of a conflict must also be a proof by themselves, given the writes that they read."""
     decision = check(history)
 
-    assert type(decision) is (Linearizable if is_linearizable(history) else Conflict)
-    if isinstance(decision, Conflict):
+    assert type(decision) is (Linearizable if is_linearizable(history) else NotLinearizable)
+    if isinstance(decision, NotLinearizable):
         assert not is_linearizable(proof(decision, history))
 
 
@@ -239,7 +239,7 @@ def test_a_stale_read_among_many_concurrent_writes_fails_the_run() -> None:
     result = leadersim.run(leadersim.loads(CONCURRENT), seed=5)
     conflict = check(result.details)
 
-    assert isinstance(conflict, Conflict)
+    assert isinstance(conflict, NotLinearizable)
     assert not is_linearizable(
         proof(conflict, [record for record in result.details if type(record) is Operation])
     )
@@ -254,7 +254,7 @@ def test_many_concurrent_writes_pass_unless_a_stale_read_is_added() -> None:
     stale = replace(history[-1], command=("get", 0), value=first_write.command[2])
 
     assert (result.verdict.status, result.metrics[METRIC]) == ("pass", 0)
-    assert isinstance(check([*result.details, stale]), Conflict)
+    assert isinstance(check([*result.details, stale]), NotLinearizable)
 
 
 def test_clients_write_distinct_values_even_after_a_restart() -> None:

@@ -8,20 +8,20 @@ from analysis.measures.metrics import METRICS, Metrics
 from sim.trace.client_stats import Costs, OperationTally
 from sim.trace.records import (
     AnomalyTotal,
-    Answered,
+    BecameLeader,
     Campaigned,
     ClientFailed,
-    Followed,
+    FirstAnswerReceived,
     LeaderKnown,
-    Led,
     LinksCut,
+    LostLeadership,
     Paused,
+    ReadyToServe,
     Record,
     Resumed,
-    Served,
     Started,
     Violated,
-    WriteJudged,
+    WriteReachedStore,
 )
 from tests.support.handmade_runs import (
     BOUND,
@@ -36,14 +36,14 @@ from tests.support.handmade_runs import (
 )
 
 EVENTS: list[Record] = [
-    Campaigned(4, "a", 1), Led(6, "a", 1), LeaderKnown(8, "b", "a", 1), Served(10, "a", 1),
-    Answered(12, "k", "a", 1),
+    Campaigned(4, "a", 1), BecameLeader(6, "a", 1), LeaderKnown(8, "b", "a", 1), ReadyToServe(10, "a", 1),
+    FirstAnswerReceived(12, "k", "a", 1),
     # Cut off, a believes on until 70; b wins term 3 after c failed in term 2.
     fault(40, 0, "isolate", "a"), LinksCut(40, isolation("a")),
-    Campaigned(44, "c", 2), Campaigned(50, "b", 3), Led(53, "b", 3),
-    LeaderKnown(54, "c", "b", 3), Served(57, "b", 3), Answered(60, "k", "b", 3),
-    WriteJudged(61, "r", "a", 1, True, 3), WriteJudged(62, "r", "a", 1, False, 3),
-    Followed(70, "a", 1, "higher term"),
+    Campaigned(44, "c", 2), Campaigned(50, "b", 3), BecameLeader(53, "b", 3),
+    LeaderKnown(54, "c", "b", 3), ReadyToServe(57, "b", 3), FirstAnswerReceived(60, "k", "b", 3),
+    WriteReachedStore(61, "r", "a", 1, True, 3), WriteReachedStore(62, "r", "a", 1, False, 3),
+    LostLeadership(70, "a", 1, "higher term"),
     Violated(71, "log_matching", ("a", "b"), "entry 3", ""),
     Violated(72, "log_matching", ("a", "c"), "entry 3", "lying fsync"),
     AnomalyTotal(72, "updates_lost", 2),
@@ -171,15 +171,22 @@ def test_the_interval_between_requests_is_that_of_one_client() -> None:
 @pytest.mark.parametrize(
     ("events", "none", "several"),
     [
-        pytest.param([Led(30, "b", 2), Followed(50, "a", 1, "x"), Served(60, "b", 2)], 10, 20, id="a rival"),
+        pytest.param(
+            [BecameLeader(30, "b", 2), LostLeadership(50, "a", 1, "x"), ReadyToServe(60, "b", 2)],
+            10,
+            20,
+            id="a rival",
+        ),
         pytest.param([Paused(30, "a"), *elected(40, "b", 2), Resumed(90, "a")], 10, 10, id="a paused leader"),
         pytest.param(
-            [Followed(30, "a", 1, "released", released=True), *elected(30 + BOUND, "b", 2)],
+            [LostLeadership(30, "a", 1, "released", released=True), *elected(30 + BOUND, "b", 2)],
             0,
             0,
             id="released",
         ),
-        pytest.param([Followed(30, "a", 1, "released", released=True)], 70, 0, id="released and overdue"),
+        pytest.param(
+            [LostLeadership(30, "a", 1, "released", released=True)], 70, 0, id="released and overdue"
+        ),
         pytest.param([LinksCut(30, isolation("a", "k"))], 0, 0, id="one client is cut off"),
         pytest.param([ClientFailed(90, "k", 30, 90), ClientFailed(90, "l", 30, 90)], 0, 0, id="failures"),
     ],
@@ -231,8 +238,13 @@ def test_a_change_without_a_known_fault_can_censor_the_times_of_a_run() -> None:
 def test_a_time_that_the_end_of_the_run_cut_off_has_a_lower_limit() -> None:
     """A longer one that was over raises the bound, but may not be the longest."""
     short, long = crash_fault(98, "a", 1), crash_fault(40, "a", 1)
-    served: list[Record] = [Led(6, "a", 1), Served(7, "a", 1)]
-    back: list[Record] = [Started(70, "a", 1), Led(72, "a", 2), Served(73, "a", 2), *crash_fault(90, "a", 2)]
+    served: list[Record] = [BecameLeader(6, "a", 1), ReadyToServe(7, "a", 1)]
+    back: list[Record] = [
+        Started(70, "a", 1),
+        BecameLeader(72, "a", 2),
+        ReadyToServe(73, "a", 2),
+        *crash_fault(90, "a", 2),
+    ]
     names = ("failover_time", "election_time", "longest_outage")
     isolated, known = (Metrics(run(recorded(*served, *events))) for events in (short, [*long, *back]))
 

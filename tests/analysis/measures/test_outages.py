@@ -12,18 +12,18 @@ from analysis.measures.outage_reasons import OutageReason
 from analysis.measures.outages import Outage
 from protocols.quorum_rules import NoQuorum, QuorumRules
 from sim.trace.records import (
+    BecameLeader,
     ClientFailed,
     FaultEnded,
-    Followed,
-    Led,
     LinksCut,
+    LostLeadership,
     Paused,
+    ReadyToServe,
     Record,
     Resumed,
     RunEnded,
-    Served,
-    Stalled,
     Started,
+    WriteStalled,
 )
 from tests.support.handmade_runs import (
     BOUND,
@@ -43,9 +43,9 @@ from tests.support.handmade_runs import (
     run,
 )
 
-SERVICE: list[Record] = [Led(5, "a", 1), Served(8, "a", 1)]
-SUCCESSOR: list[Record] = [Led(45, "b", 2), Served(47, "b", 2)]
-STEPS_DOWN = Followed(40, "a", 1, "no majority")
+SERVICE: list[Record] = [BecameLeader(5, "a", 1), ReadyToServe(8, "a", 1)]
+SUCCESSOR: list[Record] = [BecameLeader(45, "b", 2), ReadyToServe(47, "b", 2)]
+STEPS_DOWN = LostLeadership(40, "a", 1, "no majority")
 UNRELATED = fault(9, 9, "disk", "c")
 
 
@@ -223,7 +223,7 @@ def test_failures_that_last_to_the_end_are_a_censored_outage_and_no_recovery() -
 
 # Released locks ----------------------------------------------------------------------------------
 
-RELEASED = Followed(40, "a", 1, "released", released=True)
+RELEASED = LostLeadership(40, "a", 1, "released", released=True)
 
 
 def test_a_released_lock_is_available() -> None:
@@ -263,7 +263,7 @@ def test_the_wait_for_a_lock_that_is_never_acquired_again_is_censored() -> None:
 # Causes ------------------------------------------------------------------------------------------
 
 DISK, DISK_ENDS = fault(12, 0, "disk", "a"), FaultEnded(30, 0, "disk", ("a",))
-STALL = Stalled(90, "a", 1, 70, 90)
+STALL = WriteStalled(90, "a", 1, 70, 90)
 
 
 @pytest.mark.parametrize(
@@ -304,7 +304,7 @@ def test_the_crash_of_a_replaced_leader_is_the_cause_of_the_outage_of_its_client
 
 def test_a_fault_that_adds_to_an_outage_is_not_its_cause() -> None:
     second = replace(UNRELATED, fault=UNRELATED.fault + 1)
-    (outage,) = outages(UNRELATED, second, Stalled(30, "a", 1, 20, 30), *pause_fault(30, 40, "a"))
+    (outage,) = outages(UNRELATED, second, WriteStalled(30, "a", 1, 20, 30), *pause_fault(30, 40, "a"))
 
     assert (outage.from_ns, outage.to_ns, outage.cause) == (20, 40, "unknown")
 
@@ -335,13 +335,13 @@ def test_an_outage_before_a_leader_change_is_not_part_of_it() -> None:
 
 
 def test_a_stall_within_the_client_timeout_of_a_failover_continues_its_outage() -> None:
-    (outage,) = outages(*crash_fault(40, "a", 1), *SUCCESSOR, Stalled(60, "b", 2, 46 + BOUND, 60))
+    (outage,) = outages(*crash_fault(40, "a", 1), *SUCCESSOR, WriteStalled(60, "b", 2, 46 + BOUND, 60))
 
     assert (outage.from_ns, outage.to_ns, outage.downtime_ns) == (40, 60, 20 - (BOUND - 1))
 
 
 def test_an_outage_after_a_leader_change_is_not_part_of_it() -> None:
-    events = [UNRELATED, *crash_fault(40, "a", 1), *SUCCESSOR, Stalled(60, "b", 2, 47 + BOUND, 60)]
+    events = [UNRELATED, *crash_fault(40, "a", 1), *SUCCESSOR, WriteStalled(60, "b", 2, 47 + BOUND, 60)]
 
     assert [(outage.cause, outage.leader_change) for outage in outages(*events)] == [
         ("crash", True),
@@ -370,8 +370,8 @@ SLOW = fault(10, 0, "degrade", "a", "b", "c")
     ("events", "timeouts"),
     [
         (DEAD, 1),
-        ([*DEAD, Led(65, "b", 2), Served(19 + RECOVERY, "b", 2)], 0),
-        ([*DEAD, Led(65, "b", 2), Served(20 + RECOVERY, "b", 2)], 1),
+        ([*DEAD, BecameLeader(65, "b", 2), ReadyToServe(19 + RECOVERY, "b", 2)], 0),
+        ([*DEAD, BecameLeader(65, "b", 2), ReadyToServe(20 + RECOVERY, "b", 2)], 1),
         (crash(END - RECOVERY + 1, "a", 1), 0),
         ([*DEAD, *crash(20, "b")], 0),
         ([*DEAD, *crash(20, "b"), Started(END - RECOVERY, "b", 1)], 1),

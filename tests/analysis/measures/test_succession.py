@@ -11,7 +11,7 @@ from analysis.measures.released_locks import LockRelease
 from analysis.measures.succession import Leader, Replacement
 from analysis.measures.timeline import Timeline, build_timeline
 from protocols.quorum_rules import QuorumRules
-from sim.trace.records import Crashed, FaultStarted, Followed, Paused, Record, Resumed, Started
+from sim.trace.records import Crashed, FaultStarted, LostLeadership, Paused, Record, Resumed, Started
 from tests.support.handmade_runs import (
     END,
     TO_ELECT,
@@ -48,13 +48,13 @@ def test_the_first_election_replaces_nobody() -> None:
 
 def test_a_leader_is_lost_when_it_steps_down_or_else_when_it_is_superseded() -> None:
     assert replacements(*crash(20, "a", 1), *B_IS_ELECTED) == [Replacement(A, B, 20)]
-    assert replacements(Followed(20, "a", 1, "lease lost"), *B_IS_ELECTED) == [Replacement(A, B, 20)]
-    assert replacements(*B_IS_ELECTED, Followed(40, "a", 1, "lease lost")) == [Replacement(A, B, 30)]
+    assert replacements(LostLeadership(20, "a", 1, "lease lost"), *B_IS_ELECTED) == [Replacement(A, B, 20)]
+    assert replacements(*B_IS_ELECTED, LostLeadership(40, "a", 1, "lease lost")) == [Replacement(A, B, 30)]
 
 
 @pytest.mark.parametrize("term", [1, 2])
 def test_a_node_that_is_elected_again_replaces_itself(term: int) -> None:
-    events = [Followed(20, "a", 1, "lease lost"), *elected(30, "a", term)]
+    events = [LostLeadership(20, "a", 1, "lease lost"), *elected(30, "a", term)]
 
     assert replacements(*events) == [Replacement(A, Leader("a", term, 30), 20)]
 
@@ -69,7 +69,7 @@ def test_a_leader_that_announces_itself_again_remains_the_same_leader(term: int)
 
 def test_a_rival_beside_a_sound_leader_replaces_nobody() -> None:
     """It is a rival if its term is no higher, or if it is impaired itself. Its stepping down is no loss."""
-    assert replacements(*elected(30, "b", 1), Followed(40, "b", 1, "x"), *elected(50, "c", 1)) == []
+    assert replacements(*elected(30, "b", 1), LostLeadership(40, "b", 1, "x"), *elected(50, "c", 1)) == []
     assert replacements(*isolate_fault(20, "b"), *B_IS_ELECTED) == []
 
 
@@ -78,12 +78,12 @@ def test_even_a_lower_term_replaces_a_leader_that_is_impaired_or_has_stepped_dow
     new = Leader("b", 0, 30)
 
     assert replacements(Paused(20, "a"), *elected(30, "b", 0)) == [Replacement(A, new, 30)]
-    assert replacements(Followed(20, "a", 1, "x"), *elected(30, "b", 0)) == [Replacement(A, new, 20)]
+    assert replacements(LostLeadership(20, "a", 1, "x"), *elected(30, "b", 0)) == [Replacement(A, new, 20)]
 
 
 def test_a_split_brain_can_end_without_an_election() -> None:
     """The rival b is left when a steps down, so it is b that c replaces."""
-    events = [*elected(30, "b", 1), Followed(40, "a", 1, "x")]
+    events = [*elected(30, "b", 1), LostLeadership(40, "a", 1, "x")]
 
     assert replacements(*events) == []
     assert replacements(*events, *crash(50, "b", 1), *elected(60, "c", 2)) == [
@@ -96,7 +96,7 @@ def test_a_stale_leader_that_cannot_act_does_not_take_over_again(
     stale: list[Record], rules: QuorumRules
 ) -> None:
     """a still considers itself leader when b steps down, but it is paused or has lost its quorum to b."""
-    events = [*stale, *B_IS_ELECTED, Followed(40, "b", 2, "x"), *elected(50, "c", 3)]
+    events = [*stale, *B_IS_ELECTED, LostLeadership(40, "b", 2, "x"), *elected(50, "c", 3)]
 
     assert replacements(*events, rules=rules) == [
         Replacement(A, B, 30),
@@ -106,7 +106,9 @@ def test_a_stale_leader_that_cannot_act_does_not_take_over_again(
 
 def test_the_acquisition_of_a_released_lock_replaces_nobody() -> None:
     line = replayed(
-        Followed(20, "a", 1, "x", released=True), *B_IS_ELECTED, Followed(40, "b", 2, "x", released=True)
+        LostLeadership(20, "a", 1, "x", released=True),
+        *B_IS_ELECTED,
+        LostLeadership(40, "b", 2, "x", released=True),
     )
 
     allowed = 5 + 3 * 10  # the acquire bound, and three times the usual wait
@@ -116,33 +118,35 @@ def test_the_acquisition_of_a_released_lock_replaces_nobody() -> None:
 
 @pytest.mark.parametrize("reason", ["released", "resigned"])
 def test_no_word_releases_a_lock(reason: str) -> None:
-    line = replayed(Followed(20, "a", 1, reason), *B_IS_ELECTED)
+    line = replayed(LostLeadership(20, "a", 1, reason), *B_IS_ELECTED)
 
     assert (len(line.replacements), line.releases) == (1, [])
 
 
 def test_a_holder_that_releases_its_lock_because_it_is_stopped_is_replaced() -> None:
-    line = replayed(fault(18, 0, "stop", "a"), Followed(20, "a", 1, "released", released=True), *B_IS_ELECTED)
+    line = replayed(
+        fault(18, 0, "stop", "a"), LostLeadership(20, "a", 1, "released", released=True), *B_IS_ELECTED
+    )
 
     assert (line.replacements, line.releases) == ([Replacement(A, B, 20)], [])
 
 
 def test_a_replaced_leader_that_steps_down_is_no_second_loss() -> None:
     """b is lost at 50, and not at 40."""
-    events = [*B_IS_ELECTED, Followed(40, "a", 1, "higher term"), *elected(50, "c", 3)]
+    events = [*B_IS_ELECTED, LostLeadership(40, "a", 1, "higher term"), *elected(50, "c", 3)]
 
     assert replacements(*events, rules=TO_SERVE)[1] == Replacement(B, Leader("c", 3, 50), 50)
 
 
 def test_a_replaced_holder_has_nothing_to_release() -> None:
-    assert replayed(*B_IS_ELECTED, Followed(40, "a", 1, "released", released=True)).releases == []
+    assert replayed(*B_IS_ELECTED, LostLeadership(40, "a", 1, "released", released=True)).releases == []
 
 
 @pytest.mark.parametrize(
     ("events", "due"),
     [
         pytest.param(crash(20, "a", 1), [Replacement(A, None, 20)], id="crashed"),
-        pytest.param([Followed(20, "a", 1, "x")], [Replacement(A, None, 20)], id="stepped down"),
+        pytest.param([LostLeadership(20, "a", 1, "x")], [Replacement(A, None, 20)], id="stepped down"),
         pytest.param([Paused(20, "a")], [Replacement(A, None, END)], id="paused"),
         pytest.param([Paused(20, "a"), Resumed(30, "a")], [], id="resumed"),
         pytest.param(isolate_fault(20, "a"), [], id="impaired but effective"),

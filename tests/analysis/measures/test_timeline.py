@@ -8,21 +8,21 @@ from analysis.measures.facts import Facts
 from analysis.measures.timeline import build_timeline, overlap_ns, total_ns
 from protocols.quorum_rules import IndependentServers, QuorumRules
 from sim.trace.records import (
-    Followed,
-    Led,
+    BecameLeader,
     LinksCut,
     LinksHealed,
+    LostLeadership,
     Paused,
+    ReadyToServe,
     Record,
     Resumed,
     RunEnded,
-    Served,
-    Stalled,
     Started,
+    WriteStalled,
 )
 from tests.support.handmade_runs import END, TO_ELECT, crash, isolation, recorded, run
 
-SERVICE: list[Record] = [Led(5, "a", 1), Served(8, "a", 1)]
+SERVICE: list[Record] = [BecameLeader(5, "a", 1), ReadyToServe(8, "a", 1)]
 
 
 def split(records: list[Record]) -> list[tuple[int, int]]:
@@ -56,12 +56,12 @@ def test_a_run_without_a_leader_is_one_outage() -> None:
 
 def test_a_new_term_has_to_serve_first() -> None:
     """Having served in a term before does not help."""
-    assert gaps(Led(20, "a", 2), Served(23, "a", 2)) == [(20, 23)]
+    assert gaps(BecameLeader(20, "a", 2), ReadyToServe(23, "a", 2)) == [(20, 23)]
 
 
 def test_crash_pause_and_partition_of_the_leader_end_service() -> None:
     """The gap lasts until the leader is back, or another one serves."""
-    successor: list[Record] = [Led(25, "b", 2), Served(27, "b", 2)]
+    successor: list[Record] = [BecameLeader(25, "b", 2), ReadyToServe(27, "b", 2)]
 
     assert gaps(*crash(20, "a", 1), *successor) == [(20, 27)]
     assert gaps(Paused(20, "a"), Resumed(24, "a")) == [(20, 24)]
@@ -87,20 +87,20 @@ def test_a_leader_without_a_majority_of_running_servers_does_not_serve() -> None
 
 def test_a_stall_counts_from_when_the_command_was_issued() -> None:
     """Two overlapping stalls are one outage."""
-    assert gaps(Stalled(30, "a", 1, 22, 30)) == [(22, 30)]
-    assert gaps(Stalled(30, "a", 1, 22, 30), Stalled(34, "a", 1, 28, 34)) == [(22, 34)]
+    assert gaps(WriteStalled(30, "a", 1, 22, 30)) == [(22, 30)]
+    assert gaps(WriteStalled(30, "a", 1, 22, 30), WriteStalled(34, "a", 1, 28, 34)) == [(22, 34)]
 
 
 def test_a_stall_counts_against_its_leader_only() -> None:
     """a, cut off, hangs on a command while b serves."""
-    events: list[Record] = [LinksCut(20, isolation("a")), Led(25, "b", 2), Served(27, "b", 2)]
+    events: list[Record] = [LinksCut(20, isolation("a")), BecameLeader(25, "b", 2), ReadyToServe(27, "b", 2)]
 
-    assert gaps(*events, Stalled(END, "a", 1, 21, END)) == [(20, 27)]
+    assert gaps(*events, WriteStalled(END, "a", 1, 21, END)) == [(20, 27)]
 
 
 def test_a_stall_ends_when_its_client_gives_up() -> None:
     """It is recorded only at 60, when a later write is confirmed."""
-    stall = Stalled(60, "a", 1, 22, 30)
+    stall = WriteStalled(60, "a", 1, 22, 30)
     stopped = [*recorded(*SERVICE, stall)[:-1], RunEnded(70, "stop_when")]
 
     assert gaps(stall) == build_timeline(stopped).gaps[1:] == [(22, 30)]
@@ -110,14 +110,14 @@ def test_a_stall_ends_when_its_client_gives_up() -> None:
 def test_the_end_of_the_run_does_not_end_a_stall_unless_a_leader_was_effective(
     reason: str, served: int
 ) -> None:
-    records = recorded(*SERVICE, Stalled(END, "a", 1, 90, END))[:-1]
+    records = recorded(*SERVICE, WriteStalled(END, "a", 1, 90, END))[:-1]
 
     assert build_timeline([*records, RunEnded(END, reason)]).moments[-1].served == served
 
 
 def test_a_fenced_store_shuts_out_the_old_leader_once_its_successor_is_effective() -> None:
     """a leads from 5 on, and b from 25 to its crash at 40. With a store, neither waits for a commit."""
-    events = [*SERVICE, Led(25, "b", 2), Served(27, "b", 2), *crash(40, "b", 2)]
+    events = [*SERVICE, BecameLeader(25, "b", 2), ReadyToServe(27, "b", 2), *crash(40, "b", 2)]
 
     assert build_timeline(recorded(*events, resources="r")).gaps == [(0, 5)]
     assert build_timeline(recorded(*events, resources="r", fenced=True)).gaps == [(0, 5), (40, END)]
@@ -125,15 +125,15 @@ def test_a_fenced_store_shuts_out_the_old_leader_once_its_successor_is_effective
 
 def test_what_is_over_within_an_instant_takes_no_time() -> None:
     """A hand-over and a healed-and-cut link at one instant."""
-    assert gaps(Followed(20, "a", 1, "x"), Led(20, "b", 2), Served(20, "b", 2)) == []
+    assert gaps(LostLeadership(20, "a", 1, "x"), BecameLeader(20, "b", 2), ReadyToServe(20, "b", 2)) == []
     assert gaps(LinksCut(20, isolation("a")), LinksHealed(20, isolation("a"))) == []
 
 
 def test_a_leader_that_is_no_server_needs_a_resource_and_nobody_else() -> None:
     """x holds a lease, and is cut off from every server. Without a resource, that leaves it all alone."""
     events = [
-        Led(5, "x", 1),
-        Served(8, "x", 1),
+        BecameLeader(5, "x", 1),
+        ReadyToServe(8, "x", 1),
         LinksCut(20, isolation("x", "abc")),
         LinksCut(30, isolation("x", "r")),
         LinksHealed(40, isolation("x", "r")),
@@ -171,10 +171,10 @@ def test_intervals_are_summed_and_clipped() -> None:
 
 OVERLAP: list[Record] = [
     Paused(20, "a"),
-    Led(25, "b", 2),
-    Served(27, "b", 2),
+    BecameLeader(25, "b", 2),
+    ReadyToServe(27, "b", 2),
     Resumed(40, "a"),
-    Followed(60, "a", 1, "lost"),
+    LostLeadership(60, "a", 1, "lost"),
 ]
 
 
@@ -189,14 +189,16 @@ def test_split_brain_needs_two_running_leaders_that_act_alone() -> None:
 
 def test_two_leaders_in_one_term_are_split_brain_in_any_protocol() -> None:
     """Both can commit."""
-    assert split(recorded(*SERVICE, Led(20, "b", 1))) == [(20, END)]
+    assert split(recorded(*SERVICE, BecameLeader(20, "b", 1))) == [(20, END)]
 
 
 def test_a_leader_stays_stale_when_its_successor_fails() -> None:
     """It was replaced all the same."""
-    assert build_timeline(recorded(*SERVICE, Led(20, "b", 2), *crash(30, "b", 2))).stale_leader == [(20, END)]
+    assert build_timeline(recorded(*SERVICE, BecameLeader(20, "b", 2), *crash(30, "b", 2))).stale_leader == [
+        (20, END)
+    ]
 
 
 def test_a_leader_loses_its_quorum_to_its_successor() -> None:
     """No link of a is cut, but a majority has voted for b."""
-    assert gaps(Led(20, "b", 2), Served(23, "b", 2)) == [(20, 23)]
+    assert gaps(BecameLeader(20, "b", 2), ReadyToServe(23, "b", 2)) == [(20, 23)]

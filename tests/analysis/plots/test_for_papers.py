@@ -22,7 +22,7 @@ from analysis import plots
 from analysis.examples import split_brain, three_elections
 from analysis.plots.style import figure_of
 from analysis.summary.summary import Summary
-from analysis.summary.varied import Number
+from analysis.summary.varied import VariedNumber
 from analysis.sweep import Sweep
 from tests.support.cli_fakes import S
 from tests.support.handmade_summaries import failover, summary_of
@@ -32,7 +32,7 @@ def point(label: str, **seconds: float) -> Summary:
     """Return a configuration with one failover, in which these settings of the protocol were varied."""
     summary = summary_of(lambda _: failover(S), 1, label)
     summary.varied = {f"protocol.{name}": f"{value}s" for name, value in seconds.items()}
-    summary.numbers = {f"protocol.{name}": Number(value, "seconds") for name, value in seconds.items()}
+    summary.numbers = {f"protocol.{name}": VariedNumber(value, "seconds") for name, value in seconds.items()}
     return summary
 
 

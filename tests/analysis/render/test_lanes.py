@@ -17,7 +17,7 @@ from analysis.render.lanes.messages import HIDDEN, messages
 from leadersim import run
 from protocols.api import MS
 from sim.trace.files import read
-from sim.trace.records import AnomalyDetected, Message, Record, Saved, Synced, TimerFired
+from sim.trace.records import AnomalyDetected, FsyncCompleted, Message, Record, SaveStarted, TimerFired
 from tests.support.paths import ROOT
 from tests.support.trace_files import write_trace
 
@@ -73,8 +73,8 @@ def test_a_message_has_the_cause_that_its_sender_had() -> None:
     )
     request = Message(9 * MS, 9 * MS, "n1", "client", "Reply", "cut", {}, "ok")
     details: list[Record] = [
-        TimerFired(1 * MS, "n1", "election"), ask, Saved(3 * MS, "n2", "hard_state", {}),
-        Synced(7 * MS, "n2", 1), answer, request,
+        TimerFired(1 * MS, "n1", "election"), ask, SaveStarted(3 * MS, "n2", "hard_state", {}),
+        FsyncCompleted(7 * MS, "n2", 1), answer, request,
     ]  # fmt: skip
     found = messages(details, {"n1", "n2"})
 

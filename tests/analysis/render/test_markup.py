@@ -14,10 +14,10 @@ from analysis.render import (
     Column,
     Conclusion,
     Finding,
+    NextStep,
     Paragraph,
     Plot,
     Section,
-    Step,
     Table,
     html,
     markdown,
@@ -71,7 +71,7 @@ def everywhere(text: str) -> Answer:
         blocks=[Section(text, [Code(text), Plot(text, b"<svg/>")]), Section(text, [], folded=True)],
         findings=[finding],
         conclusion=Conclusion("fail", "FAILED", text),
-        steps=[Step("why", text, text)],
+        steps=[NextStep("why", text, text)],
     )
 
 

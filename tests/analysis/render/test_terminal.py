@@ -9,17 +9,28 @@ from dataclasses import replace
 
 import pytest
 
-from analysis.render import Answer, Block, Code, Column, Conclusion, Finding, Lanes, Paragraph, Step, Table
-from analysis.render.terminal import Look, render
+from analysis.render import (
+    Answer,
+    Block,
+    Code,
+    Column,
+    Conclusion,
+    Finding,
+    Lanes,
+    NextStep,
+    Paragraph,
+    Table,
+)
+from analysis.render.terminal import OutputCapabilities, render
 from tests.support.answers import too_wide
 from tests.support.handmade_summaries import failover, ten_seconds
 
-TERMINAL = Look(watched=True)
+TERMINAL = OutputCapabilities(watched=True)
 WIDTHS = range(80, 121, 5)
 PROSE = "The well-known leader of eu-central-1/zone-b didn't answer its lease_duration's end. " * 4
 
 
-def lines(*blocks: Block, look: Look = TERMINAL) -> list[str]:
+def lines(*blocks: Block, look: OutputCapabilities = TERMINAL) -> list[str]:
     """Return the lines of an answer that has only these blocks."""
     return render(Answer(blocks=blocks), look).splitlines()
 
@@ -38,9 +49,9 @@ def test_prose_fits_and_no_word_is_broken(width: int) -> None:
         Answer(blocks=[Code(f"    {PROSE}")]),
         Answer(findings=[finding]),
         Answer(conclusion=Conclusion("unsafe_as_expected", "UNSAFE, as expected", PROSE)),
-        Answer(steps=[Step("fix", PROSE)]),
+        Answer(steps=[NextStep("fix", PROSE)]),
     ):
-        screen = render(answer, Look(width=width, watched=True))
+        screen = render(answer, OutputCapabilities(width=width, watched=True))
 
         assert too_wide(screen, width) == []
         assert " ".join(PROSE.split()) in " ".join(screen.split())
@@ -121,7 +132,7 @@ def test_a_wide_table_is_split_and_loses_no_cell(width: int, parts: int) -> None
     titles = [f"figure_{number:03}" for number in range(14)]
     cells = [f"{1000 + number}" for number in range(14)]
     table = Table([Column(), *(Column(title, "number") for title in titles)], [["raft", *cells]])
-    screen = render(Answer(blocks=[table]), Look(width=width))
+    screen = render(Answer(blocks=[table]), OutputCapabilities(width=width))
     headers, rows = zip(*(part.splitlines() for part in screen.split("\n\n")), strict=True)
 
     assert too_wide(screen, width) == []
@@ -135,7 +146,7 @@ def test_a_histogram_gives_way_to_figures() -> None:
     table = Table([Column(), Column(kind="number"), Column(kind="bars")], [["a", "1" * 70, "▁▂▃▄▅▆▇█"]])
 
     assert [line.split() for line in lines(table)] == [["a", "1" * 70]]
-    assert lines(table, look=Look(width=120))[0].endswith("▁▂▃▄▅▆▇█")
+    assert lines(table, look=OutputCapabilities(width=120))[0].endswith("▁▂▃▄▅▆▇█")
 
 
 # Streams --------------------------------------------------------------------------------------------
@@ -153,7 +164,7 @@ def test_a_terminal_without_unicode_gets_ascii() -> None:
 
 def test_a_pipe_gets_no_lanes_and_whole_commands() -> None:
     command = "leadersim run a.yaml" + " --set protocol.nodes=3" * 9
-    answer = Answer(blocks=[Lanes(ten_seconds().metrics)], steps=[Step("replay", command=command)])
+    answer = Answer(blocks=[Lanes(ten_seconds().metrics)], steps=[NextStep("replay", command=command)])
 
     assert render(answer) == f"replay: {command}\n"
 
@@ -173,7 +184,9 @@ def test_a_pipe_gets_no_lanes_and_whole_commands() -> None:
 @pytest.mark.parametrize("width", [80, 91, 120])
 def test_a_wrapped_command_gives_the_shell_the_same_arguments(written: str, width: int) -> None:
     command = "printf '<%s>' 'my scenario.yaml'" + f" {written}" * 8
-    screen = render(Answer(steps=[Step("why", command=command)]), Look(width=width, watched=True))
+    screen = render(
+        Answer(steps=[NextStep("why", command=command)]), OutputCapabilities(width=width, watched=True)
+    )
 
     assert screen.count("\n") > 1
     assert too_wide(screen, width) == []
@@ -199,6 +212,6 @@ def test_two_columns_of_prose_that_do_not_fit_go_below_each_other() -> None:
     row = ["1.0 s", "the switch in the second rack failed", "n2 was elected"]
     answer = Answer(blocks=[Table([Column(kind="number"), Column(), Column()], [row])])
 
-    wide, narrow = (render(answer, Look(width=width)).splitlines() for width in (80, 50))
+    wide, narrow = (render(answer, OutputCapabilities(width=width)).splitlines() for width in (80, 50))
 
     assert (len(wide), [line.strip() for line in narrow]) == (1, [f"{row[0]}  {row[1]}", row[2]])

@@ -11,7 +11,7 @@ from analysis.compare.comparison import Comparison
 from analysis.summary.runs import TABLES
 from analysis.summary.summary import Summary
 from analysis.sweep import Sweep
-from sim.trace.records import Followed, Paused, Record, Resumed
+from sim.trace.records import LostLeadership, Paused, Record, Resumed
 from tests.support.cli_fakes import S
 from tests.support.handmade_runs import elected, fault, pause_fault
 from tests.support.handmade_summaries import summary_of, ten_seconds
@@ -37,7 +37,7 @@ def add_worse_run(summary: Summary) -> None:
         Paused(4 * S, "n1"),
         *elected(5 * S, "n2", 1),
         Resumed(6 * S, "n1"),
-        Followed(7 * S, "n1", 1, "deposed"),
+        LostLeadership(7 * S, "n1", 1, "deposed"),
         seed=1,
     ).summary
     summary.add({table: list(worse.rows(table)) for table in ("runs", *TABLES)})

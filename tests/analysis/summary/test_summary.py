@@ -13,21 +13,21 @@ from analysis.summary.events import events
 from analysis.summary.summary import Summary
 from protocols.api import MS
 from sim.trace.client_stats import OperationTally
-from sim.trace.expectation import Condition
+from sim.trace.expectation import Expectation
 from sim.trace.records import (
     AnomalyTotal,
+    BecameLeader,
     BoundMeasured,
-    Followed,
     LastContact,
-    Led,
+    LostLeadership,
     Paused,
     ProcessRaised,
+    ReadyToServe,
     Record,
     Resumed,
-    Served,
     Started,
     Violated,
-    WriteJudged,
+    WriteReachedStore,
 )
 from tests.support.answers import figures_of, finding_of, main_table, serious_codes
 from tests.support.cli_fakes import S
@@ -35,7 +35,7 @@ from tests.support.handmade_runs import crash, crash_fault, elected, fault
 from tests.support.handmade_summaries import failover, summary_of, ten_seconds
 
 PAUSE = [fault(2 * S, 0, "pause", "n1"), Paused(2 * S, "n1"), *elected(4 * S, "n2", 2), Resumed(5 * S, "n1")]
-SPLIT = [*PAUSE, Followed(7 * S, "n1", 1, "lease lost")]
+SPLIT = [*PAUSE, LostLeadership(7 * S, "n1", 1, "lease lost")]
 
 
 def conclusion(summary: Summary | Comparison) -> str:
@@ -83,7 +83,7 @@ def test_an_unrecovered_outage_is_never_a_duration() -> None:
 def test_all_serious_findings_are_shown_in_the_order_of_severity() -> None:
     """None hides another. Those that are a row of the figures are not repeated."""
     happened = [
-        *SPLIT, WriteJudged(7 * S, "r1", "n1", 1, True, 2),
+        *SPLIT, WriteReachedStore(7 * S, "r1", "n1", 1, True, 2),
         Violated(8 * S, "monotone_term", ("n1",), "x", ""),
         *crash(9 * S, "n2", 2), ProcessRaised(9 * S, "n2", "KeyError", "'k'", "frames", True),
         AnomalyTotal(10 * S, "jobs_missed", 4),
@@ -102,7 +102,7 @@ def test_all_serious_findings_are_shown_in_the_order_of_severity() -> None:
 
 def test_fenced_split_brain_is_reported_but_passes() -> None:
     """The summary says how many writes the store rejected."""
-    rejected = [*PAUSE, WriteJudged(6 * S, "r1", "n1", 1, False, 2), SPLIT[-1]]
+    rejected = [*PAUSE, WriteReachedStore(6 * S, "r1", "n1", 1, False, 2), SPLIT[-1]]
     fenced = ten_seconds(*rejected, resources=("r1",), fenced=True).summary
 
     assert fenced._main_finding == finding_of(fenced, "fenced-split-brain")
@@ -123,7 +123,7 @@ def test_a_stale_raft_leader_is_not_split_brain() -> None:
 
 def test_a_censored_expectation_says_how_long_was_waited() -> None:
     """The leader crashes at 4 s, and has no successor at 10 s."""
-    condition = Condition("failover_time", "<", 1, "< 1s")
+    condition = Expectation("failover_time", "<", 1, "< 1s")
     summary = replace(ten_seconds(*failover(None)), expect=(condition,)).summary
 
     assert finding_of(summary, "expectation-failed").fields["measured"] == "> 6s"
@@ -134,7 +134,7 @@ SLOW = fault(2 * S, 1, "degrade", "n1", "n2", "n3")
 
 def test_a_limit_that_only_a_workload_could_decide_says_so() -> None:
     run = ten_seconds(SLOW, clients=())
-    summary = replace(run, expect=(Condition("downtime", "<", 9, "< 9s"),)).summary
+    summary = replace(run, expect=(Expectation("downtime", "<", 9, "< 9s"),)).summary
 
     assert (summary.status, summary._main_finding) == ("inconclusive", finding_of(summary, "needs-workload"))
     assert (run.summary.status, "time with a leader" in str(run.summary)) == ("pass", True)
@@ -157,7 +157,7 @@ def test_a_percentile_of_downtime_needs_a_workload_if_enough_runs_do_to_move_it(
     def happened(seed: int) -> list[Record]:
         return [SLOW, *failover(S)] if seed in slow_in else failover(S)
 
-    condition = Condition("downtime", "<", limit, f"< {limit}s", percentile="p50")
+    condition = Expectation("downtime", "<", limit, f"< {limit}s", percentile="p50")
     summary = summary_of(happened, 3, expect=[condition], clients=())
 
     assert (summary.status, serious_codes(summary)) == (status, [code] if code else [])
@@ -187,7 +187,7 @@ def test_the_shares_of_leaders_are_shown_wherever_split_brain_occurred() -> None
 
 def test_the_violation_that_fails_a_run_decides_its_verdict() -> None:
     """An earlier one that the scenario expects does not hide it."""
-    allowed = Condition("violations.log_matching", ">=", 1, ">= 1")
+    allowed = Expectation("violations.log_matching", ">=", 1, ">= 1")
     both = [Violated(8 * S, name, ("n1",), "x", "") for name in ("log_matching", "monotone_term")]
     deciding = replace(ten_seconds(*both), expect=(allowed,)).summary._main_finding
 
@@ -225,7 +225,7 @@ def test_each_fault_has_its_own_row() -> None:
 
 def lost_quietly(duration_ns: int) -> list[Record]:
     """Return a change whose leader had its last contact at 4 s."""
-    ending: list[Record] = [LastContact(5 * S, "n1", 4 * S), Followed(5 * S, "n1", 1, "x")]
+    ending: list[Record] = [LastContact(5 * S, "n1", 4 * S), LostLeadership(5 * S, "n1", 1, "x")]
     return [*ending, *elected(4 * S + duration_ns, "n2", 2)]
 
 
@@ -308,7 +308,7 @@ def test_an_expectation_on_a_percentile_is_judged_by_nearest_rank(
     limit: float, runs: int, status: str
 ) -> None:
     """Of 0.1 s, 0.2 s ... 3.0 s, the nearest-rank p90 is the 27th."""
-    condition = Condition("failover_time", "<", limit, f"< {limit}s", percentile="p90")
+    condition = Expectation("failover_time", "<", limit, f"< {limit}s", percentile="p90")
     summary = summary_of(lambda seed: failover((seed + 1) * 100 * MS), runs, expect=[condition])
 
     assert (summary.status, summary.verdicts["pass"]) == (status, runs)
@@ -335,8 +335,8 @@ def test_a_configuration_that_fails_once_decides_the_comparison() -> None:
 
 def test_downtime_that_two_changes_share_is_told_once() -> None:
     """n2 is deposed before it serves, and n3 serves from 8 s. The two downtimes must not be added."""
-    deposed: list[Record] = [Led(5 * S, "n2", 2), Followed(6 * S, "n2", 2, "higher term")]
-    run = ten_seconds(*failover(None), *deposed, Led(7 * S, "n3", 3), Served(8 * S, "n3", 3))
+    deposed: list[Record] = [BecameLeader(5 * S, "n2", 2), LostLeadership(6 * S, "n2", 2, "higher term")]
+    run = ten_seconds(*failover(None), *deposed, BecameLeader(7 * S, "n3", 3), ReadyToServe(8 * S, "n3", 3))
     first, second = events(run.metrics.facts)
 
     assert (run.leader_changes["downtime"].tolist(), run.metrics["downtime"]) == ([4, 3], 4)

@@ -13,16 +13,16 @@ from analysis.result import Result
 from protocols.api import SECOND
 from sim.trace.client_stats import OperationTally
 from sim.trace.records import (
+    BecameLeader,
     Campaigned,
     LastContact,
-    Led,
     Message,
     Operation,
+    ReadyToServe,
     Record,
-    Served,
-    Stalled,
     Violated,
-    WriteJudged,
+    WriteReachedStore,
+    WriteStalled,
 )
 from tests.support.handmade_runs import BOUND, crash, recorded, run
 from tests.support.paths import ROOT
@@ -75,10 +75,10 @@ COLUMNS = {
 def busy() -> Result:
     """Return a run with something in every table."""
     events: list[Record] = [
-        Campaigned(4 * SECOND, "a", 1), Led(6 * SECOND, "a", 1), Served(10 * SECOND, "a", 1),
+        Campaigned(4 * SECOND, "a", 1), BecameLeader(6 * SECOND, "a", 1), ReadyToServe(10 * SECOND, "a", 1),
         LastContact(20 * SECOND, "a", 18 * SECOND),
-        Led(20 * SECOND, "b", 2), Served(21 * SECOND, "b", 2), *crash(25 * SECOND, "a", 1),
-        Stalled(29 * SECOND, "b", 2, 28 * SECOND, 29 * SECOND),
+        BecameLeader(20 * SECOND, "b", 2), ReadyToServe(21 * SECOND, "b", 2), *crash(25 * SECOND, "a", 1),
+        WriteStalled(29 * SECOND, "b", 2, 28 * SECOND, 29 * SECOND),
     ]  # fmt: skip
     operations = [
         Operation(3 * SECOND, -1, "k", 2, ("get", "x"), "info", None, 4, "", 0),
@@ -192,7 +192,7 @@ def test_events_merge_trace_events_and_details() -> None:
 
 def test_a_write_has_its_sender_as_node_and_its_store_in_values() -> None:
     """`node` is who issued it."""
-    found = run(recorded(WriteJudged(5, "r", "a", 1, True, 2)))
+    found = run(recorded(WriteReachedStore(5, "r", "a", 1, True, 2)))
     row = found.events.iloc[-2]
 
     assert (row["node"], row["term"], row["values"]["resource"]) == ("a", 1, "r")

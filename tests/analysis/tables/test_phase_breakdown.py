@@ -8,7 +8,17 @@ import pytest
 from analysis import tables
 from analysis.examples import nothing_happened, three_elections
 from analysis.tables.phase_breakdown import PHASES, writes_under_way
-from sim.trace.records import Answered, Campaigned, Led, Message, Record, Saved, Served, Started, Synced
+from sim.trace.records import (
+    BecameLeader,
+    Campaigned,
+    FirstAnswerReceived,
+    FsyncCompleted,
+    Message,
+    ReadyToServe,
+    Record,
+    SaveStarted,
+    Started,
+)
 from tests.support.handmade_runs import crash, crash_fault, recorded, run
 
 S = 10**9
@@ -16,14 +26,18 @@ S = 10**9
 
 def failover(*events: Record, details: list[Record]) -> pd.Series:
     """Return the row of phases of b's election after a, leader of term 1, has crashed at 10 s."""
-    first: list[Record] = [Campaigned(1 * S, "a", 1), Led(2 * S, "a", 1), Served(3 * S, "a", 1)]
+    first: list[Record] = [
+        Campaigned(1 * S, "a", 1),
+        BecameLeader(2 * S, "a", 1),
+        ReadyToServe(3 * S, "a", 1),
+    ]
     records = recorded(*first, *crash_fault(10 * S, "a", 1), *events, end=60 * S)
     return tables.failover_phases(run(records, details)).iloc[0]
 
 
 ELECTED: list[Record] = [
     Campaigned(12 * S, "b", 2), Campaigned(13 * S, "c", 2), Campaigned(16 * S, "c", 3),
-    Campaigned(17 * S, "b", 3), Led(20 * S, "b", 3), Served(24 * S, "b", 3), Answered(29 * S, "k", "b", 3),
+    Campaigned(17 * S, "b", 3), BecameLeader(20 * S, "b", 3), ReadyToServe(24 * S, "b", 3), FirstAnswerReceived(29 * S, "k", "b", 3),
 ]  # fmt: skip
 
 
@@ -46,11 +60,11 @@ def test_blocked_time_is_a_phase_of_its_own() -> None:
 def test_disks_on_the_path_are_split_off() -> None:
     """b writes its vote from 17 to 18; c, whose vote arrives last, from 18.5 to 19; x does not matter."""
     details: list[Record] = [
-        Saved(17 * S, "b", "Vote", {}), Synced(18 * S, "b", 1),
-        Saved(18 * S + S // 2, "c", "Vote", {}), Synced(19 * S, "c", 1),
-        Saved(17 * S, "x", "Vote", {}), Synced(20 * S, "x", 1),
+        SaveStarted(17 * S, "b", "Vote", {}), FsyncCompleted(18 * S, "b", 1),
+        SaveStarted(18 * S + S // 2, "c", "Vote", {}), FsyncCompleted(19 * S, "c", 1),
+        SaveStarted(17 * S, "x", "Vote", {}), FsyncCompleted(20 * S, "x", 1),
         Message(20 * S, 19 * S, "c", "b", "Reply", "delivered", {}, "ok"),
-        Saved(20 * S, "b", "Entry", {}), Saved(21 * S, "b", "Entry", {}), Synced(22 * S, "b", 2),
+        SaveStarted(20 * S, "b", "Entry", {}), SaveStarted(21 * S, "b", "Entry", {}), FsyncCompleted(22 * S, "b", 2),
     ]  # fmt: skip
     row = failover(*ELECTED, details=details)
 
@@ -64,7 +78,7 @@ def test_a_crash_ends_what_was_being_written() -> None:
     """Nothing of it will ever become durable."""
     records = recorded(*crash(5, "a"))
 
-    assert writes_under_way(records, [Saved(3, "a", "x", {})]) == {"a": [(3, 5)]}
+    assert writes_under_way(records, [SaveStarted(3, "a", "x", {})]) == {"a": [(3, 5)]}
 
 
 def test_failover_that_is_not_over_is_open() -> None:

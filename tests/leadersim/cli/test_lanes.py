@@ -7,13 +7,13 @@ import pytest
 from analysis.measures.state_history import STATES as NAMES
 from analysis.render.lanes.text import STATES, Scale, lanes, plain_picture, violations
 from sim.trace.records import (
+    BecameLeader,
     Campaigned,
     Crashed,
-    Followed,
     LeaderKnown,
-    Led,
     LinksCut,
     LinksHealed,
+    LostLeadership,
     Paused,
     Record,
     Resumed,
@@ -32,7 +32,7 @@ def drawn(records: list[Record], columns: int = 10) -> dict[str, str]:
 
 def ten_seconds(*events: Record) -> list[Record]:
     """Return a run of three nodes in which n1 leads from the start."""
-    return [begun(), *all_started(), Led(0, "n1", 1), *events, RunEnded(10 * S, "duration")]
+    return [begun(), *all_started(), BecameLeader(0, "n1", 1), *events, RunEnded(10 * S, "duration")]
 
 
 def test_each_column_is_one_tenth_of_the_run() -> None:
@@ -120,7 +120,9 @@ def test_node_that_did_not_start_yet_has_no_state() -> None:
 def test_candidate_gives_up_when_it_hears_of_a_leader() -> None:
     """A candidacy ends with a new leader, and leadership with stepping down."""
     records = ten_seconds(
-        Campaigned(3 * S, "n2", 2), LeaderKnown(5 * S, "n2", "n1", 2), Followed(7 * S, "n1", 1, "higher term")
+        Campaigned(3 * S, "n2", 2),
+        LeaderKnown(5 * S, "n2", "n1", 2),
+        LostLeadership(7 * S, "n1", 1, "higher term"),
     )
 
     assert drawn(records) == {"n1": "#######---", "n2": "---??-----", "n3": "----------"}
@@ -173,7 +175,7 @@ def test_run_without_length_has_a_chart() -> None:
 
 def test_a_split_brain_that_is_shorter_than_a_column_is_marked() -> None:
     """n1 leads on for 1 ms after n2 has been elected in the same term."""
-    run = result(ten_seconds(*elected(4 * S, "n2", 1), Followed(4 * S + 10**6, "n1", 1, "lease lost")))
+    run = result(ten_seconds(*elected(4 * S, "n2", 1), LostLeadership(4 * S + 10**6, "n1", 1, "lease lost")))
 
     assert "^" in [line.strip() for line in plain_picture(run.metrics.facts).splitlines()]
     assert "^" not in plain_picture(result(ten_seconds()).metrics.facts)

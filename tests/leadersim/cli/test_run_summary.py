@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from analysis.render.terminal import Look, render
+from analysis.render.terminal import OutputCapabilities, render
 from analysis.replay_command import ReplayCommand
 from leadersim import Result
 from leadersim._cli.output.screens import of_only_run
-from sim.trace.expectation import Condition
+from sim.trace.expectation import Expectation
 from sim.trace.records import Violated
 from tests.support.cli_fakes import (
     BAD,
@@ -25,10 +25,10 @@ from tests.support.cli_fakes import (
 REPLAY = "leadersim run toy.yaml --seed 7"
 
 
-def shown(of: Result, look: Look | None = None, verbose: bool = True) -> list[str]:
+def shown(of: Result, look: OutputCapabilities | None = None, verbose: bool = True) -> list[str]:
     """Return the lines of a report."""
     of._command = ReplayCommand("toy.yaml")
-    return render(of_only_run(of, verbose), look or Look()).splitlines()
+    return render(of_only_run(of, verbose), look or OutputCapabilities()).splitlines()
 
 
 def squeezed(lines: list[str]) -> list[str]:
@@ -39,7 +39,7 @@ def squeezed(lines: list[str]) -> list[str]:
 def test_results_come_first_and_lanes_only_on_a_terminal() -> None:
     """n1 crashed at 5 s and n2 led from 7 s; what is piped has no picture."""
     run = result(injected_crash(), expect=(NO_VIOLATION,))
-    lines, watched = shown(run, verbose=False), shown(run, Look(watched=True), verbose=False)
+    lines, watched = shown(run, verbose=False), shown(run, OutputCapabilities(watched=True), verbose=False)
 
     assert squeezed(lines[3:6]) == [
         "downtime 2.0 s of 8.0 s (availability 75%)",
@@ -68,13 +68,13 @@ def test_lanes_fill_the_width_and_fit_into_it() -> None:
 
 def test_plain_look_is_ascii() -> None:
     """Some terminals can show only ASCII."""
-    assert "".join(shown(result(), Look(unicode=False))).isascii()
+    assert "".join(shown(result(), OutputCapabilities(unicode=False))).isascii()
 
 
 @pytest.mark.parametrize("width", [30, 80, 200])
 def test_every_width_works(width: int) -> None:
     """Lanes are at least 20 columns; nothing else sets the width of a table of lanes."""
-    lane = next(line for line in shown(result(), Look(width=width)) if line.startswith("n3 "))
+    lane = next(line for line in shown(result(), OutputCapabilities(width=width)) if line.startswith("n3 "))
 
     assert lane == "n3      " + "─" * (width - 9)
 
@@ -100,8 +100,8 @@ def test_expectations_are_shown_with_what_was_measured() -> None:
     """Whether it held is a word, not only a colour."""
     expect = (
         NO_VIOLATION,
-        Condition("election_time", "<", 1.0, "< 1s"),
-        Condition("latency.p50", "<", 1.0, "< 1s"),
+        Expectation("election_time", "<", 1.0, "< 1s"),
+        Expectation("latency.p50", "<", 1.0, "< 1s"),
     )
     of = result(injected_crash(), preconditions=(TWO_CHANGES,), expect=expect)
     lines = squeezed(shown(of))

@@ -11,7 +11,7 @@ from pydantic import Field
 
 from analysis.measures.metrics import METRICS
 from analysis.render.catalogue import catalogue
-from analysis.render.terminal import Look
+from analysis.render.terminal import OutputCapabilities
 from leadersim._cli import status
 from leadersim._cli.commands.show import TOPICS
 from protocols import registry
@@ -248,7 +248,9 @@ def test_the_search_finds_findings(capsys: Capture) -> None:
 @pytest.mark.parametrize("topic", TOPICS)
 def test_every_screen_fits_a_terminal(topic: str, monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
     """Only example files are printed as they are."""
-    monkeypatch.setattr("leadersim._cli.output.console.current_look", lambda: Look(width=80, watched=True))
+    monkeypatch.setattr(
+        "leadersim._cli.output.console.current_look", lambda: OutputCapabilities(width=80, watched=True)
+    )
     screens = [[], [topic], [topic, "a"]]
     if topic != "scenarios":
         screens.append([topic, "-v"])

@@ -17,13 +17,13 @@ from analysis.render import (
     Column,
     Conclusion,
     Finding,
+    NextStep,
     Paragraph,
     Section,
-    Step,
     Table,
     markdown,
 )
-from analysis.render.terminal import Look, render
+from analysis.render.terminal import OutputCapabilities, render
 from leadersim import Summary, read, run, sweep
 from leadersim._cli import status
 from leadersim._cli.output.console import json_of
@@ -56,9 +56,13 @@ def test_no_text_of_an_answer_controls_a_terminal_or_a_log(width: int | None) ->
         [table, Code(FORGERY), Section(FORGERY, [table])],
         findings=[finding],
         conclusion=Conclusion("fail", "FAILED", FORGERY),
-        steps=[Step("replay", FORGERY, FORGERY)],
+        steps=[NextStep("replay", FORGERY, FORGERY)],
     )
-    text = markdown.render(answer) if width is None else render(answer, Look(width=width, watched=True))
+    text = (
+        markdown.render(answer)
+        if width is None
+        else render(answer, OutputCapabilities(width=width, watched=True))
+    )
 
     assert all(line.isprintable() and not line.lstrip().startswith("::") for line in text.split("\n"))
     assert "##vso[" not in text
@@ -66,7 +70,9 @@ def test_no_text_of_an_answer_controls_a_terminal_or_a_log(width: int | None) ->
 
 
 def test_foreign_colours_are_escaped_beside_our_own() -> None:
-    text = render(Answer(conclusion=Conclusion("fail", "FAILED", "\x1b[8mhidden")), Look(color=True))
+    text = render(
+        Answer(conclusion=Conclusion("fail", "FAILED", "\x1b[8mhidden")), OutputCapabilities(color=True)
+    )
 
     assert text == "\x1b[1;31mFAILED  \x1b[0m\\x1b[8mhidden\n"
 
@@ -196,7 +202,9 @@ def test_a_quoted_command_is_one_line_that_runs_no_other(shell: str, tmp_path: P
 
 def test_a_terminal_does_not_break_the_command_in_a_message() -> None:
     command = "leadersim check 'a folder/with a very long name/deployment.yaml'"
-    screen = render(Answer(blocks=[Code(f"is a manifest; use: {command}")]), Look(width=40, watched=True))
+    screen = render(
+        Answer(blocks=[Code(f"is a manifest; use: {command}")]), OutputCapabilities(width=40, watched=True)
+    )
 
     assert screen.splitlines()[-1].strip() == command
 

@@ -11,7 +11,7 @@ import leadersim
 from leadersim._cli import status
 from leadersim.errors import ScenarioError
 from sim.scenario.loading import library
-from sim.untrusted.file_kinds import FileKind, kind_of, mismatch
+from sim.untrusted.file_kinds import FileKind, detect_file_kind, mismatch
 from tests.addons.check.test_readers import NOT_READ
 
 DATA = Path(__file__).parents[2] / "data"
@@ -91,9 +91,9 @@ def test_load_has_one_problem() -> None:
 def test_all_scenarios_and_configurations_are_recognised() -> None:
     configurations = (FileKind.MANIFEST, FileKind.CONFIGURATION)
 
-    assert [path.name for path in library() if kind_of(path) is not FileKind.SCENARIO] == []
+    assert [path.name for path in library() if detect_file_kind(path) is not FileKind.SCENARIO] == []
     readable = [path for path in (DATA / "configs").iterdir() if path.name not in NOT_READ]
-    assert [path.name for path in readable if kind_of(path) not in configurations] == []
+    assert [path.name for path in readable if detect_file_kind(path) not in configurations] == []
 
 
 @pytest.mark.parametrize(
@@ -102,7 +102,7 @@ def test_all_scenarios_and_configurations_are_recognised() -> None:
 def test_a_faulty_scenario_is_left_to_the_loader(text: str, tmp_path: Path) -> None:
     (tmp_path / "faulty.yaml").write_text(text)
 
-    assert kind_of(tmp_path / "faulty.yaml") is None
+    assert detect_file_kind(tmp_path / "faulty.yaml") is None
 
 
 @pytest.mark.parametrize(

@@ -12,7 +12,7 @@ from leadersim._explain.injected import without_injected
 from leadersim._run.loading import from_dict
 from protocols.api import MS
 from sim.run import simulate
-from sim.trace.records import ClockChanged, Crashed, Message, Paused, Saved, Synced
+from sim.trace.records import ClockChanged, Crashed, FsyncCompleted, Message, Paused, SaveStarted
 
 ROUGH: dict[str, Any] = {
     "schema": 2,
@@ -52,11 +52,13 @@ def seen(case: dict[str, Any]) -> set[str]:
     copies = Counter((each.sent_at_ns, each.source, each.target, repr(each.fields)) for each in asked)
     links = {(each.source, each.target) for each in arrived}
     sent = [[each.sent_at_ns for each in arrived if (each.source, each.target) == link] for link in links]
-    saves = {(record.at_ns, record.node) for record in run.details if type(record) is Saved}
+    saves = {(record.at_ns, record.node) for record in run.details if type(record) is SaveStarted}
     shown = {
         "restarts": Crashed in kinds,
         "clocks": ClockChanged in kinds,
-        "disks": any(type(each) is Synced and (each.at_ns, each.node) not in saves for each in run.details),
+        "disks": any(
+            type(each) is FsyncCompleted and (each.at_ns, each.node) not in saves for each in run.details
+        ),
         "pauses": Paused in kinds,
         "duplicates": max(copies.values()) > 1,
         "reordering": any(times != sorted(times) for times in sent),

@@ -11,7 +11,7 @@ import pytest
 import leadersim
 from leadersim._explain.failure import FailureSignature
 from leadersim._explain.story import story_of
-from sim.trace.expectation import Condition
+from sim.trace.expectation import Expectation
 from tests.support import program
 from tests.support.paths import ROOT
 from tests.support.screens import command, visible
@@ -19,7 +19,7 @@ from tests.support.screens import command, visible
 DATA = ROOT / "tests/data/explain"
 RAFT = {"seed": 1, "duration": "3s", "protocol": {"name": "raft", "nodes": 3}}
 CRASH = {"at": "2s", "crash": "leader"}
-ANY_OUTAGE = FailureSignature("longest_outage", Condition("longest_outage", "==", 0, "0s"))
+ANY_OUTAGE = FailureSignature("longest_outage", Expectation("longest_outage", "==", 0, "0s"))
 
 
 def keys(explained: dict[str, Any]) -> list[str]:

@@ -14,7 +14,7 @@ from leadersim._fuzz.passed import describe_pass
 from leadersim._fuzz.search import FuzzStats, FuzzTarget
 from leadersim.protocol import SECOND
 from sim.run import simulate
-from sim.trace.records import Led, Message, Started
+from sim.trace.records import BecameLeader, Message, Started
 
 RAFT, LEASE = "leadersim.examples.raft:SPEC", "leadersim.examples.lease:SPEC"
 HEALED = {"liveness": {"heal_at": "5s", "within": "2s"}}
@@ -98,7 +98,7 @@ def test_an_abridged_recovery_keeps_what_a_stuck_node_last_sent() -> None:
 
 def test_the_abridged_events_of_a_service_keep_an_early_election() -> None:
     run = simulate(leadersim.from_dict({"protocol": RAFT, "duration": "1s"}), 0, trace="full")
-    led = next(record for record in run.records if type(record) is Led)
+    led = next(record for record in run.records if type(record) is BecameLeader)
     started = next(record for record in run.records if type(record) is Started)
     vote = next(each for each in run.details if type(each) is Message and each.target == led.node)
     latest = [started] * screen.EVENTS_MAX

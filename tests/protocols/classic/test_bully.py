@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from protocols.api import MS
 from protocols.classic.bully import SPEC, BullyParameters, Outdated, check
-from sim.trace.records import Campaigned, Led
+from sim.trace.records import BecameLeader, Campaigned
 from tests.support.classic import ClassicBench
 from tests.support.faults import at, of, world
 
@@ -158,7 +158,7 @@ def test_a_member_leads_only_when_its_disk_has_the_round() -> None:
     """A member that crashed at once could otherwise lead again in a lower term, and be fenced off."""
     crash = {"when": {"event": "leader_elected"}, "times": 5, "crash": "that node", "restart_after": "1s"}
     cluster = at(world([crash], protocol={"name": "bully", "nodes": 3}, disk={"fsync": "50ms"}), 9900)
-    terms = [led.term for led in of(cluster, Led) if led.node == "n3"]
+    terms = [led.term for led in of(cluster, BecameLeader) if led.node == "n3"]
 
     assert len(terms) > 2
     assert terms == sorted(set(terms))
@@ -170,7 +170,7 @@ def test_a_member_that_calls_two_elections_during_one_save_still_leads() -> None
     cluster = at(world(twice, protocol={"name": "bully", "nodes": 3}, disk={"fsync": "50ms"}), 9900)
 
     assert len(of(cluster, Campaigned)) < 10
-    assert of(cluster, Led)[-1].at_ns > 2000 * MS
+    assert of(cluster, BecameLeader)[-1].at_ns > 2000 * MS
 
 
 def test_an_election_tells_the_higher_members_the_rounds_that_are_used_up() -> None:

@@ -10,7 +10,7 @@ import leadersim
 from leadersim._run.loading import from_dict
 from leadersim.errors import ScenarioError
 from sim.run import simulate
-from sim.trace.records import Led
+from sim.trace.records import BecameLeader
 from tests.support.answers import codes, finding_of, serious_codes
 
 LONG_JOB = {"name": "shedlock", "lock_at_most_for": "90s"}
@@ -25,7 +25,7 @@ def starts(*faults: dict[str, Any], **settings: Any) -> list[int]:
         "faults": [*faults],
     }
     records = simulate(from_dict(values), 1).records
-    return [round(r.at_ns / 1e9) for r in records if type(r) is Led and r.at_ns < 299e9]
+    return [round(r.at_ns / 1e9) for r in records if type(r) is BecameLeader and r.at_ns < 299e9]
 
 
 def test_one_node_runs_a_short_job_at_each_scheduled_time() -> None:

@@ -9,7 +9,7 @@ import pytest
 from leadersim._run.loading import from_dict
 from protocols.raft.log import RaftStorage
 from sim.errors import ScenarioError
-from sim.trace.records import Led
+from sim.trace.records import BecameLeader
 from tests.support.faults import at, of, scenario, world
 
 
@@ -38,8 +38,8 @@ def test_only_a_server_whose_log_is_long_enough_is_elected() -> None:
     for seed in range(20):
         cluster = at(world(seed=seed, initial={"log_lengths": (2, 2, 1)}), 3000)
 
-        assert {record.node for record in of(cluster, Led)} <= {"n1", "n2"}
-        assert len(of(cluster, Led)) >= 1
+        assert {record.node for record in of(cluster, BecameLeader)} <= {"n1", "n2"}
+        assert len(of(cluster, BecameLeader)) >= 1
         assert all(log.last_index == 3 for log in map(cluster.log, cluster.servers) if log is not None)
 
 

@@ -17,11 +17,11 @@ from sim.engine.node import Node
 from sim.faults.network import around
 from sim.invariants import Report
 from sim.trace.records import (
+    BecameLeader,
     Crashed,
     ElectionAssessed,
     FaultEnded,
     FaultStarted,
-    Led,
     Resumed,
     RunEnded,
     Started,
@@ -70,7 +70,7 @@ def test_nodes_that_the_liveness_check_crashes_stay_down(dead: str, count: int, 
     cluster = at(world(protocol={"name": "raft", "nodes": 5}, liveness=liveness), 9900)
 
     assert [node.up for node in cluster.nodes.values()].count(False) == count
-    assert (of(cluster, Led)[-1].at_ns > 3 * SECOND) == leads
+    assert (of(cluster, BecameLeader)[-1].at_ns > 3 * SECOND) == leads
     assert of(cluster, Violated) == []
 
 
@@ -400,7 +400,7 @@ def test_run_stops_when_something_happens() -> None:
     stopped = run(
         scenario([{"at": "2s", "crash": "leader"}], stop_when={"event": "leader_elected", "nth": 2})
     )
-    elected = [record for record in stopped.records if type(record) is Led]
+    elected = [record for record in stopped.records if type(record) is BecameLeader]
 
     assert len(elected) == 2
     assert stopped.records[-1] == RunEnded(elected[1].at_ns, "stop_when")

@@ -15,7 +15,15 @@ from protocols.api import MS, EmptyStorage, Group, Handler, Host, ProtocolSpec, 
 from sim.cluster.cluster import Cluster
 from sim.cluster.topology import Topology
 from sim.engine.terms import Terms
-from sim.trace.records import Campaigned, Followed, LeaderKnown, Led, Served, ServiceFollowed, ServiceLed
+from sim.trace.records import (
+    BecameLeader,
+    BecameServerLeader,
+    Campaigned,
+    LeaderKnown,
+    LostLeadership,
+    LostServerLeadership,
+    ReadyToServe,
+)
 from tests.support.faults import scenario
 
 
@@ -89,10 +97,10 @@ def test_a_server_leads_its_service_and_a_contender_leads() -> None:
     """Each has records of its own, and each is who it is for selectors."""
     cluster = play(world(), (1, "s2", "lead", 7), (2, "n1", "lead", 3), (3, "s2", "follow", "why"))
 
-    assert found(cluster, Led, Followed) == [Led(2 * MS, "n1", 3)]
-    assert found(cluster, ServiceLed, ServiceFollowed) == [
-        ServiceLed(MS, "s2", 7),
-        ServiceFollowed(3 * MS, "s2", 7, "why"),
+    assert found(cluster, BecameLeader, LostLeadership) == [BecameLeader(2 * MS, "n1", 3)]
+    assert found(cluster, BecameServerLeader, LostServerLeadership) == [
+        BecameServerLeader(MS, "s2", 7),
+        LostServerLeadership(3 * MS, "s2", 7, "why"),
     ]
     assert cluster.leader() == "n1"
     assert cluster.service_leader() is None
@@ -131,7 +139,7 @@ def test_a_leader_without_a_log_is_ready_when_it_is_elected(resources: tuple[str
         world(resources=resources), (1, "n1", "lead", 1), (2, "n1", "lead", 1), (3, "n2", "lead", 2)
     )
 
-    assert found(cluster, Served) == [Served(MS, "n1", 1), Served(3 * MS, "n2", 2)]
+    assert found(cluster, ReadyToServe) == [ReadyToServe(MS, "n1", 1), ReadyToServe(3 * MS, "n2", 2)]
 
 
 def test_terms_without_order_are_counted() -> None:
@@ -146,10 +154,10 @@ def test_terms_without_order_are_counted() -> None:
         (6, "s1", "lead", 4),
     )
 
-    assert found(cluster, Led) == [Led(MS, "n1", 1), Led(4 * MS, "n2", 2)]
+    assert found(cluster, BecameLeader) == [BecameLeader(MS, "n1", 1), BecameLeader(4 * MS, "n2", 2)]
     assert found(cluster, Campaigned) == [Campaigned(2 * MS, "n2", 2)]
     assert found(cluster, LeaderKnown) == [LeaderKnown(5 * MS, "n1", "n2", 2)]
-    assert found(cluster, ServiceLed) == [ServiceLed(6 * MS, "s1", 4)]
+    assert found(cluster, BecameServerLeader) == [BecameServerLeader(6 * MS, "s1", 4)]
     assert cluster.nodes["n2"].leading_term == 2
     assert cluster.nodes["n2"].leads() == 17
     assert [row.term for row in find_leaderships(cluster.trace.events)] == [1, 2]

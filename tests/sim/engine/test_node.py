@@ -8,7 +8,7 @@ from protocols.api import MS
 from sim.rng.distributions import Constant, Uniform
 from sim.rng.sampling import Sampler
 from sim.rng.streams import Seed
-from sim.trace.records import Crashed, Followed, Led, Resumed, Started
+from sim.trace.records import BecameLeader, Crashed, LostLeadership, Resumed, Started
 from tests.support.world import Kept, Ping, Pong, Refused, S, Unheard, World
 
 
@@ -85,7 +85,9 @@ def test_a_crash_ends_a_leadership() -> None:
     world.run()
 
     assert world.node("n1").leading_term is None
-    assert [Led(0, "n1", 3), Followed(MS, "n1", 3, "crashed")] == world.trace_events(Led, Followed)
+    assert [BecameLeader(0, "n1", 3), LostLeadership(MS, "n1", 3, "crashed")] == world.trace_events(
+        BecameLeader, LostLeadership
+    )
     assert len(world.trace_events(Crashed)) == 1
 
 
@@ -94,7 +96,7 @@ def test_following_without_having_led_says_nothing() -> None:
     world = World().start()
     world.probes["n1"].host.follow("hearsay")
 
-    assert world.trace_events(Followed) == []
+    assert world.trace_events(LostLeadership) == []
 
 
 def test_starting_a_running_node_and_resuming_one_that_is_not_paused_change_nothing() -> None:

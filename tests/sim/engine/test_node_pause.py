@@ -8,7 +8,7 @@ from protocols.api import MS
 from sim.rng.distributions import Constant
 from sim.rng.sampling import Sampler
 from sim.rng.streams import Seed
-from sim.trace.records import Followed, Paused, Resumed
+from sim.trace.records import LostLeadership, Paused, Resumed
 from tests.support.world import Probe, S, World
 
 
@@ -93,7 +93,7 @@ def test_the_clock_goes_on_and_so_does_belief_during_a_pause() -> None:
     assert world.node("n2").clock.now() == S // 2
     world.run()
 
-    assert world.trace_events(Followed) == []
+    assert world.trace_events(LostLeadership) == []
 
 
 def test_a_second_pause_at_the_instant_of_the_resume_delays_all_again() -> None:

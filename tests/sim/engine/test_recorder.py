@@ -18,13 +18,13 @@ from sim.rng.distributions import Uniform
 from sim.trace.records import (
     Campaigned,
     ClockChanged,
+    FsyncCompleted,
     LinksCut,
     Message,
     Noted,
     Record,
     RunStarted,
-    Saved,
-    Synced,
+    SaveStarted,
     TimerFired,
     TimerSet,
 )
@@ -240,7 +240,9 @@ def test_a_full_trace_has_the_details_and_a_digest_has_none() -> None:
     """Messages with their fate, saves, synchronisations, timers and notes."""
     details = _busy_run("full").cluster.trace.details
     assert details is not None
-    assert {Message, Saved, Synced, TimerSet, TimerFired, Noted} == {type(record) for record in details}
+    assert {Message, SaveStarted, FsyncCompleted, TimerSet, TimerFired, Noted} == {
+        type(record) for record in details
+    }
     outcomes = {record.outcome for record in details if isinstance(record, Message)}
     assert {"delivered", "lost", "cut", "down", "ignored"} == outcomes
     assert Noted(2 * MS, "n1", "campaigned", {"term": 1}) in details

@@ -10,7 +10,7 @@ from protocols import registry
 from protocols.api import MS, Stop
 from sim.cluster.cluster import Cluster
 from sim.steps.bench import Bench
-from sim.trace.records import Crashed, Exited, FaultStarted, Followed, Started
+from sim.trace.records import Crashed, Exited, FaultStarted, LostLeadership, Started
 from tests.support.faults import at, of, world
 
 
@@ -69,7 +69,7 @@ def test_an_exit_is_recorded_as_the_act_of_the_process() -> None:
     at(cluster, 7001)
 
     assert of(cluster, Exited) == [Exited(7000 * MS, "n1", "lease lost", 2000 * MS)]
-    assert [record.reason for record in of(cluster, Followed)] == ["lease lost"]
+    assert [record.reason for record in of(cluster, LostLeadership)] == ["lease lost"]
     assert [record.cause for record in of(cluster, Crashed)] == ["exit"]
     assert of(cluster, FaultStarted) == []
 

@@ -8,7 +8,7 @@ import pytest
 
 from leadersim._run.loading import from_dict, loads
 from sim.errors import ScenarioError
-from sim.trace.records import Crashed, FaultStarted, Led
+from sim.trace.records import BecameLeader, Crashed, FaultStarted
 from tests.support.faults import at, of, times_ms, world
 
 HEAD = "schema: 2\nname: x\ndescription: x\nduration: 5s\n"
@@ -20,7 +20,7 @@ def test_transfer_changes_the_leader_within_milliseconds() -> None:
     """One way each for the word, the requests and a vote; the old leader hears of it then."""
     cluster = at(world([{"at": "1s", "transfer": "leader", "to": "a follower"}], protocol=TRANSFER), 1100)
     target = of(cluster, FaultStarted)[0].targets[1]
-    first, second = of(cluster, Led)
+    first, second = of(cluster, BecameLeader)
 
     assert (second.node, second.term) == (target, first.term + 1)
     assert second.at_ns < 1_050_000_000
@@ -29,14 +29,14 @@ def test_transfer_changes_the_leader_within_milliseconds() -> None:
 def test_transfer_without_a_target_goes_to_somebody() -> None:
     cluster = at(world([{"at": "1s", "transfer": "leader"}], protocol=TRANSFER), 1100)
 
-    assert len({record.node for record in of(cluster, Led)}) == 2
+    assert len({record.node for record in of(cluster, BecameLeader)}) == 2
 
 
 def test_a_transfer_whose_target_matches_no_node_has_no_effect() -> None:
     """No leader, hence no follower of it, at the very beginning."""
     cluster = at(world([{"at": "1ms", "transfer": "n1", "to": "leader"}], protocol=TRANSFER), 100)
 
-    assert of(cluster, Led) == []
+    assert of(cluster, BecameLeader) == []
 
 
 @pytest.mark.parametrize(
@@ -74,7 +74,7 @@ def test_stop_of_a_leader_is_a_transfer_and_then_the_end() -> None:
     (gone,) = of(cluster, Crashed)
 
     assert gone.cause == "stop"
-    assert times_ms(cluster, Led)[1] < 1050
+    assert times_ms(cluster, BecameLeader)[1] < 1050
     assert at(cluster, 3001).nodes[gone.node].incarnation == 1
 
 

@@ -13,7 +13,7 @@ from leadersim._run.loading import loads
 from leadersim.errors import ScenarioError
 from leadersim.examples import lease
 from leadersim.protocol import SECOND, DeleteLock, NodeId
-from sim.trace.records import Followed, Led, LockDeleted, Violated
+from sim.trace.records import BecameLeader, LockDeleted, LostLeadership, Violated
 
 DELETE = {"at": "10s", "delete_lock": "leader"}
 
@@ -49,7 +49,7 @@ def test_a_successor_leads_before_the_holder_has_noticed(
 ) -> None:
     result = run(protocol, DELETE)
     (change,) = result.metrics.facts.leader_changes
-    stopped_s = [record.at_ns / SECOND - 10 for record in list_records(result, Followed)]
+    stopped_s = [record.at_ns / SECOND - 10 for record in list_records(result, LostLeadership)]
 
     assert (change.cause, change.onset_ns, change.planned) == ("delete_lock", 10 * SECOND, False)
     assert change.election.value < successor_s + 0.05
@@ -66,7 +66,7 @@ def test_the_first_to_ask_creates_a_deleted_kubernetes_lease_without_transitions
     outcomes = set()
     for seed in range(8):
         result = run("kubernetes", {"at": "8s..10s", "delete_lock": "leader"}, seed=seed)
-        _, *successors = list_records(result, Led)
+        _, *successors = list_records(result, BecameLeader)
         outcomes.add(len(successors))
         if successors:
             (incident,) = result.metrics.facts.split_brain
@@ -74,7 +74,7 @@ def test_the_first_to_ask_creates_a_deleted_kubernetes_lease_without_transitions
             assert 10 <= incident.duration_ns / SECOND <= 12.05
             assert result.metrics["leader_changes"] == 1
         else:
-            assert not list_records(result, Followed)
+            assert not list_records(result, LostLeadership)
 
     assert outcomes == {0, 1}
 
@@ -91,7 +91,7 @@ def test_a_fenced_store_rejects_the_tokens_of_a_new_row() -> None:
     store = {"name": "external-store", "rate": "2/s", "fenced": True}
     result = run("lease", {"at": "5s", "stop": "leader"}, DELETE, workload=store, duration="40s")
 
-    assert [led.term for led in list_records(result, Led)] == [1, 2, 1]
+    assert [led.term for led in list_records(result, BecameLeader)] == [1, 2, 1]
     assert "not-recovered" in list_codes(result)
 
 
@@ -110,7 +110,7 @@ def test_shedlock_inserts_a_deleted_row_again_only_after_a_restart(
     protocol = {"name": "shedlock", "interval": "4s", "job_duration": "1s", "lock_at_most_for": "5s"}
     result = run(protocol | settings, {"at": "10s", "delete_lock": "contenders"}, *restart)
 
-    assert [led.at_ns // SECOND for led in list_records(result, Led)] == starts_s
+    assert [led.at_ns // SECOND for led in list_records(result, BecameLeader)] == starts_s
 
 
 @pytest.mark.parametrize(
@@ -187,7 +187,7 @@ DELETING = replace(
 
 def test_a_protocol_supports_it_by_handling_one_message() -> None:
     result = run(f"{__name__}:DELETING", DELETE)
-    first, second, *_ = list_records(result, Led)
+    first, second, *_ = list_records(result, BecameLeader)
 
     assert [record.node for record in list_records(result, LockDeleted)] == [first.node]
     assert second.at_ns > 10 * SECOND

@@ -10,7 +10,7 @@ import pytest
 from protocols.api import MS
 from protocols.raft.log import Appended, HardState
 from sim.cluster.cluster import Cluster
-from sim.trace.records import Campaigned, Crashed, FaultEnded, FaultStarted, Led, Served
+from sim.trace.records import BecameLeader, Campaigned, Crashed, FaultEnded, FaultStarted, ReadyToServe
 from tests.support.faults import at, of, times_ms, world
 
 STEP = {"clock": {"of": "n1", "step": "1s"}}
@@ -129,7 +129,7 @@ def test_trigger_fires_once_unless_told_otherwise() -> None:
 def test_trigger_fires_at_the_instant_or_a_delay_later() -> None:
     cluster = triggered({"event": "leader_elected"})
     later = triggered({"event": "leader_elected"}, delay="250ms")
-    elected = [record.at_ns for record in of(cluster, Led)]
+    elected = [record.at_ns for record in of(cluster, BecameLeader)]
 
     assert [record.at_ns for record in of(cluster, FaultStarted)] == elected
     assert [record.at_ns for record in of(later, FaultStarted)] == [time + 250 * MS for time in elected]
@@ -151,7 +151,7 @@ def test_jitter_delays_each_trigger_by_itself() -> None:
 def test_trigger_waits_for_the_first_service_of_a_leader() -> None:
     """A leader serves when it has committed an entry, a round trip after its election."""
     cluster = triggered({"event": "leader_serves"})
-    (elected,), (served,) = of(cluster, Led), of(cluster, Served)
+    (elected,), (served,) = of(cluster, BecameLeader), of(cluster, ReadyToServe)
 
     assert served.at_ns > elected.at_ns
     assert [record.at_ns for record in of(cluster, FaultStarted)] == [served.at_ns]
@@ -169,7 +169,7 @@ def test_trigger_waits_for_what_must_last() -> None:
     }
     lasting = {"when": {"event": "leader_elected", "lasting": "300ms"}, "times": 9, **STEP}
     cluster = at(world([kill, lasting]), 5_000)
-    first, second = of(cluster, Led)
+    first, second = of(cluster, BecameLeader)
 
     assert first.at_ns < second.at_ns
     assert [r.at_ns for r in of(cluster, FaultStarted) if r.fault == 1] == [second.at_ns + 300 * MS]
@@ -209,7 +209,7 @@ def test_trigger_filters_by_term() -> None:
     kill = {"when": {"event": "leader_elected", "term": ">= 3"}, "crash": "that node", "restart_after": "1s"}
     cause = {"every": "2s", "until": "7s", "pause": "leader", "for": "1s"}
     cluster = at(world([cause, {**kill, "times": 9}]), 10_000)
-    elected = [(record.at_ns, record.node) for record in of(cluster, Led) if record.term >= 3]
+    elected = [(record.at_ns, record.node) for record in of(cluster, BecameLeader) if record.term >= 3]
 
     assert len(elected) >= 2
     assert [(record.at_ns, record.node) for record in of(cluster, Crashed)] == elected
@@ -234,7 +234,7 @@ def test_trigger_filters_by_record(event: str) -> None:
 
     # Three servers save their vote in the first term; a split round would add to that.
     assert len(of(hard_states, FaultStarted)) >= 3
-    assert len(of(entries, FaultStarted)) == 3 * len(of(entries, Led))
+    assert len(of(entries, FaultStarted)) == 3 * len(of(entries, BecameLeader))
 
 
 def test_saved_fires_for_every_record_that_one_fsync_covers() -> None:

@@ -9,7 +9,16 @@ import pytest
 from protocols.raft.server import Raft
 from sim.engine.node import Node
 from sim.errors import UserError
-from sim.trace.records import Campaigned, Crashed, FaultEnded, FaultStarted, Led, Paused, Resumed, Started
+from sim.trace.records import (
+    BecameLeader,
+    Campaigned,
+    Crashed,
+    FaultEnded,
+    FaultStarted,
+    Paused,
+    Resumed,
+    Started,
+)
 from tests.support.faults import at, of, times_ms, world
 
 
@@ -54,7 +63,7 @@ def test_campaign_makes_a_candidate_at_once() -> None:
     cluster = at(world([{"at": "10ms", "campaign": "n2"}, {"at": "50ms", "campaign": "leader"}]), 100)
 
     assert [(record.at_ns, record.node) for record in of(cluster, Campaigned)] == [(10_000_000, "n2")]
-    assert [(record.node, record.term) for record in of(cluster, Led)] == [("n2", 1)]
+    assert [(record.node, record.term) for record in of(cluster, BecameLeader)] == [("n2", 1)]
 
 
 def test_campaign_of_an_unavailable_process_has_no_effect() -> None:

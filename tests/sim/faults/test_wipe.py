@@ -12,7 +12,7 @@ from protocols import registry
 from protocols.api import SECOND
 from protocols.products.hashicorp.autopilot import AUTOPILOT_INTERVAL, STABILIZATION_TIME
 from sim.errors import UserError
-from sim.trace.records import Led, MembersChanged, Operation, Started, StateLost, Violated
+from sim.trace.records import BecameLeader, MembersChanged, Operation, Started, StateLost, Violated
 from tests.support.faults import at, of, scenario, times_ms, world
 from tests.support.verdicts import list_failed_properties
 
@@ -291,7 +291,7 @@ def test_a_deleted_key_does_not_make_the_revisions_of_etcd_start_again() -> None
 
     result = run(faults, protocol={"name": "etcd", "ttl": "5s"}, duration="20s")
 
-    assert not any(record.term_offset for record in result.records if type(record) is Led)
+    assert not any(record.term_offset for record in result.records if type(record) is BecameLeader)
 
 
 def test_a_harmless_deletion_is_not_named_beside_a_later_pause() -> None:

@@ -9,7 +9,7 @@ import pytest
 
 from protocols import registry
 from protocols.api import MS
-from sim.trace.records import Followed, Led, Violated
+from sim.trace.records import BecameLeader, LostLeadership, Violated
 from tests.support.faults import at, of, world
 
 
@@ -55,7 +55,7 @@ def test_kubernetes_guarantees_one_leader_until_one_releases_while_it_leads(isol
     faults = [{"at": "1s", "isolate": "leader", "for": "20s"}] if isolated else []
     cluster = at(world(faults, protocol=protocol, duration="40s"), 35_000)
 
-    assert of(cluster, Followed)[0].reason == ("renewal failed" if isolated else "cancelled")
+    assert of(cluster, LostLeadership)[0].reason == ("renewal failed" if isolated else "cancelled")
     assert cluster.guarantees.is_guaranteed("exclusive_leadership") != isolated
 
 
@@ -95,5 +95,5 @@ def test_a_standby_that_asks_often_does_not_put_its_commits_off() -> None:
     }
     cluster = at(world(protocol={"name": "lease", "nodes": 1, **settings}), 1000)
 
-    (led,) = of(cluster, Led)
+    (led,) = of(cluster, BecameLeader)
     assert 306 * MS <= led.at_ns <= 316 * MS

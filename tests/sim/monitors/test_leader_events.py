@@ -11,12 +11,12 @@ import pytest
 from protocols.api import MS, Entry
 from sim.engine.terms import Terms
 from sim.monitors.leader_events import LeaderEvents
-from sim.trace.records import Answered, Campaigned, LeaderKnown, Served, Stalled
+from sim.trace.records import Campaigned, FirstAnswerReceived, LeaderKnown, ReadyToServe, WriteStalled
 from tests.support.invariant_replay import ListLog
 from tests.support.world import S, World
 
 BOUND = 100 * MS
-KINDS = (Campaigned, LeaderKnown, Served, Answered, Stalled)
+KINDS = (Campaigned, LeaderKnown, ReadyToServe, FirstAnswerReceived, WriteStalled)
 
 
 class Play:
@@ -66,7 +66,7 @@ def test_the_first_commit_of_a_leader_is_its_service() -> None:
     play.at(6, "n1", "committed", 3, 1)
     play.at(7, "n2", "committed", 3, 2)
 
-    assert [Served(3 * MS, "n1", 1), Served(7 * MS, "n2", 2)] == play.trace_events()
+    assert [ReadyToServe(3 * MS, "n1", 1), ReadyToServe(7 * MS, "n2", 2)] == play.trace_events()
 
 
 def test_a_command_that_commits_late_is_a_stall() -> None:
@@ -80,8 +80,11 @@ def test_a_command_that_commits_late_is_a_stall() -> None:
     play.at(301, "n1", "committed", 2, 1)
     play.at(351, "n1", "committed", 3, 1)
 
-    stalls = [Stalled(301 * MS, "n1", 1, 200 * MS, 301 * MS), Stalled(351 * MS, "n1", 1, 250 * MS, 351 * MS)]
-    assert [Served(100 * MS, "n1", 1), *stalls] == play.trace_events()
+    stalls = [
+        WriteStalled(301 * MS, "n1", 1, 200 * MS, 301 * MS),
+        WriteStalled(351 * MS, "n1", 1, 250 * MS, 351 * MS),
+    ]
+    assert [ReadyToServe(100 * MS, "n1", 1), *stalls] == play.trace_events()
 
 
 def test_a_commit_of_several_commands_is_one_stall() -> None:
@@ -92,12 +95,15 @@ def test_a_commit_of_several_commands_is_one_stall() -> None:
         play.at(ms, "n1", "append", ms // 10 - 1)
     play.at(500, "n1", "committed", 3, 1)
 
-    assert [Served(500 * MS, "n1", 1), Stalled(500 * MS, "n1", 1, 10 * MS, 500 * MS)] == play.trace_events()
+    assert [
+        ReadyToServe(500 * MS, "n1", 1),
+        WriteStalled(500 * MS, "n1", 1, 10 * MS, 500 * MS),
+    ] == play.trace_events()
 
 
 def test_what_waits_at_the_end_of_the_run_is_a_stall_if_it_waited_long_enough() -> None:
     """The run ends at 1 s."""
-    for issued_ms, expected in ((899, [Stalled(S, "n1", 1, 899 * MS, S)]), (900, []), (950, [])):
+    for issued_ms, expected in ((899, [WriteStalled(S, "n1", 1, 899 * MS, S)]), (900, []), (950, [])):
         play = Play()
         play.at(0, "n1", "lead", 1)
         play.at(issued_ms, "n1", "append", 0)
@@ -115,8 +121,11 @@ def test_what_an_old_leader_never_committed_is_a_stall() -> None:
     play.at(610, "n2", "append", 1)
     play.at(800, "n2", "committed", 2, 2)
 
-    stalls = [Stalled(20 * MS, "n1", 1, 10 * MS, 20 * MS), Stalled(800 * MS, "n2", 2, 610 * MS, 800 * MS)]
-    assert [stalls[0], Served(800 * MS, "n2", 2), stalls[1]] == play.trace_events()
+    stalls = [
+        WriteStalled(20 * MS, "n1", 1, 10 * MS, 20 * MS),
+        WriteStalled(800 * MS, "n2", 2, 610 * MS, 800 * MS),
+    ]
+    assert [stalls[0], ReadyToServe(800 * MS, "n2", 2), stalls[1]] == play.trace_events()
 
 
 def test_what_a_crashed_leader_had_not_committed_is_no_stall() -> None:
@@ -140,7 +149,10 @@ def test_a_leader_of_a_higher_term_takes_the_place_of_one_that_does_not_know_yet
     play.at(50, "n2", "committed", 1, 2)
     play.at(900, "n1", "follow", "higher term")
 
-    assert [Served(50 * MS, "n2", 2), Stalled(900 * MS, "n1", 1, 10 * MS, 900 * MS)] == play.trace_events()
+    assert [
+        ReadyToServe(50 * MS, "n2", 2),
+        WriteStalled(900 * MS, "n1", 1, 10 * MS, 900 * MS),
+    ] == play.trace_events()
 
 
 def test_a_leader_of_a_lower_term_takes_nobodys_place() -> None:
@@ -151,7 +163,10 @@ def test_a_leader_of_a_lower_term_takes_nobodys_place() -> None:
     play.at(20, "n1", "lead", 1)
     play.at(300, "n2", "committed", 1, 2)
 
-    assert play.trace_events() == [Served(300 * MS, "n2", 2), Stalled(300 * MS, "n2", 2, 10 * MS, 300 * MS)]
+    assert play.trace_events() == [
+        ReadyToServe(300 * MS, "n2", 2),
+        WriteStalled(300 * MS, "n2", 2, 10 * MS, 300 * MS),
+    ]
 
 
 def test_a_replaced_leader_that_never_steps_down_stalls_until_the_end() -> None:
@@ -161,7 +176,7 @@ def test_a_replaced_leader_that_never_steps_down_stalls_until_the_end() -> None:
     play.at(10, "n1", "append", 0)
     play.at(20, "n2", "lead", 2)
 
-    assert play.trace_events() == [Stalled(S, "n1", 1, 10 * MS, S)]
+    assert play.trace_events() == [WriteStalled(S, "n1", 1, 10 * MS, S)]
 
 
 def test_a_lease_holder_serves_in_a_term_that_came_before() -> None:
@@ -171,7 +186,7 @@ def test_a_lease_holder_serves_in_a_term_that_came_before() -> None:
     for ms, node, term in ((1, "n1", 2), (2, "n2", 1), (3, "n3", 1)):
         play.at(ms, node, "lead", term)
 
-    served = [Served(1 * MS, "n1", 2), Served(2 * MS, "n2", 1), Served(3 * MS, "n3", 1)]
+    served = [ReadyToServe(1 * MS, "n1", 2), ReadyToServe(2 * MS, "n2", 1), ReadyToServe(3 * MS, "n3", 1)]
     assert served == play.trace_events()
 
 
@@ -183,7 +198,10 @@ def test_the_first_success_of_any_client_from_a_term_is_an_answer() -> None:
         answer = (client, f"n{term}", term)
         play.world.at(ms * MS, lambda answer=answer: watch.on_answered(*answer))  # type: ignore[misc]
 
-    assert [Answered(MS, "c1", "n1", 1), Answered(3 * MS, "c2", "n3", 3)] == play.trace_events()
+    assert [
+        FirstAnswerReceived(MS, "c1", "n1", 1),
+        FirstAnswerReceived(3 * MS, "c2", "n3", 3),
+    ] == play.trace_events()
 
 
 # Requests to a store -----------------------------------------------------------------------------
@@ -201,7 +219,7 @@ def stalls_ms(*steps: tuple[Any, ...]) -> list[tuple[int, int]]:
         world.at(ms * MS, partial(getattr(watch, f"on_{method}"), "n1", *values))
     world.run(S)
     watch.finish()
-    return [(stall.since_ns // MS, stall.until_ns // MS) for stall in world.trace_events(Stalled)]
+    return [(stall.since_ns // MS, stall.until_ns // MS) for stall in world.trace_events(WriteStalled)]
 
 
 def request(ms: int, number: int, patience_ms: int | None = None) -> tuple[Any, ...]:

@@ -6,7 +6,7 @@ from typing import Any
 
 from protocols.api import Entry
 from sim.invariants.log import CommitOnQuorum
-from sim.trace.cluster_state import State
+from sim.trace.cluster_state import ClusterState
 from sim.trace.records import MembersChanged, Started, get_start
 from tests.support.faults import at, of, world
 from tests.support.handmade_runs import assessed, recorded
@@ -28,7 +28,7 @@ def test_the_first_configuration_and_the_leaders_become_trace_events() -> None:
 
 def quorate(*running: str, changed: MembersChanged | None = None) -> list[str]:
     start = get_start(recorded(servers=SERVERS))
-    records, state = [start, *(Started(0, node, 0) for node in running), changed], State(start)
+    records, state = [start, *(Started(0, node, 0) for node in running), changed], ClusterState(start)
     for record in assessed([record for record in records if record]):
         state.apply(record)
     return [node for node in SERVERS if state.nodes[node].has_quorum]

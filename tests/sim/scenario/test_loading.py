@@ -13,7 +13,7 @@ from sim.engine.network.spec import LinkSpec, Loss
 from sim.errors import ScenarioError
 from sim.rng.distributions import Constant, Exponential, Lognormal, Normal, Pareto, Uniform
 from sim.scenario import Scenario
-from sim.trace.expectation import Condition
+from sim.trace.expectation import Expectation
 
 SMALL = """\
 schema: 2
@@ -226,20 +226,20 @@ def test_expectations() -> None:
         "  violations.election_safety: '>= 1'\n"
     )
 
-    assert conditions.preconditions == (Condition("leader_changes", ">=", 2.0, ">= 2", 6),)
+    assert conditions.preconditions == (Expectation("leader_changes", ">=", 2.0, ">= 2", 6),)
     assert conditions.expect == (
-        Condition("same_term", "==", 0.0, "0", 8),
-        Condition("election_time", "<", 1.0, "< 1s", 9),
-        Condition("availability", ">=", 0.95, ">= 95%", 10),
-        Condition("leader_changes", ">=", 1.0, ">= 1", 11),
-        Condition("leader_changes", "<=", 3.0, "<= 3", 11),
-        Condition("latency.p50", ">=", 0.001, ">= 1ms", 12),
-        Condition("latency.p50", "<=", 0.002, "<= 2ms", 12),
-        Condition("leaderships", ">=", 1.0, ">= 1", 13),
-        Condition("leaderships", "!=", 7.0, "!= 7", 13),
-        Condition("bytes", "<", 1e6, "< 1MB", 14),
-        Condition("messages_per_second", "<", 100.0, "< 100/s", 15),
-        Condition("violations.election_safety", ">=", 1.0, ">= 1", 16),
+        Expectation("same_term", "==", 0.0, "0", 8),
+        Expectation("election_time", "<", 1.0, "< 1s", 9),
+        Expectation("availability", ">=", 0.95, ">= 95%", 10),
+        Expectation("leader_changes", ">=", 1.0, ">= 1", 11),
+        Expectation("leader_changes", "<=", 3.0, "<= 3", 11),
+        Expectation("latency.p50", ">=", 0.001, ">= 1ms", 12),
+        Expectation("latency.p50", "<=", 0.002, "<= 2ms", 12),
+        Expectation("leaderships", ">=", 1.0, ">= 1", 13),
+        Expectation("leaderships", "!=", 7.0, "!= 7", 13),
+        Expectation("bytes", "<", 1e6, "< 1MB", 14),
+        Expectation("messages_per_second", "<", 100.0, "< 100/s", 15),
+        Expectation("violations.election_safety", ">=", 1.0, ">= 1", 16),
     )
 
 

@@ -15,7 +15,7 @@ from sim.interface import command_line
 from sim.rng.distributions import Constant, Uniform
 from sim.scenario import Scenario
 from sim.syntax.selectors import Selector
-from sim.trace.expectation import Condition
+from sim.trace.expectation import Expectation
 
 SMALL = """\
 schema: 2
@@ -77,7 +77,7 @@ def test_a_value_is_replaced() -> None:
     assert changed.protocol.parameters.heartbeat_interval == 40 * MS
     assert changed.faults[0].at == 7_000 * MS
     assert changed.network.latency == Constant(3 * MS)
-    assert changed.expect == (Condition("leader_changes", ">=", 1.0, ">= 1", 1),)
+    assert changed.expect == (Expectation("leader_changes", ">=", 1.0, ">= 1", 1),)
 
 
 def test_mappings_on_the_way_are_made() -> None:

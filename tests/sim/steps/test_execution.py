@@ -9,7 +9,7 @@ import pytest
 from protocols import registry
 from protocols.api import SECOND
 from sim.steps.bench import Bench
-from sim.steps.execution import Action, Execution, Impossible, Setup, Step
+from sim.steps.execution import Action, Execution, Setup, Step, StepImpossible
 from tests.mutants.subtle import SUBTLE
 
 CAMPAIGN = Step("timer", "n1", "election")
@@ -34,7 +34,7 @@ def test_raft_elects_in_three_steps() -> None:
 
 def test_a_save_is_a_barrier_and_a_crash_loses_it() -> None:
     stalled = CAMPAIGN, Step("stall_disk", "n2"), ASK
-    with pytest.raises(Impossible, match="in flight"):
+    with pytest.raises(StepImpossible, match="in flight"):
         after(*stalled, GRANT)
 
     assert after(*stalled, Step("resume_disk", "n2"), GRANT).world.leading == {"n1": 1}
@@ -67,7 +67,7 @@ def test_a_duplicate_is_answered_again() -> None:
 def test_an_impossible_step_leaves_no_trace(steps: list[Step], reason: str) -> None:
     execution = after(*steps[:-1])
     before = execution.now_ns, execution.steps.copy()
-    with pytest.raises(Impossible, match=reason):
+    with pytest.raises(StepImpossible, match=reason):
         execution.take(steps[-1])
 
     assert (execution.now_ns, execution.steps) == before
@@ -79,7 +79,7 @@ def test_tcp_delivers_in_order_and_once() -> None:
     execution = after(Step("receive", "n2", "Notification", "n3"), vote, protocol="zookeeper-ensemble")
 
     assert [sent.has_arrived for sent in execution.sent["n2", "n1", "Notification"]] == [True, True]
-    with pytest.raises(Impossible, match="TCP"):
+    with pytest.raises(StepImpossible, match="TCP"):
         execution.take(vote._replace(number=1))
 
 
@@ -110,7 +110,7 @@ def test_before_timer_stops_just_short_of_it() -> None:
     execution = after(before)
 
     assert 0 < execution.machines["n1"].due["election"] - execution.now_ns <= 100_000
-    with pytest.raises(Impossible, match="due already"):
+    with pytest.raises(StepImpossible, match="due already"):
         execution.take(before)
 
 

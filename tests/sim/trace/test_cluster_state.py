@@ -8,12 +8,12 @@ import pytest
 
 from analysis.measures.state_history import instants
 from protocols.quorum_rules import IndependentServers
-from sim.trace.cluster_state import State
+from sim.trace.cluster_state import ClusterState
 from sim.trace.records import (
-    Followed,
-    Led,
+    BecameLeader,
     LinksCut,
     LinksHealed,
+    LostLeadership,
     Paused,
     Record,
     Resumed,
@@ -28,11 +28,11 @@ def world_after(
     servers: Sequence[str] = ("a", "b", "c"),
     contenders: str = "",
     is_independent: bool = False,
-) -> State:
+) -> ClusterState:
     """Return the ground truth once `events` have happened to nodes that all run."""
     rules = IndependentServers(needed=2) if is_independent else TO_SERVE
     records = recorded(*events, servers=servers, contenders=contenders, rules=rules)
-    world = State(get_start(records))
+    world = ClusterState(get_start(records))
     for record in records:
         world.apply(record)
     return world
@@ -89,7 +89,7 @@ def test_a_partition_is_not_a_loss_of_servers() -> None:
 
 def test_a_crash_ends_a_pause_and_a_leadership() -> None:
     """A new incarnation runs and believes nothing, even if the end of the pause is still to come."""
-    world = world_after(Led(1, "a", 1), Paused(2, "a"), *crash(3, "a"), Started(4, "a", 1))
+    world = world_after(BecameLeader(1, "a", 1), Paused(2, "a"), *crash(3, "a"), Started(4, "a", 1))
 
     assert (world.running, world.leader_terms) == ({"a", "b", "c"}, {})
     world.apply(Resumed(5, "b"))
@@ -103,7 +103,7 @@ def test_a_crashed_node_is_not_resumed() -> None:
 
 def test_a_paused_leader_keeps_its_term() -> None:
     """A paused leader considers itself leader, but does not run."""
-    world = world_after(Led(1, "a", 1), Led(2, "b", 2), Paused(3, "b"))
+    world = world_after(BecameLeader(1, "a", 1), BecameLeader(2, "b", 2), Paused(3, "b"))
 
     assert (world.leader_terms, world.running) == ({"a": 1, "b": 2}, {"a", "c"})
 
@@ -117,7 +117,7 @@ def test_healed_links_carry_again() -> None:
 
 def test_instants_groups_by_time() -> None:
     """Records of one instant come together, in their order."""
-    records = recorded(Led(3, "a", 1), Followed(3, "a", 1, "x"))
+    records = recorded(BecameLeader(3, "a", 1), LostLeadership(3, "a", 1, "x"))
 
     assert [(at, len([*together])) for at, together in instants(records)][1:] == [(3, 2), (END, 1)]
 

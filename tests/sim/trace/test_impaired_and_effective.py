@@ -11,15 +11,25 @@ from leadersim._addons.hosted.patroni.parameters import PatroniParameters
 from leadersim._addons.hosted.patroni.quorum_rules import PatroniRules
 from protocols.products.sentinel.quorum_rules import SentinelRules
 from protocols.quorum_rules import IndependentServers, NoQuorum
-from sim.trace.cluster_state import State
-from sim.trace.records import FaultEnded, Led, LinksCut, Paused, Record, Resumed, Served, Started, get_start
+from sim.trace.cluster_state import ClusterState
+from sim.trace.records import (
+    BecameLeader,
+    FaultEnded,
+    LinksCut,
+    Paused,
+    ReadyToServe,
+    Record,
+    Resumed,
+    Started,
+    get_start,
+)
 from tests.support.handmade_runs import TO_ELECT, crash, elected, fault, isolation, recorded
 
 
-def state_after(*events: Record, **cluster: Any) -> State:
+def state_after(*events: Record, **cluster: Any) -> ClusterState:
     """Return the state once `events` have happened to nodes that all run."""
     records = recorded(*events, **cluster)
-    state = State(get_start(records))
+    state = ClusterState(get_start(records))
     for record in records:
         state.apply(record)
     return state
@@ -114,9 +124,9 @@ LEADS = elected(1, "a", 1)
 
 
 def test_a_leader_is_effective_once_it_is_ready_in_its_term() -> None:
-    assert state_after(Led(1, "a", 1)).effective_leaders() == []
-    assert state_after(Led(1, "a", 1), Served(2, "a", 1)).effective_leaders() == ["a"]
-    assert state_after(*LEADS, Led(3, "a", 2)).effective_leaders() == []
+    assert state_after(BecameLeader(1, "a", 1)).effective_leaders() == []
+    assert state_after(BecameLeader(1, "a", 1), ReadyToServe(2, "a", 1)).effective_leaders() == ["a"]
+    assert state_after(*LEADS, BecameLeader(3, "a", 2)).effective_leaders() == []
 
 
 def test_a_paused_or_stalled_leader_is_not_effective() -> None:
@@ -129,7 +139,7 @@ def test_a_paused_or_stalled_leader_is_not_effective() -> None:
     ("events", "cluster", "effective"),
     [
         pytest.param([cut("a", "bc")], {}, [], id="needs its quorum"),
-        pytest.param([Led(2, "b", 2)], {}, [], id="lost its quorum to a successor"),
+        pytest.param([BecameLeader(2, "b", 2)], {}, [], id="lost its quorum to a successor"),
         pytest.param([cut("a", "bc")], {"rules": TO_ELECT}, ["a"], id="acts alone"),
         pytest.param(elected(2, "b", 2), {"rules": TO_ELECT}, ["a", "b"], id="split brain"),
         pytest.param([cut("a", "bc")], {"resources": "r"}, ["a"], id="needs only its store"),
@@ -168,7 +178,7 @@ def test_without_a_running_client_a_leader_must_be_connected_to_some_other_node(
         pytest.param(elected(2, "b", 2), [], True, [], id="effective"),
         pytest.param(elected(2, "b", 2), [], False, ["a"], id="unfenced"),
         pytest.param(elected(2, "b", 1), [], True, ["a"], id="same token"),
-        pytest.param([Led(2, "b", 2)], [], True, [], id="before its first commit"),
+        pytest.param([BecameLeader(2, "b", 2)], [], True, [], id="before its first commit"),
         pytest.param([cut("b", "r"), *elected(2, "b", 2)], [], True, ["a"], id="cut from the store"),
         pytest.param(elected(2, "b", 2), ["b"], True, ["a"], id="stalled"),
     ],

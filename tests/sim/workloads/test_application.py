@@ -15,8 +15,8 @@ from sim.cluster.topology import Topology
 from sim.engine.node import Node
 from sim.rng.distributions import Uniform
 from sim.run import build
-from sim.trace.records import Led
-from sim.workloads.application import Application, Applications, Calls
+from sim.trace.records import BecameLeader
+from sim.workloads.application import Application, Applications, StoreRequests
 from sim.workloads.resource import StoreRead, StoreReply, StoreWrite
 from sim.workloads.timer_queue import TimerQueue
 from tests.support.faults import at, of, scenario, world
@@ -56,7 +56,7 @@ def test_application_is_notified_when_it_leads_and_when_it_stops() -> None:
     """An isolated leader learns of its successor when the partition heals."""
     cluster, told = diaries({"at": "3s", "isolate": "leader", "for": "2s"})
     at(cluster, 8000)
-    first, second = of(cluster, Led)
+    first, second = of(cluster, BecameLeader)
 
     assert [(node, what) for _, node, _, what in told] == [
         (first.node, f"leads {first.term}"),
@@ -74,7 +74,7 @@ def test_crashed_application_is_not_notified_and_a_restart_creates_a_new_one() -
 
     assert all(what.startswith("leads") for _, _, _, what in told)
     led = {node: incarnation for _, node, incarnation, _ in told}
-    assert len(told) == len(of(cluster, Led)) == 3
+    assert len(told) == len(of(cluster, BecameLeader)) == 3
     assert max(led.values()) <= 1
 
 
@@ -138,7 +138,7 @@ class Caller:
         self.node = self.cluster.nodes["n1"]
         self.sent: list[tuple[int, Any]] = []
         self.node.incarnation = incarnation
-        self.calls = Calls(self.node, 300 * MS)
+        self.calls = StoreRequests(self.node, 300 * MS)
         pool: Any = self.calls.pool
         pool.send = lambda to, request: self.sent.append((self.cluster.now // MS, request))
         self.node.leading_term = self.node.token = 7

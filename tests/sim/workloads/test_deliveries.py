@@ -8,7 +8,7 @@ import pytest
 
 from leadersim import Result, run
 from protocols.api import SECOND
-from sim.trace.records import Saved
+from sim.trace.records import SaveStarted
 from tests.support import black_box
 
 CASES = Path(__file__).parents[2] / "data" / "results"
@@ -163,7 +163,9 @@ def test_a_retry_does_not_spend_the_budget_again() -> None:
     protocol = {"name": "lock-server", "nodes": 1}
     scenario = {"duration": "5s", "protocol": protocol, "workload": workload, "network": {"latency": "100ms"}}
     result = run(scenario, trace="full")
-    admissions = [record for record in result.details if isinstance(record, Saved) and record.type == "Spent"]
+    admissions = [
+        record for record in result.details if isinstance(record, SaveStarted) and record.type == "Spent"
+    ]
 
     assert 0 < len(admissions) <= len(result.operations)
 

@@ -9,7 +9,7 @@ import pytest
 
 from protocols.api import MS
 from sim.cluster.cluster import Cluster
-from sim.trace.records import Led, Violated, WriteJudged
+from sim.trace.records import BecameLeader, Violated, WriteReachedStore
 from sim.workloads.external_store import Parameters, check
 from sim.workloads.resource import StoreReply, StoreWrite
 from tests.support.faults import at, of, world
@@ -26,7 +26,7 @@ def test_unfenced_store_accepts_a_stale_write() -> None:
 
     assert bench.judged == [(1, True), (2, True), (1, True), (1, True)]
     assert [record.property for record in of(bench.cluster, Violated)] == ["stale_write"]
-    stale = of(bench.cluster, WriteJudged)
+    stale = of(bench.cluster, WriteReachedStore)
     assert [(record.term, record.highest, record.accepted) for record in stale] == [(1, 2, True)] * 2
     assert bench.anomalies() == {"stale_writes": 2}
 
@@ -39,7 +39,7 @@ def test_write_is_stale_from_the_successors_first_read_on() -> None:
     bench.write(30, "n1", 1)
 
     assert [record.property for record in of(bench.cluster, Violated)] == ["stale_write"]
-    assert [(record.term, record.highest) for record in of(bench.cluster, WriteJudged)] == [(1, 2)]
+    assert [(record.term, record.highest) for record in of(bench.cluster, WriteReachedStore)] == [(1, 2)]
     assert bench.anomalies() == {"stale_writes": 1}
 
 
@@ -108,7 +108,7 @@ def test_leader_writes_at_its_rate_under_its_term() -> None:
     cluster = world(workload=WRITES)
     found = effects(cluster)
     at(cluster, 5000)
-    led = of(cluster, Led)[0]
+    led = of(cluster, BecameLeader)[0]
     expected = [led.at_ns // MS + 1 + 100 * number for number in range(len(found))]
 
     assert {(node, term) for _, node, term in found} == {(led.node, led.term)}
@@ -121,7 +121,7 @@ def test_work_lies_between_the_check_and_the_write() -> None:
     cluster = world([{"at": "4s", "pause": "leader", "for": "2s"}], workload={**WRITES, "work": "90ms"})
     found = effects(cluster)
     at(cluster, 3999)
-    first = of(cluster, Led)[0]
+    first = of(cluster, BecameLeader)[0]
     at(cluster, 7000)
     late = [time for time, node, term in found if term == first.term and time > 4100]
 
@@ -135,11 +135,11 @@ def test_deposed_leader_stops_writing() -> None:
     cluster = world([{"at": "4s", "isolate": "leader", "for": "2s"}], workload=WRITES)
     found = effects(cluster)
     at(cluster, 10_000)
-    first = of(cluster, Led)[0]
+    first = of(cluster, BecameLeader)[0]
     *_, last, retransmitted = (time for time, _, term in found if term == first.term)
 
-    assert {term for _, _, term in found} == {record.term for record in of(cluster, Led)}
-    assert len(of(cluster, Led)) == 2
+    assert {term for _, _, term in found} == {record.term for record in of(cluster, BecameLeader)}
+    assert len(of(cluster, BecameLeader)) == 2
     assert last < 6100
     assert 7200 < retransmitted < 7400  # sent at about 4 s, and again after 0.2, 0.4, ... and 3.2 s
 

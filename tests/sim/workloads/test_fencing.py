@@ -14,9 +14,9 @@ from sim.cluster.cluster import Cluster
 from sim.cluster.topology import Topology
 from sim.errors import CannotBeFenced
 from sim.run import build
-from sim.trace.records import Followed, Led, WriteJudged
+from sim.trace.records import BecameLeader, LostLeadership, WriteReachedStore
 from sim.workloads.application import Application
-from sim.workloads.fencing import Admitted, Claim
+from sim.workloads.fencing import Admitted, OwnershipTracker
 from sim.workloads.resource import StoreWrite
 from tests.support.faults import at, of, scenario, world
 from tests.support.workload_bench import deliver
@@ -35,7 +35,7 @@ class Desk:
         self.leads: int | None = None
         self.resigned = 0
         self.node.process = SimpleNamespace(leads=lambda: self.leads, resign=self._resign)
-        self.claim = Claim(self.node, lambda: self.asked.append(self.cluster.now // MS))
+        self.claim = OwnershipTracker(self.node, lambda: self.asked.append(self.cluster.now // MS))
 
     def _resign(self) -> None:
         self.resigned += 1
@@ -123,12 +123,12 @@ def test_a_leader_that_was_refused_leads_again_and_is_admitted() -> None:
     """Neither contender has reached the store when the first one begins to acquire."""
     cut = {"at": "0s", "cut": {"from": ["n1", "n2"], "to": "r1"}, "for": "1500ms"}
     cluster = at(world([cut], protocol=REDLOCK, workload=FENCED), 5000)
-    first, second = of(cluster, Led)
-    refused = [record for record in of(cluster, WriteJudged) if not record.accepted]
+    first, second = of(cluster, BecameLeader)
+    refused = [record for record in of(cluster, WriteReachedStore) if not record.accepted]
 
     assert {record.term for record in refused} == {first.term}
-    assert [record.reason for record in of(cluster, Followed)] == ["released"]
-    assert 1500 <= of(cluster, Followed)[0].at_ns // MS < second.at_ns // MS < 2500
+    assert [record.reason for record in of(cluster, LostLeadership)] == ["released"]
+    assert 1500 <= of(cluster, LostLeadership)[0].at_ns // MS < second.at_ns // MS < 2500
     assert cluster.writes_accepted >= 10 * (5 - second.at_ns // MS / 1000) - 1
 
 
@@ -137,14 +137,14 @@ def test_subscribers_are_fenced_by_the_generation_of_the_registry() -> None:
     updates = {"name": "config-updates", "interval": "100ms", "subscribers": 1, "fenced": True}
     pause = {"at": "3s", "pause": "leader", "for": "4s"}
     cluster = at(world([pause], protocol=REDLOCK, workload=updates), 6500)
-    old, new = of(cluster, Led)
+    old, new = of(cluster, BecameLeader)
     registry: Any = cluster.nodes["r1"].disk.image
     subscriber: Any = cluster.nodes["c1"].disk.image
     assert registry.admitted.generation == 2
     assert subscriber.admitted.token == 2
 
     deliver(cluster, old.node, StoreWrite(1, 99, (1, old.node, 1), claim=1), "c1")
-    refused = of(at(cluster, 6501), WriteJudged)[-1]
+    refused = of(at(cluster, 6501), WriteReachedStore)[-1]
     assert refused.resource == "c1"
     assert refused.node == old.node
     assert refused.accepted is False

@@ -15,7 +15,7 @@ from hypothesis import strategies as st
 
 from sim.cluster.cluster import Cluster
 from sim.trace.records import Violated
-from sim.workloads.fencing import ByOwner, OwnerQuery, OwnerReply
+from sim.workloads.fencing import CompareAndSetFence, OwnerQuery, OwnerReply
 from sim.workloads.resource import Resource, StoreReply, StoreWrite
 from tests.support.faults import at, of, world
 from tests.support.workload_bench import deliver
@@ -178,7 +178,7 @@ def forgets(self: Resource, record: Any) -> None:
     self.image.apply(record)
 
 
-def trusts_the_ignorant(self: ByOwner, admitted: Any, term: int, claim: int | None) -> bool:
+def trusts_the_ignorant(self: CompareAndSetFence, admitted: Any, term: int, claim: int | None) -> bool:
     """Who names no owner is let in."""
     return claim is None or admitted.token in (term, claim)
 
@@ -192,7 +192,7 @@ MUTANTS: dict[str, tuple[type, str, Any, list[Step]]] = {
     "expects what it heard last": (
         Contender, "expects", expects_what_it_heard_last, [*OVERTAKEN, ("ask", 0, 5), ("act", 0, 5)],
     ),
-    "trusts the ignorant": (ByOwner, "passes", trusts_the_ignorant, IGNORANT),
+    "trusts the ignorant": (CompareAndSetFence, "passes", trusts_the_ignorant, IGNORANT),
     "forgets": (Resource, "write", forgets, [*OVERTAKEN, ("crash", 0, 5), ("act", 0, 5)]),
 }  # fmt: skip
 

@@ -18,12 +18,12 @@ from sim.scenario import Scenario
 from sim.syntax import histograms
 from sim.syntax.quantities import write_duration
 from sim.trace.expectation import PERCENTILES
-from sim.trace.records import MetDeviation
+from sim.trace.records import MetLimitation
 
 Values = Mapping[str, int]
 """Settings by the names of the protocol's parameters. Durations are nanoseconds."""
 
-Deviations = tuple[MetDeviation, ...]
+Deviations = tuple[MetLimitation, ...]
 """The known deviations of a model that some runs met."""
 
 LimitKind = Literal["survives", "always", "stale"]

@@ -15,7 +15,7 @@ from sim.faults import fault_name
 from sim.interface import is_command_line
 from sim.monitors.programs import OF_TERMS
 from sim.syntax.yaml_document import to_yaml
-from sim.trace.records import FaultStarted, Led, Message, Started
+from sim.trace.records import BecameLeader, FaultStarted, Message, Started
 from sim.trace.wording import join_words
 
 _TITLES = {
@@ -73,7 +73,9 @@ def _fault(entry: dict[str, Any]) -> str:
 def _abridge(events: Sequence[Event]) -> list[Event]:
     """Return the last events, and however early they are, the messages that elected a leader."""
     elected = {event.target for event in events if type(event) is Message}
-    elections = {event.node: event for event in events if type(event) is Led and event.node in elected}
+    elections = {
+        event.node: event for event in events if type(event) is BecameLeader and event.node in elected
+    }
     causes = [
         event for event in events[:-EVENTS_MAX] if type(event) is Message or event in elections.values()
     ]
@@ -93,9 +95,9 @@ def _describe_events(events: Sequence[Event]) -> Iterator[tuple[int, str]]:
                 case Message():
                     sent = f"{event.source} sent at {event.sent_at_ns / SECOND:.3f} s"
                     yield at_ns, f"{event.target} received `{event.label}`, which {sent}"
-                case Led(has_token=True):
+                case BecameLeader(has_token=True):
                     yield at_ns, f"{event.node} became the leader of term {event.term}"
-                case Led():
+                case BecameLeader():
                     yield at_ns, f"{event.node} became leader"
         if restarted:
             yield at_ns, f"{join_words(sorted(restarted))} restarted"

@@ -52,9 +52,9 @@ from sim.run import simulate
 from sim.syntax.quantities import duration, write_duration
 from sim.trace.expectation import VIOLATION_PREFIX
 from sim.trace.records import (
+    BecameLeader,
     Crashed,
     FaultStarted,
-    Led,
     Message,
     ProcessRaised,
     ProcessWaiting,
@@ -76,7 +76,7 @@ SHRINK_S, SHRINK_SEEDS = 2.0, 12
 """The budget for shrinking a failure of peers, in seconds of `work_s`, and the seeds for a larger edit."""
 _OF_ELECTIONS = (*OF_TERMS, "exclusive_leadership", "token_order")
 """The properties whose violation is shown with the elections that precede it."""
-Event = FaultStarted | Started | Message | Led
+Event = FaultStarted | Started | Message | BecameLeader
 
 
 @dataclass(frozen=True, slots=True)
@@ -420,7 +420,7 @@ class ServiceSearch:
             stats.work += CASE_WORK + ran.work
             if self.coverage.peers:
                 stats.work += START_WORK * len(ran.of(Started))
-            stats.elections += len(ran.of(Led))
+            stats.elections += len(ran.of(BecameLeader))
         if verdict is None or not (verdict.ok or ran.causes()):
             problem = (
                 ran.problem if verdict is None else str(find_main_reason(verdict.checks, verdict.findings))
@@ -431,7 +431,7 @@ class ServiceSearch:
             return True
         stats.checked.update(ran.checked)
         stats.evidence |= collect_evidence(ran.records)
-        if self.coverage.peers and any(led.has_token for led in ran.of(Led)):
+        if self.coverage.peers and any(led.has_token for led in ran.of(BecameLeader)):
             self.coverage.has_terms = True
         uncounted = (
             r
@@ -470,8 +470,13 @@ class ServiceSearch:
 def _longest_takeover_ns(ran: CaseRun) -> int:
     """Return the longest wait for a leader after the start or after one was killed."""
     start, *later = ran.records
-    changes = [start, *(r for r in later if type(r) is Led or (type(r) is Crashed and r.cause == "crash"))]
-    waits_ns = (after.at_ns - before.at_ns for before, after in pairwise(changes) if type(before) is not Led)
+    changes = [
+        start,
+        *(r for r in later if type(r) is BecameLeader or (type(r) is Crashed and r.cause == "crash")),
+    ]
+    waits_ns = (
+        after.at_ns - before.at_ns for before, after in pairwise(changes) if type(before) is not BecameLeader
+    )
     return ceil(max(waits_ns, default=0) / MS) * MS
 
 
@@ -559,10 +564,10 @@ def _events_before(violation: Violated, case: Case) -> tuple[Event, ...]:
     run = simulate(from_dict(case), case["seed"], trace="full", digest=False, echo=False)
     received = [each for each in run.details if type(each) is Message and each.type in ("Data", "Datagram")]
     before = run.records[: run.records.index(violation)]
-    latest = {record.node: record for record in before if type(record) is Led}
+    latest = {record.node: record for record in before if type(record) is BecameLeader}
     events: list[Event] = []
     for record in before:
-        if type(record) is Led:
+        if type(record) is BecameLeader:
             if record.node in violation.nodes and record is latest[record.node]:
                 own = (each for each in received if each.target == record.node and each.at_ns <= record.at_ns)
                 events += _last_messages([each for each in own if each.outcome == "delivered"])

@@ -23,7 +23,7 @@ from leadersim._addons.hosted.network import Addresses, SocketEndpoint
 from leadersim._addons.hosted.patroni import programs
 from leadersim._addons.hosted.patroni.config import API_PORT, CONFIG_FILE
 from leadersim._addons.hosted.patroni.postgres import Postgres
-from leadersim._addons.hosted.patroni.sql import gap
+from leadersim._addons.hosted.patroni.sql import refuse_unsimulated
 from leadersim._addons.hosted.process import HostedProcess
 from leadersim._addons.hosted.scheduler import SteadyTimer
 from leadersim._addons.hosted.stdlib import patches, signals
@@ -148,7 +148,7 @@ class PatroniProcess(HostedProcess):
         """End the run because of an exception that a real Patroni is not expected to raise."""
         frame = traceback.extract_tb(error.__traceback__)[-1]
         place = f"{patches.short_path(frame.filename)}:{frame.lineno}"
-        gap(f"what made Patroni raise {type(error).__name__}: {one_line(error)} at {place}")
+        refuse_unsimulated(f"what made Patroni raise {type(error).__name__}: {one_line(error)} at {place}")
 
     def _report_exit(self, request: SystemExit, frames: Any = None) -> str:
         if request.code:

@@ -24,12 +24,12 @@ from leadersim._addons.hosted.patroni.eligibility import track
 from leadersim._addons.hosted.patroni.parameters import PatroniParameters
 from leadersim._addons.hosted.patroni.postgres import Postgres
 from leadersim._addons.hosted.patroni.programs import FIRST_FILES
-from leadersim._addons.hosted.patroni.sql import gap
+from leadersim._addons.hosted.patroni.sql import refuse_unsimulated
 from leadersim._addons.hosted.stdlib import patches
 from leadersim._addons.hosted.stdlib.files import FileSystem, Inode
 from protocols.api import SECOND, DaemonAction, Group, Handler, NodeId, Stop, TransferLeadership
 from protocols.common.replication import Branch, FindPrimary, Position, PrimaryIs
-from sim.trace.records import Logged
+from sim.trace.records import ReasonLogged
 
 if TYPE_CHECKING:
     from sim.engine.node import Node, NodeHost
@@ -86,7 +86,7 @@ class Volume(FileSystem):
 
 def _refuse_if_fatal(node: NodeId, exception: str, place: str, is_fatal: bool) -> None:
     if is_fatal:
-        gap(f"what made a thread of Patroni raise {exception} at {place}")
+        refuse_unsimulated(f"what made a thread of Patroni raise {exception} at {place}")
 
 
 class DatabaseMachine:
@@ -128,7 +128,7 @@ class DatabaseMachine:
 
     def record(self, program: str, message: str) -> None:
         """Record why a program of this machine did something."""
-        self._node.trace.add_event(Logged(self._node.now, self.host.id, program, message))
+        self._node.trace.add_event(ReasonLogged(self._node.now, self.host.id, program, message))
 
     def _reset(self) -> None:
         self.record("watchdog", f"resets the machine after {self.watchdog.timeout_s} s without a keepalive")

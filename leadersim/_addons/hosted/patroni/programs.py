@@ -24,7 +24,7 @@ from leadersim._addons.hosted.patroni import sql
 from leadersim._addons.hosted.patroni.config import has_checksums
 from leadersim._addons.hosted.patroni.database import DEFAULTS
 from leadersim._addons.hosted.patroni.postgres import RECORD_SIZE, Postgres, history_file, lsn
-from leadersim._addons.hosted.patroni.sql import gap, local_server
+from leadersim._addons.hosted.patroni.sql import local_server, refuse_unsimulated
 from leadersim._addons.hosted.scheduler import program
 from leadersim._addons.hosted.stdlib import patches
 from leadersim._addons.hosted.stdlib.patches import patch
@@ -72,7 +72,7 @@ class Popen:
         if self._status is None:
             run = getattr(self, f"_{self._name}") if self._name in self._PROGRAMS else None
             if run is None:
-                gap(f"the program {self._name}")
+                refuse_unsimulated(f"the program {self._name}")
             self._status = (run(self._server, self._arguments) or 0) if self._work(EXEC_NS) else 1
         return self._status
 
@@ -97,7 +97,7 @@ class Popen:
         return not program().wait_until(lambda: self._is_killed, duration_ns / SECOND)
 
     def __getattr__(self, name: str) -> NoReturn:
-        gap(f"the attribute {name} of a subprocess")
+        refuse_unsimulated(f"the attribute {name} of a subprocess")
 
     _PROGRAMS: tuple[str, ...] = (
         "postgres",
@@ -117,7 +117,7 @@ class Popen:
         elif "-C" in arguments:
             self._output = server.read_settings().get(arguments[arguments.index("-C") + 1], "")
         elif "--single" not in arguments:
-            gap(f"postgres {arguments[0]}")
+            refuse_unsimulated(f"postgres {arguments[0]}")
         elif self._work(server.recovery_ns):
             server.shut_down_cleanly(as_standby=False)
         return self._is_killed
@@ -126,7 +126,7 @@ class Popen:
         if arguments[0] == "promote":
             return not server.promote()
         if arguments[0] != "reload":
-            gap(f"pg_ctl {arguments[0]}")
+            refuse_unsimulated(f"pg_ctl {arguments[0]}")
         server.reload()
         return server.phase == "down"
 
@@ -237,7 +237,7 @@ class Process:
         return []
 
     def __getattr__(self, name: str) -> NoReturn:
-        gap(f"psutil's Process.{name}")
+        refuse_unsimulated(f"psutil's Process.{name}")
 
 
 class _ThreadPool(ThreadPoolExecutor):
@@ -300,7 +300,7 @@ def _ioctl(fd: int, request: int, argument: Any, *_: Any) -> None:
     elif number == 7:  # WDIOC_GETTIMEOUT
         argument.value = watchdog.timeout_s
     else:
-        gap(f"the ioctl {request:#x}")
+        refuse_unsimulated(f"the ioctl {request:#x}")
 
 
 def install() -> None:

@@ -45,7 +45,7 @@ class ProgrammingError(DatabaseError):
     """A statement is invalid."""
 
 
-def gap(what: str) -> NoReturn:
+def refuse_unsimulated(what: str) -> NoReturn:
     """End the run, because Patroni needs something that the simulation lacks."""
     patches.refuse(what, "please report this with the version of Patroni")
 
@@ -149,7 +149,7 @@ def _expression(text: str) -> tuple[Callable[[Any, re.Match[str]], Any], re.Matc
     for pattern, value in _EXPRESSIONS.items():
         if found := re.search(pattern, text):
             return value, found
-    gap(f"the SQL expression {text}")
+    refuse_unsimulated(f"the SQL expression {text}")
 
 
 # Statements -----------------------------------------------------------------------------------------
@@ -203,7 +203,7 @@ def _execute(server: Any, statement: str, values: Any) -> Rows:
     if "FROM pg_catalog.pg_settings" in statement:
         return _settings(server, statement, values)
     if not statement.startswith("SELECT "):
-        gap(f"the SQL statement {statement}")
+        refuse_unsimulated(f"the SQL statement {statement}")
     return [tuple(value(server, found) for value, found in map(_expression, _columns(statement)))]
 
 
@@ -248,7 +248,7 @@ class Connection:
         try:
             self._rows = _execute(self._server, text, values)
         except Exception as error:  # Patroni would swallow some of them silently
-            gap(f"the SQL statement {text} ({error!r})")
+            refuse_unsimulated(f"the SQL statement {text} ({error!r})")
         self.rowcount = len(self._rows)
 
     def fetchall(self) -> Rows:
@@ -276,7 +276,7 @@ class Connection:
         return iter(self._rows)
 
     def __getattr__(self, name: str) -> NoReturn:
-        gap(f"psycopg2's {name}")
+        refuse_unsimulated(f"psycopg2's {name}")
 
 
 connect = Connection
@@ -294,4 +294,4 @@ def parse_dsn(text: str) -> dict[str, str]:
 
 def adapt(value: Any) -> NoReturn:
     """Refuse to quote a literal, which Patroni does only when it creates a cluster."""
-    gap("psycopg2's adapt")
+    refuse_unsimulated("psycopg2's adapt")

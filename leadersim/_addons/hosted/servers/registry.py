@@ -31,7 +31,7 @@ class Ensemble:
 _NAMES = ("etcd", "kubernetes", "postgres", "redis", "zookeeper")
 
 
-def kind_of(server: Any) -> str:
+def server_kind(server: Any) -> str:
     """Return "ensemble", the name of another server in `leadersim.servers`, or "" for one of the user's."""
     if isinstance(server, Ensemble):
         return "ensemble"

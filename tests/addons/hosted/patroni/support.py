@@ -10,7 +10,7 @@ from leadersim import Result
 from leadersim._addons.hosted import patroni
 from leadersim._run.loading import from_dict
 from sim.scenario import Scenario
-from sim.trace.records import Led, Logged
+from sim.trace.records import BecameLeader, ReasonLogged
 
 needs_patroni = pytest.mark.skipif(not patroni.is_installed(), reason="the extra `patroni` is not installed")
 SHORT: dict[str, Any] = {"ttl": "20s", "loop_wait": "5s", "retry_timeout": "5s"}
@@ -35,9 +35,9 @@ def scenario(
 
 def primaries(result: Result) -> list[tuple[float, str]]:
     """Return when each primary began to accept writes, in seconds, and its name."""
-    return [(record.at_ns / 1e9, record.node) for record in result.records if type(record) is Led]
+    return [(record.at_ns / 1e9, record.node) for record in result.records if type(record) is BecameLeader]
 
 
 def logged(result: Result) -> str:
     """Return the reasons that the programs gave, one on each line."""
-    return "\n".join(record.message for record in result.records if type(record) is Logged)
+    return "\n".join(record.message for record in result.records if type(record) is ReasonLogged)

@@ -16,7 +16,7 @@ from typing import Any
 import pytest
 
 from leadersim import run
-from sim.trace.records import Followed, Message
+from sim.trace.records import LostLeadership, Message
 from tests.addons.hosted.patroni.support import needs_patroni, primaries, scenario
 from tests.support.paths import ROOT
 
@@ -68,7 +68,7 @@ def simulate(trial: Trial, seed: int) -> dict[str, float | None]:
         fault["restart_after" if "crash" in fault else "for"] = f"{trial['duration_s']}s"
     duration = f"{at_s + float(trial['duration_s'] or 0) + 10:.0f}s"
     result = run(scenario(fault, duration=duration, **parameters(trial["settings"])), seed=seed)
-    ends = (record.at_ns / 1e9 - at_s for record in result.records if type(record) is Followed)
+    ends = (record.at_ns / 1e9 - at_s for record in result.records if type(record) is LostLeadership)
     return {
         "last_write_s": next(ends, None),
         "next_write_s": next((since_s - at_s for since_s, _ in primaries(result)[1:]), None),

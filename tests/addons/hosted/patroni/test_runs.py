@@ -16,7 +16,7 @@ from leadersim._addons.hosted.patroni.spec import PROGRAM
 from leadersim.errors import NotSimulated
 from sim.run import simulate
 from sim.scenario import Scenario
-from sim.trace.records import Crashed, FaultStarted, Followed, LeaderKnown, Led, Started
+from sim.trace.records import BecameLeader, Crashed, FaultStarted, LeaderKnown, LostLeadership, Started
 from tests.addons.hosted.patroni.support import SHORT, logged, needs_patroni, primaries, scenario
 from tests.support.answers import finding_of
 from tests.support.paths import ROOT
@@ -39,7 +39,7 @@ def test_patroni_restarts_a_killed_postgres_within_one_cycle() -> None:
     following = {
         (record.node, record.leader, record.term) for record in result.records if type(record) is LeaderKnown
     }
-    (term,) = {record.term for record in result.records if type(record) is Led}
+    (term,) = {record.term for record in result.records if type(record) is BecameLeader}
     assert following == {(node, first, term) for node in {"n1", "n2", "n3"} - {first}}
 
 
@@ -159,7 +159,7 @@ def test_a_run_is_the_same_in_another_process_whatever_its_environment() -> None
     result = run(case, trace="summary")
 
     assert elsewhere.strip() == result.digest
-    assert any(type(record) is Followed for record in result.records)
+    assert any(type(record) is LostLeadership for record in result.records)
 
 
 def simulate_with_gap(case: Scenario, seed: int, gap: str) -> Any:

@@ -8,7 +8,7 @@ import traceback
 import pytest
 
 from leadersim import leading, servers, service
-from sim.trace.records import Led, ProcessRaised
+from sim.trace.records import BecameLeader, ProcessRaised
 from tests.addons.hosted.servers.support import run
 from validation.servers.dialogues import differences
 
@@ -39,5 +39,5 @@ SPEC = service(main, {name: getattr(servers, name) for name in PORTS})
 def test_server_answers_like_the_real_one(server: str) -> None:
     result = run(f"{__name__}:SPEC", nodes=1, server=server)
 
-    assert any(type(record) is Led for record in result.records)
+    assert any(type(record) is BecameLeader for record in result.records)
     assert not [record for record in result.records if type(record) is ProcessRaised]

@@ -13,7 +13,7 @@ from leadersim._run.loading import from_dict
 from protocols.api import MS, Entry
 from protocols.raft.messages import PreVoteReply, RequestVote, RequestVoteReply
 from sim.scenario import Scenario, ScenarioError
-from sim.trace.records import FaultStarted, Followed
+from sim.trace.records import FaultStarted, LostLeadership
 from tests.support.raft import append, measured, server, tell
 
 CRASH = {"duration": "8s", "faults": [{"at": "4s", "crash": "leader"}]}
@@ -99,7 +99,9 @@ def test_heavy_packet_loss_blocks_the_streams_and_deposes_leaders() -> None:
         }
     )
 
-    lost = [sum(type(record) is Followed for record in run(lossy, seed=seed).records) for seed in range(3)]
+    lost = [
+        sum(type(record) is LostLeadership for record in run(lossy, seed=seed).records) for seed in range(3)
+    ]
 
     assert 1.4 < mean(lost) < 7.2
 
@@ -111,7 +113,7 @@ def test_members_dial_again_after_a_reset_and_keep_their_leader() -> None:
     records = run({"warm_up": "0s", "duration": "14s", "protocol": "etcd-cluster", "faults": faults}).records
 
     assert [record.noun for record in records if type(record) is FaultStarted] == ["connection reset"] * 3
-    assert not any(type(record) is Followed for record in records)
+    assert not any(type(record) is LostLeadership for record in records)
 
 
 def test_a_silent_stream_is_replaced_instead_of_waiting_for_its_back_off() -> None:
@@ -129,7 +131,7 @@ def test_a_silent_stream_is_replaced_instead_of_waiting_for_its_back_off() -> No
         "faults": faults,
     }
 
-    assert not any(type(record) is Followed for record in run(keys).records)
+    assert not any(type(record) is LostLeadership for record in run(keys).records)
 
 
 def test_a_higher_term_restarts_the_election_timer_even_if_the_vote_is_refused() -> None:

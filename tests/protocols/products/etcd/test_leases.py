@@ -76,7 +76,7 @@ def test_leader_becomes_primary_after_its_first_commit() -> None:
     faults = [{"at": "5s", "crash": "service leader"}]
     case = {"duration": "10s", "protocol": protocol, "network": {"latency": "20ms"}, "faults": faults}
     result = run(case, trace="full")
-    elected = [record for record in result.records if type(record) is records.ServiceLed][-1]
+    elected = [record for record in result.records if type(record) is records.BecameServerLeader][-1]
     [promoted] = [note for note in result.details if getattr(note, "note", "") == "session_inherited"]
 
     assert promoted.at_ns - elected.at_ns >= 40 * MS

@@ -18,7 +18,7 @@ from analysis.summary.events import events
 from leadersim._explain.mitigations import likely_mitigations
 from leadersim._run.loading import from_dict
 from sim.run import simulate
-from sim.trace.records import Crashed, Led, MembersChanged, Record
+from sim.trace.records import BecameLeader, Crashed, MembersChanged, Record
 from tests.support.paths import ROOT
 
 FAULT_S = 30
@@ -89,7 +89,7 @@ def simulated(experiment: Experiment, seed: int) -> dict[str, float | None]:
     def with_voters(count: int) -> list[MembersChanged]:
         return [change for change in changes if len(change.voters) == count]
 
-    led = [record for record in records if type(record) is Led]
+    led = [record for record in records if type(record) is BecameLeader]
     return {
         "removed": first(with_voters(experiment.servers - 1), FAULT_S),
         "votes again": first(with_voters(experiment.servers), FAULT_S + down_s),
@@ -128,7 +128,7 @@ def test_a_removed_follower_cannot_help_to_replace_the_leader() -> None:
     faults = at(FAULT_S, stop="a follower", restart_after="40s"), at(FAULT_S + 30, stop="leader")
 
     def is_replaced(**settings: Any) -> bool:
-        return any(type(record) is Led for record in records_of(*faults, seconds=100, **settings))
+        return any(type(record) is BecameLeader for record in records_of(*faults, seconds=100, **settings))
 
     assert not is_replaced()
     assert is_replaced(min_quorum=3)

@@ -10,7 +10,7 @@ from leadersim._run.loading import from_dict
 from leadersim.errors import ScenarioError
 from protocols.products.hashicorp.consul import SPEC, Done, Key, Session, Store, Write
 from sim.run import simulate
-from sim.trace.records import Followed, Led
+from sim.trace.records import BecameLeader, LostLeadership
 from tests.support.lease_solo import Solo
 
 KILL = {"at": "10s", "crash": "leader"}  # 2.5 s after the renewal at 7.5 s
@@ -24,7 +24,9 @@ def changes(
     records = simulate(
         from_dict({"warm_up": "0s", "duration": duration, "protocol": protocol, "faults": [*faults]}), seed
     ).records
-    led, followed = ([r.at_ns / 1e9 for r in records if type(r) is kind] for kind in (Led, Followed))
+    led, followed = (
+        [r.at_ns / 1e9 for r in records if type(r) is kind] for kind in (BecameLeader, LostLeadership)
+    )
     return led[1:], followed
 
 

@@ -15,7 +15,7 @@ import pytest
 from leadersim._run.loading import from_dict
 from sim.run import simulate
 from sim.scenario import Scenario
-from sim.trace.records import FaultStarted, Followed, Led
+from sim.trace.records import BecameLeader, FaultStarted, LostLeadership
 from tests.support.paths import ROOT
 
 FAULTS: dict[str, list[dict[str, Any]]] = {
@@ -70,7 +70,7 @@ def simulated(experiment: Experiment, seed: int) -> tuple[float | None, float | 
     hit_ns = next(r.at_ns for r in records if type(r) is FaultStarted)
     led, followed = (
         next(((r.at_ns - hit_ns) / 1e9 for r in records if type(r) is kind and r.at_ns > hit_ns), None)
-        for kind in (Led, Followed)
+        for kind in (BecameLeader, LostLeadership)
     )
     return led, followed
 

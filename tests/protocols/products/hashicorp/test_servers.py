@@ -13,7 +13,7 @@ from protocols.api import MS, SECOND
 from protocols.raft.messages import AsyncHeartbeatReply, PreVote, RequestVote
 from sim.cluster.topology import Topology
 from sim.scenario import Scenario, ScenarioError
-from sim.trace.records import Followed
+from sim.trace.records import LostLeadership
 from tests.support.raft import append, leader, measured, server, storage, tell
 
 HASHICORP: dict[str, Any] = {"polled_contact": True, "voter_stickiness": True}
@@ -74,7 +74,7 @@ def test_a_stalled_disk_starts_no_election(name: str, changes: bool, whose: str,
     keys = {"workload": workload, "network": {"latency": "1ms", "loss": loss}}
     busy = from_dict({**scenario(name, stall, "14s").written, **keys})
 
-    assert (any(type(record) is Followed for record in run(busy).records)) == changes
+    assert (any(type(record) is LostLeadership for record in run(busy).records)) == changes
 
 
 @pytest.mark.parametrize(

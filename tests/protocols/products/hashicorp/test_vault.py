@@ -11,7 +11,7 @@ import pytest
 
 import leadersim
 from sim.errors import UserError
-from sim.trace.records import Led, MembersChanged
+from sim.trace.records import BecameLeader, MembersChanged
 from tests.protocols.products.hashicorp.test_autopilot import FAULT_S, at, records_of, voter_counts
 from tests.support.paths import ROOT
 
@@ -52,7 +52,7 @@ def test_a_failover_takes_as_long_as_in_real_vault(
 ) -> None:
     setup_ms = round(1000 * (measured(experiment, "active") - measured(experiment, "locked")))
     runs = [
-        seconds_until(Led, *faults, seconds=55, seed=seed, setup_time=f"{setup_ms}ms")
+        seconds_until(BecameLeader, *faults, seconds=55, seed=seed, setup_time=f"{setup_ms}ms")
         for seed in range(seeds)
     ]
 

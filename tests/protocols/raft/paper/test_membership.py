@@ -9,7 +9,7 @@ from protocols.common.client_sessions import NOOP, KeyValue
 from protocols.raft.membership import Configuration, ConfiguredState, apply_change
 from protocols.raft.messages import InstallSnapshot, RequestVoteReply, TimeoutNow
 from protocols.testing import FollowedNow
-from sim.trace.records import Led
+from sim.trace.records import BecameLeader
 from tests.support.faults import at, of, world
 from tests.support.raft import RaftBench, append, notes, request, server, storage, tell, vote
 from tests.support.raft_members import ALL, beat, change, cluster, configuration, proposed
@@ -223,5 +223,5 @@ def test_removed_servers_depose_leaders_unless_voters_ignore_them(sticky: bool) 
     removal = {"at": "3s", "members": {"remove": ["n1", "n2", "n3"]}}
     cluster = at(world([removal], protocol=raft), 9900)
 
-    leaders = [led.node for led in of(cluster, Led) if led.at_ns > 4 * SECOND]
+    leaders = [led.node for led in of(cluster, BecameLeader) if led.at_ns > 4 * SECOND]
     assert (len(leaders) < 3) == sticky == cluster.guarantees.is_guaranteed("convergence")

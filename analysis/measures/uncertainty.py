@@ -40,7 +40,7 @@ _NEGLIGIBLE_GAIN_S = 0.01
 """By default, a job may start ten times this early, and requests are five times this far apart."""
 
 
-class Doubt(NamedTuple):
+class Uncertainty(NamedTuple):
     """A reason why a metric may be worse than it was observed to be."""
 
     code: str  # of the finding that puts it into words
@@ -49,16 +49,16 @@ class Doubt(NamedTuple):
     fields: Mapping[str, object] | None = None  # of the finding; None for the name, limit and value
 
 
-def find_doubts(metrics: Metrics, name: str, observed: Observed, limit: float) -> Iterator[Doubt]:
+def find_doubts(metrics: Metrics, name: str, observed: Observed, limit: float) -> Iterator[Uncertainty]:
     """Yield each reason why a metric could be worse than observed. A fix gives it time to reach `limit`."""
     facts = metrics.facts
     harm = METRICS[name].harm if name in METRICS else ""
     is_anomaly = name.startswith(ANOMALY_PREFIX)
     obstacles = [reads.obstacle for reads in facts.of(ReadsChecked) if reads.obstacle]
     if name == "stale_reads" and obstacles:
-        yield Doubt("reads-not-checked", fields={"reason": obstacles[0]})
+        yield Uncertainty("reads-not-checked", fields={"reason": obstacles[0]})
     elif observed.censored:
-        yield Doubt("expectation-undecided", fix=_lengthen(facts, limit))
+        yield Uncertainty("expectation-undecided", fix=_lengthen(facts, limit))
     if name in _WORST_SERVICE:
         yield from _doubt_service(facts, name, observed.value, limit)
     yield from _doubt_waits(facts, name, observed.value)
@@ -68,17 +68,17 @@ def find_doubts(metrics: Metrics, name: str, observed: Observed, limit: float) -
     is_of_exclusion = name in _COUNTS_OF_EXCLUSION and "exclusive_leadership" in facts.end.checked
     is_of_split_brain = name in METRICS and METRICS[name].grows_in_split_brain
     if facts.timeline.paused_leaders and (is_of_workload or is_of_exclusion or is_of_split_brain):
-        yield Doubt("ended-too-early", fix=_let_old_leader_return(facts), fields={})
+        yield Uncertainty("ended-too-early", fix=_let_old_leader_return(facts), fields={})
     if is_of_workload and observed.value and facts.ends_in_split_brain and not facts.start.has_fenced_store:
         so_far_s = (facts.duration_ns - facts.split_brain[-1].from_ns) / SECOND
-        yield Doubt("harm-unfinished", fix=_lengthen(facts, 2 * so_far_s * limit / observed.value))
+        yield Uncertainty("harm-unfinished", fix=_lengthen(facts, 2 * so_far_s * limit / observed.value))
     if is_of_workload and facts.start.resources:
         yield from _doubt_writes(metrics, observed.value)
     if is_anomaly:
         yield from _doubt_clocks(facts, name, observed.value)
 
 
-def _doubt_service(facts: Facts, name: str, value: float, limit: float) -> Iterator[Doubt]:
+def _doubt_service(facts: Facts, name: str, value: float, limit: float) -> Iterator[Uncertainty]:
     period_s, delay_s = facts.availability.period_ns / SECOND, measure_delay_s(facts)
     if delay_s:
         with_delay_as_outage = {
@@ -87,19 +87,19 @@ def _doubt_service(facts: Facts, name: str, value: float, limit: float) -> Itera
             "downtime": value + delay_s,
             "availability": value * period_s / (period_s + delay_s),
         }
-        yield Doubt("startup-not-counted", with_delay_as_outage[name], {"warm_up": "auto"})
+        yield Uncertainty("startup-not-counted", with_delay_as_outage[name], {"warm_up": "auto"})
     # The availability is that within the duration, and so is complete even if an outage goes on.
     if name == "downtime":
         overrun_s = _measure_overrun_s(facts)
         if overrun_s is None:
-            yield Doubt("downtime-unfinished", fix=_lengthen(facts, limit))
+            yield Uncertainty("downtime-unfinished", fix=_lengthen(facts, limit))
         elif overrun_s:
-            yield Doubt("downtime-unfinished", value + delay_s + overrun_s, _lengthen(facts, limit))
+            yield Uncertainty("downtime-unfinished", value + delay_s + overrun_s, _lengthen(facts, limit))
     if facts.may_miss_outages:
-        yield Doubt("needs-workload", _WORST_SERVICE[name], _add_requests(facts))
+        yield Uncertainty("needs-workload", _WORST_SERVICE[name], _add_requests(facts))
 
 
-def _doubt_waits(facts: Facts, name: str, value: float) -> Iterator[Doubt]:
+def _doubt_waits(facts: Facts, name: str, value: float) -> Iterator[Uncertainty]:
     """Yield how long clients may have waited unseen, in a fault such as latency that replaced no leader."""
     if name not in TIMES_OF_REPLACEMENT or not facts.may_miss_outages:
         return
@@ -107,62 +107,64 @@ def _doubt_waits(facts: Facts, name: str, value: float) -> Iterator[Doubt]:
         changes = facts.leader_changes
         if not any(span.from_ns <= change.to_ns and change.onset_ns <= span.to_ns for change in changes):
             length_s = (span.to_ns - span.from_ns) / SECOND
-            yield Doubt("needs-workload", max(value, length_s), _add_requests(facts))
+            yield Uncertainty("needs-workload", max(value, length_s), _add_requests(facts))
 
 
-def _doubt_count(facts: Facts, count: float) -> Iterator[Doubt]:
+def _doubt_count(facts: Facts, count: float) -> Iterator[Uncertainty]:
     """Yield what a count would be if it had kept its pace for the rest of the last outage."""
     counted_s, overrun_s = facts.availability.downtime_ns / SECOND, _measure_overrun_s(facts)
     if overrun_s != 0:
         # 4 missed jobs in 2 s are fewer than 5 per 2 s, so with 14 s more there are at most 40.
         worst = (count + 1) * (counted_s + overrun_s) / counted_s if counted_s and overrun_s else inf
-        yield Doubt("downtime-unfinished", worst, _lengthen(facts, 0))
+        yield Uncertainty("downtime-unfinished", worst, _lengthen(facts, 0))
 
 
-def _doubt_writes(metrics: Metrics, value: float) -> Iterator[Doubt]:
+def _doubt_writes(metrics: Metrics, value: float) -> Iterator[Uncertainty]:
     facts = metrics.facts
     if count := metrics["at_end.pending_writes"]:
-        yield Doubt("stale-writes-pending", fix=_let_old_leader_return(facts), fields={"count": count})
+        yield Uncertainty("stale-writes-pending", fix=_let_old_leader_return(facts), fields={"count": count})
     if value:
         return
     if not (metrics["accepted_writes"] or metrics["rejected_writes"]):
-        yield Doubt("nothing-written", fields={})
+        yield Uncertainty("nothing-written", fields={})
     if not (facts.stale_writes or facts.start.fenced) and was_replaced_while_absent(facts):
         work = {"workload.work": facts.start.longest_work} if facts.start.longest_work else {}
-        yield Doubt("spared-by-timing", fix={**work, **_shorten_isolations(facts), "seeds": 20}, fields={})
+        yield Uncertainty(
+            "spared-by-timing", fix={**work, **_shorten_isolations(facts), "seeds": 20}, fields={}
+        )
 
 
-def _doubt_clocks(facts: Facts, name: str, value: float) -> Iterator[Doubt]:
+def _doubt_clocks(facts: Facts, name: str, value: float) -> Iterator[Uncertainty]:
     # What the leader's clock would have gained, had it been fast by the bound of the drift instead of slow.
     # This is an upper bound: the warm-up counts only with NTP, of which the records know nothing.
     start = facts.start
     gain_s = start.drift_bound_ppb * 1e-9 * (start.warm_up_ns + start.duration_ns) / SECOND
     fix = {"clocks.drift": f"{{contenders: {start.drift_bound_ppb / 1000:g}ppm}}"}
     if gain_s > _NEGLIGIBLE_GAIN_S and name == "anomalies.early_start.max":
-        yield Doubt("needs-fast-leader", value + gain_s, fix)
+        yield Uncertainty("needs-fast-leader", value + gain_s, fix)
     elif gain_s > _NEGLIGIBLE_GAIN_S and name in _COUNTS_OF_A_FAST_LEADER:
-        yield Doubt("needs-fast-leader", inf, fix)
+        yield Uncertainty("needs-fast-leader", inf, fix)
     if name in ("anomalies.early_start.max", *_COUNTS_OF_A_FAST_LEADER):
         for index in start.worst_case_drifts:
-            yield Doubt("needs-fast-leader", inf, {f"faults.{index}.node": "leader"})
+            yield Uncertainty("needs-fast-leader", inf, {f"faults.{index}.node": "leader"})
 
 
 # Metrics without a value ----------------------------------------------------------------------------
 
 
-def explain_unmeasured(facts: Facts, name: str) -> Doubt:
+def explain_unmeasured(facts: Facts, name: str) -> Uncertainty:
     """Return why a run has no value for a metric."""
     if name == linearizability.METRIC and isinstance(facts.client_history, linearizability.Undecided):
-        return Doubt("history-undecided", fields={"reason": facts.client_history.reason})
+        return Uncertainty("history-undecided", fields={"reason": facts.client_history.reason})
     if name in TIMES:
         action = "stop" if name == "handover_time" else "crash"
         fault = f"[{{at: {facts.start.duration_ns / 2 / SECOND:g}s, {action}: leader}}]"
-        return Doubt("nothing-to-time", fix={} if facts.listed_faults else {"faults": fault})
+        return Uncertainty("nothing-to-time", fix={} if facts.listed_faults else {"faults": fault})
     if name == "stale_writes" and not (facts.has_workload or facts.start.replication):
-        return Doubt("expectation-undecided", fix={"workload": "external-store"})
+        return Uncertainty("expectation-undecided", fix={"workload": "external-store"})
     if name in ("lost_writes", "failed_writes") and not facts.has_workload:
-        return Doubt("expectation-undecided", fix=_add_requests(facts))
-    return Doubt("expectation-undecided")
+        return Uncertainty("expectation-undecided", fix=_add_requests(facts))
+    return Uncertainty("expectation-undecided")
 
 
 def has_leader_survived(metrics: Metrics) -> bool:
@@ -177,10 +179,10 @@ def has_leader_survived(metrics: Metrics) -> bool:
     return any((span.from_ns if span.is_in_timeline else span.to_ns) >= first_ns for span in struck)
 
 
-def doubt_survival(facts: Facts) -> Doubt | None:
+def doubt_survival(facts: Facts) -> Uncertainty | None:
     """Return why a leader that kept its role through a fault may not have served its clients, or None."""
     if facts.may_miss_outages and any(fault.hits for fault in facts.listed_faults):
-        return Doubt("needs-workload", fix=_add_requests(facts))
+        return Uncertainty("needs-workload", fix=_add_requests(facts))
     return None
 
 

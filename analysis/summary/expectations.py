@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from analysis.checks import Check
+from analysis.checks import CheckResult
 from analysis.findings import format_observation
 from analysis.measures.distribution import Distribution, Observed
 from analysis.measures.election_time import TIMES
@@ -18,7 +18,7 @@ _TITLES = ("observed", "median run", "worst run", "in runs")
 _OUTCOMES = {"ok": "ok", "failed": "FAILED", "unknown": "UNKNOWN"}
 
 
-def tabulate_limits(limits: Sequence[Check], runs: Runs) -> Table:
+def tabulate_limits(limits: Sequence[CheckResult], runs: Runs) -> Table:
     """Return a row for each of these checks, which are merged over all runs."""
     figures = [_list_figures(check, runs) for check in limits]
     titles = [title for title in _TITLES if any(own.get(title) for own in figures)]
@@ -32,7 +32,7 @@ def tabulate_limits(limits: Sequence[Check], runs: Runs) -> Table:
     )
 
 
-def _list_figures(check: Check, runs: Runs) -> dict[str, str]:
+def _list_figures(check: CheckResult, runs: Runs) -> dict[str, str]:
     if runs.runs == 1 or split_percentile(check.name, METRICS)[1]:  # there is only one value
         return {"observed": format_worst(check)}
     return {
@@ -42,20 +42,20 @@ def _list_figures(check: Check, runs: Runs) -> dict[str, str]:
     }
 
 
-def format_worst(check: Check) -> str:
+def format_worst(check: CheckResult) -> str:
     """Return the value by which a check was judged, or why it has none."""
     is_spared = check.outcome == "ok" and split_percentile(check.name, METRICS)[0] in TIMES
     return format_observation(check) or ("no failover" if is_spared else "-")
 
 
-def format_breaches(check: Check, runs: Runs) -> str:
+def format_breaches(check: CheckResult, runs: Runs) -> str:
     """Return in how many runs a check failed or is unknown, or "" if it is ok or is not of single runs."""
     if check.outcome == "ok" or check.seed is None:
         return ""
     return f"{check.runs:,}/{runs.runs:,}"
 
 
-def _format_median(check: Check, runs: Runs) -> str:
+def _format_median(check: CheckResult, runs: Runs) -> str:
     """Return the median of what a check observed in each run."""
     values = Distribution(check.name, "")
     for run in runs.rows("runs"):

@@ -16,7 +16,7 @@ from typing import Any
 
 from protocols.api import MS
 from sim import accuracy
-from sim.accuracy import Condition, Election, Target, Trait
+from sim.accuracy import Election, LimitationCondition, Target, Trait
 from sim.cluster.cluster import Cluster
 from sim.cluster.fault_notes import find_notes
 from sim.cluster.idle_faults import find_idle_faults
@@ -31,23 +31,23 @@ from sim.rng.sampling import quantiles
 from sim.syntax.quantities import duration
 from sim.syntax.selectors import list_candidates
 from sim.trace.records import (
+    BecameLeader,
     Crashed,
     DiskBlocked,
     DiskWritten,
     ElectionAssessed,
     FaultEnded,
     FaultStarted,
-    Followed,
-    Led,
     LinksHealed,
-    MetDeviation,
+    LostLeadership,
+    MetLimitation,
     NodeAssessed,
     Paused,
     Record,
     Resumed,
     RunEnded,
     Started,
-    WriteJudged,
+    WriteReachedStore,
     get_start,
 )
 
@@ -97,13 +97,13 @@ def _qualify_end(cluster: Cluster, records: Sequence[Record]) -> RunEnded:
     topology = cluster.topology
     run, scenario, end = _History(topology, records, cluster.refused_clients), topology.scenario, records[-1]
     assert type(end) is RunEnded
-    met: dict[str, MetDeviation] = {}
+    met: dict[str, MetLimitation] = {}
     for deviation in accuracy.list_deviations(topology.protocol.deviations_of):
         if deviation.when is not None and run.meets(deviation.when):
             hides = None if deviation.name in scenario.accept else deviation.hides
-            met.setdefault(deviation.name, MetDeviation(deviation.name, deviation.warning, hides))
+            met.setdefault(deviation.name, MetLimitation(deviation.name, deviation.warning, hides))
     judged = records if topology.group.resources else ()  # only a store judges writes
-    has_stale_writes = any(type(record) is WriteJudged and record.is_stale for record in judged)
+    has_stale_writes = any(type(record) is WriteReachedStore and record.is_stale for record in judged)
     start = get_start(records)
     notes: list[str] = []
     for disturbance in run.disturbances:
@@ -147,12 +147,12 @@ class _History:
             case LinksHealed():  # a node also ceases to count as partitioned when its process exits
                 for node in dict.fromkeys(chain(*record.links)):
                     self._end(node, record.at_ns)
-            case Led():
+            case BecameLeader():
                 if self._leaders - {record.node}:
                     self._traits.add("two leaders")
                 self._leaders.add(record.node)
                 self._elections_ns.append(record.at_ns)
-            case Followed() if record.reason != "crashed":  # otherwise it is the leader that crashes
+            case LostLeadership() if record.reason != "crashed":  # otherwise it is the leader that crashes
                 self._leaders.discard(record.node)
                 self._traits.add("stepped down")
             case FaultStarted(missed=False) if record.category not in ("heal", "restart"):
@@ -191,7 +191,7 @@ class _History:
         match record:
             case ElectionAssessed(blocked="no quorum" | "no server") if self._elections_ns:
                 self._traits.add("no quorum")
-            case WriteJudged(accepted=False):
+            case WriteReachedStore(accepted=False):
                 self._traits.add("rejected writes")
             case Crashed(by_itself=True, host_up=False) if (
                 len(self._topology.scenario.machines.get(record.node, ())) > 1
@@ -251,7 +251,7 @@ class _History:
 
     # Conditions ---------------------------------------------------------------------------------
 
-    def meets(self, when: Condition) -> bool:
+    def meets(self, when: LimitationCondition) -> bool:
         """Return whether all parts of a condition hold."""
         if not self._traits.issuperset(when.run):
             return False
@@ -272,7 +272,7 @@ class _History:
             return self._topology.scenario.protocol.preset
         return getattr(self._topology.parameters, name, 0)  # a variant may have other parameters
 
-    def _matches(self, disturbance: _Disturbance, when: Condition) -> bool:
+    def _matches(self, disturbance: _Disturbance, when: LimitationCondition) -> bool:
         kinds = disturbance.kinds
         if "loss" in kinds and self._has_deposed(disturbance):
             kinds |= {"heavy loss"}

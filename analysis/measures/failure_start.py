@@ -30,10 +30,10 @@ from analysis.measures.fault_effects import Impairment
 from analysis.measures.fault_history import FaultHistory, FaultSpan
 from analysis.measures.succession import Leader, Replacement
 from analysis.measures.timeline import Timeline
-from sim.trace.records import FaultStarted, LastContact, LockDeleted, Record, Stalled, get_start
+from sim.trace.records import FaultStarted, LastContact, LockDeleted, Record, WriteStalled, get_start
 
 
-class Onset(NamedTuple):
+class FailureStart(NamedTuple):
     """When the clock of a change starts.
 
     Attributes:
@@ -49,7 +49,7 @@ class Onset(NamedTuple):
     from_last_contact: bool = False
 
 
-class Onsets:
+class FailureStartFinder:
     """Finds the onsets of the leader changes of one run."""
 
     def __init__(self, records: Sequence[Record], timeline: Timeline, history: FaultHistory) -> None:
@@ -59,9 +59,9 @@ class Onsets:
         self._deletions = [record for record in records if type(record) is LockDeleted]
         # Only a stall of the protocol's own log shows that the leader has lost touch with its quorum.
         uses_log = not (self._start.resources or self._start.replication)
-        self._stalls = [record for record in records if type(record) is Stalled] if uses_log else []
+        self._stalls = [record for record in records if type(record) is WriteStalled] if uses_log else []
 
-    def find(self, replacement: Replacement) -> Onset:
+    def find(self, replacement: Replacement) -> FailureStart:
         """Return the onset of a replacement."""
         old, _, lost_ns = replacement
         onset = self._apply_rules(replacement)
@@ -78,7 +78,7 @@ class Onsets:
             fault = None
         struck_ns = self._history.find_earliest_cause_ns(old.node, onset.at_ns, lost_ns)
         if struck_ns > onset.at_ns:  # until then, the leader was only between two heartbeats
-            return Onset(struck_ns, fault)
+            return FailureStart(struck_ns, fault)
         return onset._replace(fault=fault)
 
     def find_last_contact_ns(self, replacement: Replacement) -> int:
@@ -89,21 +89,21 @@ class Onsets:
         fatal = (from_ns for from_ns, to_ns in contact.silences if not self._has_survived(to_ns, contact))
         return min([contact.contact_ns, *fatal])
 
-    def _apply_rules(self, replacement: Replacement) -> Onset:
+    def _apply_rules(self, replacement: Replacement) -> FailureStart:
         old, new, lost_ns = replacement
         impairment = self._timeline.impairments.latest(old.node, lost_ns)
         request = self._find_deletion(old, lost_ns) or self._find_request_to_leave(old, lost_ns)
         if impairment and impairment.fault and self._explains_loss(impairment, replacement, request):
             # Rule 1. A node that is cut off at 2 s, and still elected at 5 s, fails as a leader at 5 s.
-            onset = Onset(max(impairment.from_ns, old.since_ns), impairment.fault)
+            onset = FailureStart(max(impairment.from_ns, old.since_ns), impairment.fault)
             elected_ns = new.since_ns if new else self._timeline.to_ns
             faults = self._history.select_started(old.since_ns, lost_ns)
             return _resolve_overlap(onset, impairment, old, elected_ns, faults)
         if request:  # rule 2
-            return Onset(request.at_ns, request)
+            return FailureStart(request.at_ns, request)
         if impairment and impairment.from_ns == lost_ns:  # rule 3
-            return Onset(lost_ns, None)
-        return Onset(self._find_silence_ns(replacement), None, from_last_contact=True)  # rule 4
+            return FailureStart(lost_ns, None)
+        return FailureStart(self._find_silence_ns(replacement), None, from_last_contact=True)  # rule 4
 
     def _explains_loss(
         self, impairment: Impairment, replacement: Replacement, request: FaultStarted | None
@@ -195,8 +195,8 @@ class Onsets:
 
 
 def _resolve_overlap(
-    onset: Onset, impairment: Impairment, old: Leader, elected_ns: int, faults: Sequence[FaultSpan]
-) -> Onset:
+    onset: FailureStart, impairment: Impairment, old: Leader, elected_ns: int, faults: Sequence[FaultSpan]
+) -> FailureStart:
     """Return the onset of an impairment that one fault began, and a second one may have prolonged.
 
     The first fault explains an election that follows its end by no more than its own duration, as in
@@ -220,8 +220,8 @@ def _resolve_overlap(
     if len(candidates) > 1:
         candidates = [span for span in candidates if old.node in span.start.targets]
     if len(candidates) != 1 or candidates[0].start.intermittent:
-        return Onset(onset.at_ns, None)
-    second = Onset(candidates[0].from_ns, candidates[0].start)
+        return FailureStart(onset.at_ns, None)
+    second = FailureStart(candidates[0].from_ns, candidates[0].start)
     return _resolve_overlap(second, impairment, old, elected_ns, faults)
 
 
@@ -230,7 +230,7 @@ def _asks_to_leave(fault: FaultStarted, leader: Leader) -> bool:
     return fault.at_once and (fault.planned or fault.category == "daemon") and leader.node in fault.targets
 
 
-def _find_stall_ns(stalls: Sequence[Stalled], leader: Leader, at_ns: int) -> int:
+def _find_stall_ns(stalls: Sequence[WriteStalled], leader: Leader, at_ns: int) -> int:
     """Return since when a leader had committed nothing in time, or `at_ns` if it was not stalled then.
 
     Overlapping stalls are joined: with one from 12 s to 20 s and one from 18 s to `at_ns`, it is 12 s.

@@ -1,14 +1,14 @@
-"""`Displayed`: how a result object shows itself in Python and in notebooks."""
+"""`Displayable`: how a result object shows itself in Python and in notebooks."""
 
 from __future__ import annotations
 
 from dataclasses import replace
 
 from analysis.render import html, markdown, terminal
-from analysis.render.model import Answer, Step
+from analysis.render.model import Answer, NextStep
 
 
-class Displayed:
+class Displayable:
     """A base class for results. `print` and notebooks show the same answer as the command does."""
 
     __slots__ = ()
@@ -18,7 +18,7 @@ class Displayed:
 
     def _answer_with_calls(self) -> Answer:
         answer = self._answer()
-        steps = [Step(step.label, command=step.call) if step.call else step for step in answer.steps]
+        steps = [NextStep(step.label, command=step.call) if step.call else step for step in answer.steps]
         return replace(answer, steps=steps)
 
     def as_markdown(self) -> str:
