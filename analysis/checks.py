@@ -226,7 +226,8 @@ def _check_recovery(metrics: Metrics) -> CheckResult:
 def _check_faults(facts: Facts, limited: Sequence[str]) -> Iterator[CheckResult]:
     idle = dict(facts.end.idle_faults)
     for fault in facts.listed_faults:
-        index, name = fault.fault, f"faults.{fault.fault}"
+        index = fault.fault
+        name = f"faults.{fault.fault}"
         if index in idle:
             check = report_unknown(name, "fault-without-effect", fault=fault.name, reason=idle[index])
         elif index in facts.cut_short_ns:
@@ -328,7 +329,8 @@ def check_zero(metrics: Metrics, name: str) -> CheckResult:
 
 def check_condition(metrics: Metrics, condition: Expectation, kind: Kind = "expect") -> CheckResult:
     """Check a limit against the value that a run observed, and against the worst that it could have had."""
-    name, observed = condition.metric, metrics.observe(condition.metric)
+    name = condition.metric
+    observed = metrics.observe(condition.metric)
     wants_more = (
         condition.operator in (">", ">=") and condition.demands_presence and not demands_harm(condition)
     )
@@ -411,7 +413,8 @@ def check_percentile(
         lines: The values of the metric. For the times of leader changes there is a line for each fault, and
             the slowest counts.
     """
-    percentile, merged = condition.percentile, merge_checks(of_runs)
+    percentile = condition.percentile
+    merged = merge_checks(of_runs)
     check = CheckResult(
         condition.name, "expect", "ok", condition.text, is_unsafe=merged.is_unsafe, runs=len(of_runs)
     )
@@ -475,7 +478,8 @@ def _doubt_percentile(
             replace(line, by_seed=line.by_seed | {seed: [extreme] for seed in line.by_seed if seed in seeds})
             for line in lines
         ]
-        worst, merged = largest(worst_lines, condition.percentile) or extreme, merge_checks(unknown)
+        worst = largest(worst_lines, condition.percentile) or extreme
+        merged = merge_checks(unknown)
         yield Uncertainty(merged.reason, worst.value, merged.fix, merged.fields)
     unseen = [check for check in of_runs if check.reason == "needs-workload"]
     if unseen and condition.metric in TIMES:  # clients may have waited, which would be a line of its own

@@ -95,7 +95,9 @@ def split_brain() -> Result:
         Message(5300 * MS, 5300 * MS, "n2", "n1", "AppendEntries", "cut", {"term": 2}, "append entries"),
     ]
     run = _run(*events, end=10_000, stores=("store",))
-    run.details, run.level, run.writes_accepted = [*accepted, *sent], "full", 3
+    run.details = [*accepted, *sent]
+    run.level = "full"
+    run.writes_accepted = 3
     return run
 
 

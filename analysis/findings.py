@@ -112,7 +112,8 @@ def _violations(metrics: Metrics) -> Iterator[Finding]:
     """Yield a finding for each violated property. Violations within the protocol's assumptions come first."""
     ordered = sorted(metrics.facts.of(Violated), key=lambda violation: bool(violation.broken_assumption))
     for name, (violation, *_) in group_by(ordered, attrgetter("property")).items():
-        code, metric = violation_code(violation), VIOLATION_PREFIX + name
+        code = violation_code(violation)
+        metric = VIOLATION_PREFIX + name
         if code == "simulation-failed":
             yield Finding(code, {"message": violation.evidence}, metric=metric)
         elif code == "stale-write":
@@ -143,7 +144,8 @@ def _find_lost_commit(facts: Facts) -> Iterator[Finding]:
 
 def _find_lost_state(facts: Facts) -> Iterator[Finding]:
     """Yield the first loss of stored state, if harm followed it and the protocol is not blamed for that."""
-    losses, violations = facts.of(StateLost), facts.of(Violated)
+    losses = facts.of(StateLost)
+    violations = facts.of(Violated)
     if not losses or losses[0].must_be_tolerated or not all(each.broken_assumption for each in violations):
         return
     # A split brain that another fault has caused, such as a later pause, is not the loss's.
@@ -184,7 +186,8 @@ def _find_logged_errors(facts: Facts) -> Iterator[Finding]:
     # A fault causes many errors of the network, which must not crowd out a programming error.
     distinct.sort(key=lambda records: not records[0].fatal)
     for records in distinct[:LOGGED_ERRORS_MAX]:
-        first, nodes = records[0], sorted({record.node for record in records})
+        first = records[0]
+        nodes = sorted({record.node for record in records})
         fields = {"nodes": nodes, "message": first.message, "line": first.place, "pattern": first.pattern}
         yield Finding("error-logged", fields)
 
@@ -217,7 +220,8 @@ def _find_repeated_terms(metrics: Metrics) -> Iterator[Finding]:
 
 
 def _split_brain(metrics: Metrics) -> Iterator[Finding]:
-    incidents, start = metrics.facts.split_brain, metrics.facts.start
+    incidents = metrics.facts.split_brain
+    start = metrics.facts.start
     if not incidents:
         return
     fields = {"duration": metrics["split_brain_time"], "incidents": len(incidents)}
@@ -271,7 +275,8 @@ def bound_fields(protocol: str, row: Row) -> dict[str, str]:
 
 
 def _recovery(metrics: Metrics) -> Iterator[Finding]:
-    facts, is_down = metrics.facts, metrics["not_recovered"]
+    facts = metrics.facts
+    is_down = metrics["not_recovered"]
     if metrics["recovery_timeouts"]:
         fields = {"bound": facts.start.recovery_bound_ns / SECOND}
         yield Finding("recovery-overdue", fields, metric="recovery_timeouts", detail=_describe_waits(facts))
@@ -305,7 +310,8 @@ def _describe_missing_promotion(facts: Facts) -> str:
     is_vacant = line.ends_in(line.unclaimed) and line.ends_in(line.unobstructed)
     if not (facts.start.replication and facts.leader_changes and is_vacant):
         return ""
-    since_ns, old = line.unclaimed[-1][0], facts.leader_changes[-1].old.node
+    since_ns = line.unclaimed[-1][0]
+    old = facts.leader_changes[-1].old.node
     for logged in facts.of(ReasonLogged):
         if logged.at_ns >= since_ns and logged.node != old:
             return f'No replica was promoted; {logged.program} on {logged.node} logged "{logged.message}".'

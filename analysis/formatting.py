@@ -137,7 +137,8 @@ def format_time_share(fraction: float, like: float | None = None) -> str:
     ['79%', '97.1%', '99.983%', '100%', '0.35%']
     """
     share = fraction if like is None else like
-    distance_percent, decimals = round(100 * min(share, 1 - share), 8), 0
+    distance_percent = round(100 * min(share, 1 - share), 8)
+    decimals = 0
     while 0 < distance_percent * 10**decimals < 5:
         decimals += 1
     return f"{fraction:.{decimals}%}"

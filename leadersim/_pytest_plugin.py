@@ -81,7 +81,8 @@ def pytest_configure(config: pytest.Config) -> None:
     """Register the marker, and reject invalid seeds before collection starts."""
     text = "run a test that uses `simulate` once for each seed of a range such as '0..9'"
     config.addinivalue_line("markers", f"seeds(spec): {text}")
-    seeds, listed = _requested_seeds(config), _listed_files(config)
+    seeds = _requested_seeds(config)
+    listed = _listed_files(config)
     if hasattr(pytest, "version_tuple"):  # since pytest 7; an older one would refuse the collector's hooks
         config.pluginmanager.register(_Collector(listed), "leadersim-scenarios")
         config.pluginmanager.register(_pytest_results, "leadersim-results")
@@ -365,7 +366,8 @@ class _Reporter:
         from sim.escaping import defuse_ci_commands, escape
 
         if self._has_reported:
-            label, finding = LABELS[result.verdict.status], result.summary._main_finding
+            label = LABELS[result.verdict.status]
+            finding = result.summary._main_finding
             return defuse_ci_commands(escape(f"{label} with seed {result.seed}: {finding}"))
         self._has_reported = True
         return render_report(result._answer())

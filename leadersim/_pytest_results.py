@@ -154,7 +154,8 @@ def _add_python_path(command: str) -> str:
     """Let a command that imports the user's code find it where pytest does, as in `src` or `tests`."""
     from sim.syntax.trust import find_modules, split_words
 
-    test, words = current_test.get(), split_words([command])
+    test = current_test.get()
+    words = split_words([command])
     if test is None or not ("--trust" in words or find_modules(words)):
         return command
     folders = _list_source_folders(test)
@@ -169,7 +170,8 @@ def _add_python_path(command: str) -> str:
 
 def _list_source_folders(test: RunningTest) -> list[str]:
     """Return the project's folders in `sys.path`. They are relative if this process is in the rootdir."""
-    root, environment = test.rootdir, Path(sys.prefix)
+    root = test.rootdir
+    environment = Path(sys.prefix)
     inside = [folder for folder in map(Path, sys.path) if folder.is_relative_to(root)]
     if environment != root and environment.is_relative_to(root):  # such as .venv
         inside = [folder for folder in inside if not folder.is_relative_to(environment)]

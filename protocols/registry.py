@@ -304,7 +304,8 @@ def import_object(target: str, what: str, fits: Callable[[Any], bool]) -> Any:
             kind of object in the message.
     """
     module_name, _, attribute = target.partition(":")
-    module_name, attribute = module_name.strip(), attribute.split("[")[0].strip()
+    module_name = module_name.strip()
+    attribute = attribute.split("[")[0].strip()
     if module_name[:1] in ("", "."):
         raise LookupError(f"there is no module {module_name!r}")
     try:

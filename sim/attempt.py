@@ -91,7 +91,8 @@ def _attempt(
     ignore: tuple[str, ...],
     prepare: Callable[[Cluster], None] | None = None,
 ) -> Attempt:
-    cluster, error = build(topology_of(scenario), seed, trace, digest=False), ""
+    cluster = build(topology_of(scenario), seed, trace, digest=False)
+    error = ""
     cluster.trace.details = []  # keeps operations without the cost of measuring message sizes
     cluster.ends_at_violation = lambda property: property not in ignore
     if loops:
@@ -112,7 +113,8 @@ def _attempt(
     except UserError:
         raise
     except (Exception, EndlessLoop, SystemExit) as raised:
-        error, is_livelock = describe_error(raised), isinstance(raised, Livelock)
+        error = describe_error(raised)
+        is_livelock = isinstance(raised, Livelock)
         if isinstance(raised, EndlessLoop):
             cluster.limits.count_as(round(KNOWN_S * run_limits.EVENTS_PER_SECOND))
         cluster.record_totals("exception")
@@ -176,7 +178,8 @@ def describe_error(error: BaseException) -> str:
 
 def _run_at_most(cluster: Cluster, steps: int) -> None:
     """Run for `steps` events, then finish the instant so that the budget cannot hide a busy loop."""
-    kernel, liveness = cluster.kernel, cluster.scenario.liveness
+    kernel = cluster.kernel
+    liveness = cluster.scenario.liveness
     kernel.run_at_most(steps)
     if not cluster.ended and liveness and cluster.now >= liveness.heal_at_ns and cluster.leader() is None:
         kernel.run_at_most(OVERTIME * steps)

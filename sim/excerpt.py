@@ -27,7 +27,8 @@ def excerpt(scenario: Scenario, seed: int, from_ns: int, to_ns: int) -> list[Rec
 @quiet_collector()
 def _excerpt(scenario: Scenario, seed: int, from_ns: int, to_ns: int) -> list[Record]:
     cluster = build(topology_of(scenario), seed, "full")
-    kernel, details = cluster.kernel, cluster.trace.details
+    kernel = cluster.kernel
+    details = cluster.trace.details
     assert details is not None
     earlier: dict[tuple[str, ...], Record] = {}
     cluster.begin()

@@ -96,7 +96,8 @@ def is_command_line() -> bool:
 def command_line() -> Iterator[None]:
     """Name options instead of arguments in this block, in all threads. The block is `one_call`."""
     global _is_command_line
-    before, _is_command_line = _is_command_line, True
+    before = _is_command_line
+    _is_command_line = True
     try:
         with one_call():
             yield

@@ -144,7 +144,8 @@ def _wrap(title: str) -> str:
 
 
 def _format_election_with_spread(summary: Summary) -> str:
-    text, spread = format_election_time(summary), election_time(summary)
+    text = format_election_time(summary)
+    spread = election_time(summary)
     if spread and spread.interval:
         text = _add_spread(text, *map(format_seconds, spread.interval))
     return text + _count_timed_runs(summary)
@@ -240,7 +241,8 @@ def _format_service_by_one_leader(summary: Summary) -> str:
 
 
 def _format_anomalies(metric: str, summary: Summary) -> str:
-    runs, most = format_runs_with(metric, summary), max(summary.values(metric).values(), default=0)
+    runs = format_runs_with(metric, summary)
+    most = max(summary.values(metric).values(), default=0)
     return f"{runs}, up to {most:,}" if most else runs
 
 

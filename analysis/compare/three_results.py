@@ -27,7 +27,8 @@ class Spread(NamedTuple):
 
 def election_time(runs: Runs) -> Spread | None:
     """Return the median election time with its confidence interval, or None if no leader was replaced."""
-    median, longest = runs.typical("election_time"), runs.percentile("election_time", "max")
+    median = runs.typical("election_time")
+    longest = runs.percentile("election_time", "max")
     if median is None or longest is None:
         return None
     shortest = min(row.observations[0].value for row in runs.times("election_time"))
@@ -38,7 +39,8 @@ def election_time(runs: Runs) -> Spread | None:
 def split_brain_time(runs: Runs) -> Spread | None:
     """Return the median split brain of those runs that had any, or None if no run has finished."""
     times = runs.distribution("split_brain_time", affected=True)
-    median, longest = times.percentile("p50"), times.percentile("max")
+    median = times.percentile("p50")
+    longest = times.percentile("max")
     if median is None or longest is None:
         return per_run(runs, "split_brain_time")
     return Spread(median, times.observations[0].value, longest, _get_interval(times.median))
@@ -49,7 +51,8 @@ def per_run(runs: Runs, metric: str) -> Spread | None:
 
     Its spread is the range, unless there are enough runs for a confidence interval.
     """
-    values, is_censored = runs.values(metric).values(), bool(runs.lower_bounds(metric))
+    values = runs.values(metric).values()
+    is_censored = bool(runs.lower_bounds(metric))
     if not values:
         return None
     lowest, highest = min(values), max(values)

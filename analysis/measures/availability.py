@@ -51,7 +51,8 @@ class Availability:
     @property
     def fraction(self) -> float | None:
         """The availability, from 0 to 1, or None if the period is empty."""
-        downtime_s, period_s = self.downtime_ns / SECOND, self.period_ns / SECOND
+        downtime_s = self.downtime_ns / SECOND
+        period_s = self.period_ns / SECOND
         return 1 - downtime_s / period_s if period_s else None
 
 

@@ -48,7 +48,8 @@ class Campaigns:
 
     def phases(self, onset_ns: int, old: Leader, new: Leader) -> Phases:
         """Return the phases of the election in which `new` replaced `old`."""
-        elapsed_ns, elected_ns = self._timeline.electable_ns, new.since_ns
+        elapsed_ns = self._timeline.electable_ns
+        elected_ns = new.since_ns
         announced_ns = answered_ns = None
         if (new.node, new.term) != (old.node, old.term):  # both are recorded only once for each term
             announced_ns = _delay(self._announced, onset_ns, new.term)

@@ -58,7 +58,8 @@ class Facts:
 
     def of_instant(self, kind: type[_Kind], at_ns: int) -> list[_Kind]:
         """Return the trace events of one record class at one time."""
-        records, time_of = self.of(kind), attrgetter("at_ns")
+        records = self.of(kind)
+        time_of = attrgetter("at_ns")
         return records[bisect_left(records, at_ns, key=time_of) : bisect_right(records, at_ns, key=time_of)]
 
     @cached_property
@@ -260,7 +261,8 @@ class Facts:
         """The first overload that came with downtime. A backlog that a fault has built up is a result."""
         delaying = [span for span in self.faults if span.start.category not in _WITHOUT_BACKLOG]
         for overload in self.of(CpuOverloaded):
-            since_ns, until_ns = overload.since_ns, overload.at_ns
+            since_ns = overload.since_ns
+            until_ns = overload.at_ns
             # What a fault has held back may still be on its way when the fault ends.
             recent_ns = since_ns - self.start.client_timeout_ns
             if any(span.from_ns <= until_ns and span.to_ns >= recent_ns for span in delaying):

@@ -53,7 +53,9 @@ class FailureStartFinder:
     """Finds the onsets of the leader changes of one run."""
 
     def __init__(self, records: Sequence[Record], timeline: Timeline, history: FaultHistory) -> None:
-        self._start, self._timeline, self._history = get_start(records), timeline, history
+        self._start = get_start(records)
+        self._timeline = timeline
+        self._history = history
         contacts = (record for record in records if type(record) is LastContact)
         self._contacts = {(contact.at_ns, contact.node): contact for contact in contacts}
         self._deletions = [record for record in records if type(record) is LockDeleted]

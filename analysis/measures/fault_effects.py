@@ -38,7 +38,8 @@ class FaultEffects:
     """
 
     def __init__(self, cluster: ClusterState, measure_reach: Callable[[int], float]) -> None:
-        self._cluster, self._measure_reach = cluster, measure_reach
+        self._cluster = cluster
+        self._measure_reach = measure_reach
         self.impairments = Impairments()
         self.interruptions: list[Interruption] = []
         self.harmful_faults: list[tuple[int, FaultStarted]] = []
@@ -97,7 +98,8 @@ class FaultEffects:
         reached = self._measure_reach(at_ns)
         if self._cause and reached < self._reached_before:
             self.harmful_faults.append((at_ns, self._cause))
-        self._cause, self._reached_before = fault, reached
+        self._cause = fault
+        self._reached_before = reached
 
     def _note_interruption(self, record: Crashed | Paused | Started | Resumed) -> None:
         """End the node's interruption, and begin one if a fault or the liveness check has hit it."""
@@ -143,7 +145,8 @@ class Impairments:
 
     def update(self, record: NodeAssessed, fault: FaultStarted | None, is_exit: bool) -> None:
         """Record an assessment, which `fault` caused, or the node's own exit."""
-        spans, at_ns = self._by_node[record.node], record.at_ns
+        spans = self._by_node[record.node]
+        at_ns = record.at_ns
         was_impaired = bool(spans) and spans[-1].to_ns is None
         if was_impaired == record.is_impaired:
             return

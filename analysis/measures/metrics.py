@@ -8,8 +8,9 @@ run without a leader change. `Metrics`, at the end, is the mapping through which
 To add a metric, write one function in this module and decorate it with `metric`. It then appears in
 `leadersim show metrics`, `expect:`, sweeps, tables and reports, in the order of declaration.
 
-`facts.of(BecameLeader)` gives the trace events of a class. Messages, timers and client operations are not among them,
-because a metric must be the same at every trace level; `facts.run.costs` and `facts.run.tally` count those.
+`facts.of(BecameLeader)` gives the trace events of a class. Messages, timers and client operations are not
+among them, because a metric must be the same at every trace level; `facts.run.costs` and `facts.run.tally`
+count those.
 """
 
 from __future__ import annotations
@@ -549,7 +550,8 @@ def request_interval(facts: Facts) -> Value:
 def _measure_latency(percent: int, facts: Facts) -> Value:
     """Return a nearest-rank percentile from the histogram of latencies."""
     histogram = facts.run.tally.latencies
-    rank, covered = percent * sum(histogram.values()), 0
+    rank = percent * sum(histogram.values())
+    covered = 0
     for latency_ns in sorted(histogram):
         covered += 100 * histogram[latency_ns]
         if covered >= rank:

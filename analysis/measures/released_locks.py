@@ -33,7 +33,8 @@ class LockRelease(NamedTuple):
 
 def find_releases(records: Sequence[Record]) -> dict[tuple[int, str], LockRelease]:
     """Return a `LockRelease` for each event with which a leader gave up on purpose, by its time and node."""
-    start, waits = get_start(records), list(_find_waits(records))
+    start = get_start(records)
+    waits = list(_find_waits(records))
     allowed_ns = start.acquire_bound_ns
     if not start.clients:  # clients would not wait for longer than the bound
         allowed_ns += USUAL_WAITS * _measure_usual_wait_ns(records, waits)

@@ -88,7 +88,8 @@ def _find_periods(
     start: RunStarted, timeline: Timeline
 ) -> Iterator[tuple[int, int | None, set[LeadershipClaim]]]:
     """Yield the start of each incident, its end or None if the run ended first, and its leaders."""
-    from_ns, rivals = 0, set[LeadershipClaim]()
+    from_ns = 0
+    rivals = set[LeadershipClaim]()
     for moment in timeline.moments:
         if not rivals:
             from_ns = moment.at_ns

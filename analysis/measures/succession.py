@@ -65,7 +65,8 @@ class Succession:
 
     def _note_election(self, led: BecameLeader) -> None:
         """Record that a node considers itself leader."""
-        old, before = self._incumbent, self.leaders.get(led.node)
+        old = self._incumbent
+        before = self.leaders.get(led.node)
         # A leader may announce itself again, as in Bully. That does not end its leadership. Nor does the
         # restart of one that is still cut off, which leads again at once if it needs no votes.
         if old is not None and old.node == led.node and self._cluster.is_impaired(led.node):
@@ -100,7 +101,8 @@ class Succession:
 
     def _note_step_down(self, at_ns: int, node: str) -> None:
         """Record that a node no longer considers itself leader."""
-        leader, cluster = self.leaders.pop(node, None), self._cluster
+        leader = self.leaders.pop(node, None)
+        cluster = self._cluster
         if leader is None or leader is not self._incumbent:
             return
         release = self._attempted_releases.get((at_ns, node))
@@ -122,7 +124,8 @@ class Succession:
             self.replacements.append(Replacement(old, None, self._lost_ns(at_ns)))
 
     def _appoint(self, leader: Leader | None) -> None:
-        self._incumbent, self._stepped_down_ns = leader, None
+        self._incumbent = leader
+        self._stepped_down_ns = None
 
     def _lost_ns(self, now_ns: int) -> int:
         return now_ns if self._stepped_down_ns is None else self._stepped_down_ns

@@ -3,16 +3,16 @@
 A run leaves a list of records. `build_timeline` replays them, and notes a `Moment` after each instant in
 which something has changed. A moment holds until the next one:
 
-    time     record        leaders   effective   served
-     0.00 s  Started                                0 %
-     0.17 s  Led n1        n1                       0 %
-     0.18 s  Served n1     n1        n1           100 %
-    10.00 s  Crashed n1                             0 %
-    10.27 s  Led n2        n2                       0 %
-    10.28 s  Served n2     n2        n2           100 %
+    time     record            leaders   effective   served
+     0.00 s  Started                                    0 %
+     0.17 s  BecameLeader n1   n1                       0 %
+     0.18 s  ReadyToServe n1   n1        n1           100 %
+    10.00 s  Crashed n1                                 0 %
+    10.27 s  BecameLeader n2   n2                       0 %
+    10.28 s  ReadyToServe n2   n2        n2           100 %
 
-`BecameLeader` records an election, and `ReadyToServe` that the new leader is ready, as Raft's is with its first commit.
-A leader that writes to an external store need not wait for that.
+A Raft leader is ready to serve with its first commit. A leader that writes to an external store need not wait
+for that.
 
 The three results are read from this table. `election_time` measures the distance between its rows,
 `split_brain` looks for rows with two leaders, and `availability` averages the last column over time.
@@ -136,7 +136,8 @@ class _Replay:
 
     def observe(self, at_ns: int) -> Moment:
         """Return what holds from now on."""
-        cluster, succession = self._cluster, self._succession
+        cluster = self._cluster
+        succession = self._succession
         stalled = [node for node, term in cluster.leader_terms.items() if self._late.is_stalled(node, term)]
         cluster.raise_fence(stalled)  # a store that has seen a new leader's token refuses the older ones
         effective = cluster.effective_leaders(stalled)
@@ -248,7 +249,8 @@ class Timeline:
 
     def intervals(self, holds: Callable[[Moment], object]) -> list[Interval]:
         """Return the maximal, half-open intervals in which a condition holds, in time order."""
-        intervals, since_ns = [], None
+        intervals = []
+        since_ns = None
         for moment in self.moments:
             if holds(moment):
                 if since_ns is None:

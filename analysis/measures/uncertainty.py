@@ -79,7 +79,8 @@ def find_doubts(metrics: Metrics, name: str, observed: Observed, limit: float) -
 
 
 def _doubt_service(facts: Facts, name: str, value: float, limit: float) -> Iterator[Uncertainty]:
-    period_s, delay_s = facts.availability.period_ns / SECOND, measure_delay_s(facts)
+    period_s = facts.availability.period_ns / SECOND
+    delay_s = measure_delay_s(facts)
     if delay_s:
         with_delay_as_outage = {
             "outages": value + 1,
@@ -112,7 +113,8 @@ def _doubt_waits(facts: Facts, name: str, value: float) -> Iterator[Uncertainty]
 
 def _doubt_count(facts: Facts, count: float) -> Iterator[Uncertainty]:
     """Yield what a count would be if it had kept its pace for the rest of the last outage."""
-    counted_s, overrun_s = facts.availability.downtime_ns / SECOND, _measure_overrun_s(facts)
+    counted_s = facts.availability.downtime_ns / SECOND
+    overrun_s = _measure_overrun_s(facts)
     if overrun_s != 0:
         # 4 missed jobs in 2 s are fewer than 5 per 2 s, so with 14 s more there are at most 40.
         worst = (count + 1) * (counted_s + overrun_s) / counted_s if counted_s and overrun_s else inf
@@ -169,7 +171,8 @@ def explain_unmeasured(facts: Facts, name: str) -> Uncertainty:
 
 def has_leader_survived(metrics: Metrics) -> bool:
     """Return whether there was a leader, it was put to a test, and it never had to be replaced."""
-    facts, first_ns = metrics.facts, metrics.facts.first_leader_ns
+    facts = metrics.facts
+    first_ns = metrics.facts.first_leader_ns
     if first_ns is None or facts.leader_changes or facts.was_stopped or metrics["not_recovered"]:
         return False
     if facts.start.random_faults:  # those need not strike in every run
@@ -228,7 +231,8 @@ def _find_lasting_faults(facts: Facts) -> dict[int, int]:
     """Return when each fault that outlasted a run began, by its index."""
     begun_ns: dict[int, int] = {}
     for span in facts.faults:
-        fault, hits = span.start, facts.interruptions_by(span.start)
+        fault = span.start
+        hits = facts.interruptions_by(span.start)
         was_restarted = bool(hits) and all(hit.to_ns is not None for hit in hits)
         is_over = span.was_undone or was_restarted or fault.at_once or fault.missed
         if not is_over and fault.fault < len(facts.start.faults):  # `liveness:` has faults without an entry
@@ -282,7 +286,8 @@ def measure_delay_s(facts: Facts) -> float:
 
 def _was_delayed(facts: Facts) -> bool:
     """Return whether the first leader had to wait for a fault or the network."""
-    first_ns, start = facts.availability.from_ns, facts.start
+    first_ns = facts.availability.from_ns
+    start = facts.start
     early = [span for span in facts.faults if span.from_ns < first_ns and not span.start.missed]
     if not (early or start.has_adverse_settings):
         return False

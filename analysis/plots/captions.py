@@ -44,7 +44,8 @@ class Captions:
                 self._units[setting_column(path)] = number.unit
             columns = cells(summary.varied, summary.numbers).items()
             for (column, cell), (path, text) in zip(columns, summary.varied.items(), strict=True):
-                self._paths[column], self._texts[column, str(cell)] = path, text
+                self._paths[column] = path
+                self._texts[column, str(cell)] = text
 
     def name(self, column: str) -> str:
         """Return the name of a column of the table of runs, such as "pause duration"."""
@@ -75,7 +76,8 @@ class Captions:
         values = runs.filter([name + bound for name in metrics for bound in ("", AT_LEAST)])
         absent = runs[values.isna().all(axis=1).to_numpy()]
         errors = absent.filter(["error"]).fillna("").ne("").any(axis=1).sum()
-        quantity, total = metrics[0].replace("_", " "), format_count(len(runs), "run")
+        quantity = metrics[0].replace("_", " ")
+        total = format_count(len(runs), "run")
         others = len(absent) - errors
         if errors:
             yield f"Left out: {errors:,} of {total}, which ended with an error."

@@ -105,7 +105,8 @@ def failover_cdf(
             keys.append("fault")
     curves = {}
     for key, rows in group_rows(table, keys):
-        times, lower_bounds = rows[f"{which}_time"], rows[f"{which}_time{AT_LEAST}"]
+        times = rows[f"{which}_time"]
+        lower_bounds = rows[f"{which}_time{AT_LEAST}"]
         observed = map(Observed, times.fillna(lower_bounds), times.isna())
         curves[captions.label(keys, key)] = Distribution(
             metric, "seconds", {i: [o] for i, o in enumerate(observed)}
@@ -207,7 +208,8 @@ def failover_phases(source: Source, by: By = None, ax: Axes | None = None) -> Ax
             notes.append(
                 f"Only the first {MAX_FAILOVERS:,} of {len(table):,} timed leader changes are shown."
             )
-        table, keys = table.head(MAX_FAILOVERS), ["cause"]
+        table = table.head(MAX_FAILOVERS)
+        keys = ["cause"]
         table = table.assign(cause=[_cause_and_time(row, start_of(loaded)) for row in rows_of(table)])
     groups = list(group_rows(table, keys))
     names = [captions.label(keys, key) for key, _ in groups]
@@ -215,7 +217,8 @@ def failover_phases(source: Source, by: By = None, ax: Axes | None = None) -> Ax
     styles = _choose_phase_styles()
     drawn = set()
     for y, (_, rows) in enumerate(groups):
-        left, elected = 0.0, rows[rows["new_leader"].notna()]
+        left = 0.0
+        elected = rows[rows["new_leader"].notna()]
         for phase, style in styles.items():
             if (mean := elected[f"{phase}_time"].mean()) > 0:
                 bar(ax, y, left, mean, style)

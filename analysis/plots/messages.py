@@ -77,7 +77,8 @@ def message_cost(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
     names = dict.fromkeys(kind for by_type in fractions.values() for kind in by_type)
     styles = {kind: (series_color(i), _HATCHES[i % len(_HATCHES)]) for i, kind in enumerate(names)}
     for y, (key, rows) in enumerate(groups):
-        mean, left = rows["messages_per_second"].astype("float64").mean(), 0.0
+        mean = rows["messages_per_second"].astype("float64").mean()
+        left = 0.0
         for kind, fraction in fractions.get(key, {"": 1.0}).items():
             bar(ax, y, left, mean * fraction, styles.get(kind, (grey(SOFT), "")))
             left += mean * fraction

@@ -112,7 +112,8 @@ def _describe_earlier_interruptions(fault: FaultStarted, facts: Facts) -> str:
 def find_untold_cuts(facts: Facts) -> list[LinksCut]:
     """Return the cuts that no fault's own clause tells, such as those of the liveness check."""
     worded = {fault.fault for fault in facts.of(FaultStarted) if not fault.generic}
-    untold, told_ns = [], None
+    untold = []
+    told_ns = None
     for record in facts.run.records:
         if isinstance(record, (FaultStarted, FaultContinued)):  # its effects follow it at once
             told_ns = record.at_ns if record.fault in worded else None
@@ -128,7 +129,8 @@ def describe_cut(cut: LinksCut, facts: Facts) -> str:
     clause = f"links between {join_words(sorted(ends))} were cut"
     if len(in_every_link) == 1:
         clause = f"links of {in_every_link[0]} were cut"
-    links, heals = set(cut.links), facts.of(LinksHealed)
+    links = set(cut.links)
+    heals = facts.of(LinksHealed)
     later = heals[bisect_right(heals, cut.at_ns, key=attrgetter("at_ns")) :]
     heal = next((heal for heal in later if not links.isdisjoint(heal.links)), None)
     if heal is None or not links.issubset(heal.links):

@@ -148,7 +148,8 @@ class _Writer:
         return "".join(self._line((part, "")) for part in lines)
 
     def _lanes(self, block: Lanes) -> str:
-        look, lines = self._look, []
+        look = self._look
+        lines = []
         for line in picture(block.metrics.facts, look.width, look.unicode, block.with_faults):
             if len(line) == 1 and _width(line[0][0]) > look.width:
                 lines.append(self._prose(*line[0]))
@@ -162,7 +163,8 @@ class _Writer:
         return self._console.width if is_brief and not self._look.watched else self._look.width
 
     def _tables(self, table: Table) -> Iterator[str]:
-        headings, whole = {}, table
+        headings = {}
+        whole = table
         if table.has_groups:
             groups = pairwise(["", *(row[0] for row in table.rows)])
             headings = {index: group for index, (previous, group) in enumerate(groups) if group != previous}
@@ -170,7 +172,8 @@ class _Writer:
         room = self._room(table)
         parts = list(_split(_stack_prose(table, room), room))
         if whole.may_transpose and len(turned := list(_split(_transpose(whole), room))) < len(parts):
-            parts, headings = turned, {}
+            parts = turned
+            headings = {}
         for part in parts:
             yield self._table(part, headings)
 

@@ -104,7 +104,9 @@ def incident_page(
         analysis: What `explain` has found out, if it has been asked.
         command: The command that repeats the run, if there is one.
     """
-    metrics, facts, findings = picture.metrics, picture.metrics.facts, answer.findings
+    metrics = picture.metrics
+    facts = picture.metrics.facts
+    findings = answer.findings
     happened = events_table(facts, _EVENTS_MAX, brief=True)
     happened = happened or [Paragraph("No fault struck, and no leader was replaced.")]
     if analysis is None:
@@ -176,7 +178,8 @@ def _notes(findings: Sequence[Finding], codes: Sequence[str]) -> list[Paragraph]
 
 
 def _downtime(metrics: Metrics) -> Iterator[Block]:
-    facts, outages = metrics.facts, metrics.facts.outages
+    facts = metrics.facts
+    outages = metrics.facts.outages
     if metrics["availability"] is None:
         yield Paragraph("The downtime was not measured.")
         return
@@ -231,7 +234,8 @@ def _harm(metrics: Metrics, findings: Sequence[Finding]) -> Iterator[Block]:
         name: anomaly_title(name) for name in ANOMALY_CODES
     }
     codes = {finding.code for finding in findings}
-    absent, unchecked = [], []
+    absent = []
+    unchecked = []
     for name, title in titles.items():
         is_open = "simulation-failed" in codes or check_zero(metrics, name).outcome == "unknown"
         if name == "stale_writes" and metrics["same_term"]:  # a store cannot tell such leaders apart

@@ -98,7 +98,8 @@ def _comparison(sweep: Sweep, comparison: Comparison, svg: bytes | None) -> Answ
         if summary.runs
     ]
     answer = sweep._answer()
-    subject, blocks = list(answer.subject), list(answer.blocks)
+    subject = list(answer.subject)
+    blocks = list(answer.blocks)
     if len({summary.scenario for summary in names}) == 1:
         subject += _faults(sweep.summaries)
         blocks += [block if isinstance(block, Section) else _fold(block) for block in _distributions(names)]
@@ -161,7 +162,8 @@ def _configuration(sweep: Sweep, summary: Summary, answer: Answer) -> Answer:
     """Add the only or the worst run of a configuration to its answer, and its settings."""
     if not summary.runs:
         return answer
-    subject, steps = list(answer.subject), answer.steps
+    subject = list(answer.subject)
+    steps = answer.steps
     blocks: list[Block] = []
     if summary.runs > 1:
         subject += _faults([summary])
@@ -207,7 +209,8 @@ def _distributions(names: Mapping[Summary, str]) -> Iterator[Plot | Section]:
     for summary, name in names.items():
         for row in summary.by_fault if summary.runs > 1 else ():
             title = f"{row.label}: {row.cause}" if name else row.label
-            title, curve = title[:1].upper() + title[1:], name or row.cause
+            title = title[:1].upper() + title[1:]
+            curve = name or row.cause
             figures.setdefault(title, {})[curve] = row
             if absent := summary.runs - row.runs:
                 total = format_count(summary.runs, "run")

@@ -176,7 +176,8 @@ def _describe_end(interruption: Interruption, since_ns: int) -> str:
 
 def _describe_span(span: FaultSpan, facts: Facts) -> str:
     """Return what a fault did, and for how long."""
-    fault, interruptions = span.start, facts.interruptions_by(span.start)
+    fault = span.start
+    interruptions = facts.interruptions_by(span.start)
     if is_told_by(fault, interruptions):
         return fault.event + _describe_end(interruptions[0], fault.at_ns)
     clause = describe_fault(fault, facts)
@@ -190,7 +191,8 @@ def _describe_span(span: FaultSpan, facts: Facts) -> str:
 
 
 def _fault(span: FaultSpan, caused: list[Event], facts: Facts) -> Event:
-    fault, what = span.start, _describe_span(span, facts)
+    fault = span.start
+    what = _describe_span(span, facts)
     if fault.description:
         what = f"{fault.description}: {what}"
     effects = tuple(effect for event in caused for effect in event.effects)
@@ -205,7 +207,8 @@ def _fault(span: FaultSpan, caused: list[Event], facts: Facts) -> Event:
 
 def _step_down(change: LeaderChange, facts: Facts) -> list[str]:
     """Return how long an impaired leader went on, if it gave up notably before it had a successor."""
-    old, onset_ns = change.old, change.onset_ns
+    old = change.old
+    onset_ns = change.onset_ns
     own = facts.leaderships_by_node_and_term.get((old.node, old.term))
     if change.planned or not own or own[0].ended_by == "end":
         return []
@@ -218,9 +221,11 @@ def _step_down(change: LeaderChange, facts: Facts) -> list[str]:
 
 def _other_time(change: LeaderChange, outage: Outage | None) -> list[str]:
     """Return the election or handover time of a change, if the downtime does not already tell it."""
-    name, time = "election time", change.election
+    name = "election time"
+    time = change.election
     if change.planned:
-        name, time = "handover time", change.failover
+        name = "handover time"
+        time = change.failover
     elif change.from_last_contact and change.onset_ns == change.last_contact_ns:
         name = "election time since the last contact"
     downtime_ns = outage.downtime_ns if outage else 0
@@ -321,7 +326,8 @@ def _waits(facts: Facts) -> Iterator[Event]:
 
 def _harms(facts: Facts) -> Iterator[Event]:
     for number, incident in enumerate(facts.split_brain):
-        nodes, duration = list(dict.fromkeys(incident.nodes)), incident.duration_ns / SECOND
+        nodes = list(dict.fromkeys(incident.nodes))
+        duration = incident.duration_ns / SECOND
         effect = f"{join_words(nodes)} led for {format_seconds(duration)}"
         weight = inf if number < _ALIKE_MAX else incident.duration_ns
         yield Event(incident.from_ns, "split brain began", (effect,), weight)

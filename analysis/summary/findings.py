@@ -96,7 +96,8 @@ def of_all_runs(runs: Runs) -> Iterator[Finding]:
 
 def _find_late_first_leader(runs: Runs, are_all_random: bool) -> Iterator[Finding]:
     """Yield whether the first leader came too late for the faults."""
-    periods, early = runs.values("period"), runs.above_zero("early_faults")
+    periods = runs.values("period")
+    early = runs.above_zero("early_faults")
     # After a warm-up the wait for a leader is downtime, and the run has a finding of its own.
     skipped = {*_find_seeds_never_served(runs), *runs.above_zero("warm_up_length")}
     startups = {seed: time for seed, time in runs.values("startup_time").items() if seed not in skipped}
@@ -111,7 +112,8 @@ def _find_late_first_leader(runs: Runs, are_all_random: bool) -> Iterator[Findin
 
 
 def _find_seeds_never_served(runs: Runs) -> set[int]:
-    outages, startups = runs.values("outages"), runs.values("startup_time")
+    outages = runs.values("outages")
+    startups = runs.values("startup_time")
     unavailable = (seed for seed, share in runs.values("availability").items() if not share)
     return {seed for seed in unavailable if not outages[seed] or seed not in startups}
 

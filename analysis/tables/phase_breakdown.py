@@ -66,7 +66,8 @@ def failover_phases(source: Source) -> pd.DataFrame:
     """
     changes = table(source, "leader_changes", _with_disk_waits).reset_index(drop=True)
     waits = changes.reindex(columns=["votes_disk_time", "service_disk_time"])
-    votes, service = waits["votes_disk_time"], waits["service_disk_time"]
+    votes = waits["votes_disk_time"]
+    service = waits["service_disk_time"]
     # Rounding removes the error of the subtraction: times are whole nanoseconds.
     first_service = (changes["onset"] + changes["failover_time"] - changes["elected_at"]).round(9)
     return changes[[*run_columns(changes), "onset", "cause", "planned", "new_leader"]].assign(
@@ -87,7 +88,8 @@ def _with_disk_waits(run: Result) -> pd.DataFrame:
     """Return the leader changes of a run. A full trace adds how long two of their phases waited for disks."""
     if run.level != "full" or not run.details:
         return run.leader_changes.copy()
-    waits, changes = DiskWaits(run.records, run.details), run.metrics.facts.leader_changes
+    waits = DiskWaits(run.records, run.details)
+    changes = run.metrics.facts.leader_changes
     return run.leader_changes.assign(
         votes_disk_time=series(map(waits.votes_ns, changes), "float") / 1e9,
         service_disk_time=series(map(waits.first_service_ns, changes), "float") / 1e9,
@@ -143,7 +145,8 @@ def writes_under_way(records: Sequence[Record], details: Sequence[Record]) -> di
     since: dict[str, int] = {}
     intervals: dict[str, list[Interval]] = {}
     for record in sorted([*writes, *crashes], key=_AT):
-        node, before = record.node, pending.get(record.node, 0)
+        node = record.node
+        before = pending.get(record.node, 0)
         after = _count_pending_after(record, before)
         if after and not before:
             since[node] = record.at_ns

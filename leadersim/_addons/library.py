@@ -62,13 +62,15 @@ LINE_MAX = 16 << 20
 """The longest answer, in bytes."""
 STDERR_MAX = 1500
 """How many characters of its standard error are shown when an adapter ends."""
-TWINS_FIRST, TWINS_PERIOD = 20, 16
+TWINS_FIRST = 20
+TWINS_PERIOD = 16
 """The first processes of an adapter, and then one in so many, run twice to show that it is deterministic."""
 CPU_PERIOD = 1000
 """The number of events after which the CPU time of an adapter is read."""
 COLLECTION_PERIOD = 16
 """The number of adapters that are started between two garbage collections."""
-EVENT_COST, CRASH_COST = 4, 2000
+EVENT_COST = 4
+CRASH_COST = 2000
 """The work of passing on an event, and of starting an adapter again, in events of the engine."""
 PROPOSAL = "request "
 """How the values that clients propose begin. A library may add entries of its own."""
@@ -241,7 +243,8 @@ class Disk:
 
     def apply(self, saved: Any) -> None:
         """Store a record that has become durable."""
-        self.saved, self.current_term = saved, saved.term
+        self.saved = saved
+        self.current_term = saved.term
         if saved.voted_for is not None or hasattr(self, "voted_for"):
             self.voted_for = saved.voted_for
 
@@ -267,7 +270,9 @@ class Server:
     """Stands in for one process of a node. The adapter knows the nodes by their numbers, from 1."""
 
     def __init__(self, command: tuple[str, ...], host: Host, group: Group, parameters: Any, disk: Disk):
-        self.host, self.nodes, self.parameters = host, group.servers, parameters
+        self.host = host
+        self.nodes = group.servers
+        self.parameters = parameters
         self.numbers: dict[NodeId | None, int] = {node: number for number, node in enumerate(self.nodes, 1)}
         self.saved = disk.saved
         self.role, self.term = "follower", self.saved.term
@@ -360,10 +365,12 @@ class Server:
             self.host.follow("saw a higher term" if answer.term > self.term else "stepped down")
         if answer.term != self.term:
             self.host.note("term_seen", answer.term)
-        self.role, self.term = answer.role, answer.term
+        self.role = answer.role
+        self.term = answer.term
         if is_changed and self.role == "candidate":
             self.host.note("campaigned", self.term)
-        known, self.leader = self.leader, self.find_node(answer.leader) if answer.leader else None
+        known = self.leader
+        self.leader = self.find_node(answer.leader) if answer.leader else None
         if self.leader not in (None, self.host.id) and (is_changed or self.leader != known):
             self.host.note("leader_known", self.leader, self.term)
 
@@ -399,7 +406,8 @@ class Server:
         vote = self.find_node(action.vote) if action.vote else None
         if vote is not None and (action.term, vote) != (self.saved.term, self.saved.voted_for):
             self.host.note("vote_granted", vote, action.term)
-        self.saved, self.is_saving = PersistentState(action.term, vote, action.state), True
+        self.saved = PersistentState(action.term, vote, action.state)
+        self.is_saving = True
         self.host.save(self.saved)
 
     def append(self, action: Append) -> None:
@@ -458,7 +466,8 @@ class LogServer(Server):
 
     def __init__(self, command: tuple[str, ...], host: Host, group: Group, parameters: Any, disk: LogDisk):
         super().__init__(command, host, group, parameters, disk)
-        self.log, self.commit_index = disk.log, 0
+        self.log = disk.log
+        self.commit_index = 0
         self.store: dict[object, object] = {}
         self.results: dict[
             tuple[NodeId, int], object
@@ -493,13 +502,16 @@ class LogServer(Server):
 
     def append(self, action: Append) -> None:
         """Carry out `append`."""
-        log, after, entries = self.log, action.after, [Entry(new.term, new.value) for new in action.entries]
+        log = self.log
+        after = action.after
+        entries = [Entry(new.term, new.value) for new in action.entries]
         if after > len(log):
             raise self.adapter.reject(f"it appends after index {after}, but its log ends at {len(log)}")
         self.is_saving = True
         self.host.save(LogWrite(after, tuple(entries)))
         while entries and after < len(log) and log[after] == entries[0]:  # rewriting one is no truncation
-            after, entries = after + 1, entries[1:]
+            after = after + 1
+            entries = entries[1:]
         if after < len(log):
             del log[after:]
             self.host.note("truncated", after + 1)
@@ -577,7 +589,8 @@ class Adapter:
     def __init__(self, command: tuple[str, ...]) -> None:
         self.name = shlex.join(Path(word).name if os.path.isabs(word) else word for word in command)
         self._numbers, self._ended, self._events, self._cpu_s = count(1), deque[int](), 0, 0.0
-        self._asked, self._line = "hello", b""
+        self._asked = "hello"
+        self._line = b""
         resources = ExitStack()
         self.stop = weakref.finalize(self, resources.close)
         self._spawn(command, resources)
@@ -630,7 +643,8 @@ class Adapter:
             event = event | {"forget": [self._ended.popleft() for _ in range(len(self._ended))]}
         answer = self._exchange(event | {"process": processes[0]}, Answer)
         for twin in processes[1:]:
-            first, repeated = self._line, event | {"process": twin}
+            first = self._line
+            repeated = event | {"process": twin}
             if "forget" in repeated:
                 repeated["forget"] = []
             if self._exchange(repeated, Answer) != answer:
@@ -677,7 +691,8 @@ class Adapter:
         return answer
 
     def _read_line(self) -> bytes:
-        line, deadline_s = bytearray(), time.monotonic() + PATIENCE_S
+        line = bytearray()
+        deadline_s = time.monotonic() + PATIENCE_S
         self._socket.settimeout(POLL_S)
         while time.monotonic() < deadline_s:
             try:

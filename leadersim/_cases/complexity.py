@@ -10,7 +10,8 @@ from sim.syntax.quantities import duration
 
 SIZES = ("nodes", "servers")
 """The protocol settings that give the number of nodes in a role."""
-EVENTS_MAX, VALUES_MAX = 25, 30
+EVENTS_MAX = 25
+VALUES_MAX = 30
 """The most steps or faults, and the most values, that a small test case has."""
 
 

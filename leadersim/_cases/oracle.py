@@ -148,7 +148,9 @@ def run_trial(trial: Trial, prepare: Callable[[Cluster], None] | None = None) ->
 
 def check_replay(trial: Trial, finding: CaseFinding) -> None:
     """Raise UserError unless the test case has the same finding whenever it is run."""
-    scenario, seed, loops = from_dict(trial.case), trial.case["seed"], finding.is_livelock
+    scenario = from_dict(trial.case)
+    seed = trial.case["seed"]
+    loops = finding.is_livelock
     until_ns = liveness_end_ns(trial.case)
     again = first_finding(
         attempt_twice(scenario, seed, trial.steps, until_ns=until_ns, ignore=trial.ignore, loops=loops)
@@ -194,7 +196,8 @@ def confirmed(trial: Trial, outcome: Attempt, confirm: bool = True) -> Confirmat
     Nothing counts once the run has left the fault model. Nor does a cluster that only needs more time to
     recover. Ruling that out takes a much longer run, which `confirm=False` skips.
     """
-    case, steps = trial.case, trial.steps
+    case = trial.case
+    steps = trial.steps
     finding = None if outcome.broken_assumption else first_finding(outcome)
     if finding is None or not may_need_more_time(case, finding.property):
         return Confirmation(finding)

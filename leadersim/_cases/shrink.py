@@ -47,7 +47,8 @@ SEEDS = (0, 3, 15)
 """The number of additional seeds under which each candidate is tried, in successive rounds."""
 MORE_SEEDS = (60, 240)
 """Further rounds, used only while the case has more than `FEW_FAULTS` faults or `FEW_NODES` nodes."""
-FEW_FAULTS, FEW_NODES = 2, 3
+FEW_FAULTS = 2
+FEW_NODES = 3
 SHORT_NS = 100_000_000
 """A case that fails within this time is not tried with half its duration."""
 BLOCKS = (
@@ -128,7 +129,8 @@ def heal_sooner(case: Case, fails: Fails, deadline_ns: int) -> Case:
 
 def shrink_faults_and_nodes(case: Case, fails: Fails, budget_s: float) -> Case:
     """Remove only unnecessary faults and nodes from a case that is known to fail."""
-    shrinker, end_s = _ScenarioShrinker(case, 0, fails), work_s() + budget_s
+    shrinker = _ScenarioShrinker(case, 0, fails)
+    end_s = work_s() + budget_s
     for seeds in SEEDS[:-1]:
         shrinker.simplify((_far_fewer_faults, _fewer_faults, _three_nodes), seeds, end_s)
     return shrinker.case
@@ -172,7 +174,8 @@ class _ScenarioShrinker:
             # A run without a leader is extended, but a reader expects the failure within the duration.
             overrun_ns = self.at_ns if self.at_ns > duration(self.case["duration"]) else 0
             if at_ns is not None and at_ns <= max(duration(case["duration"]), overrun_ns):
-                self.case, self.at_ns = case, at_ns
+                self.case = case
+                self.at_ns = at_ns
                 return True
         return False
 

@@ -48,7 +48,8 @@ from sim.syntax.yaml_document import Document, parse_value
 
 FAILURES_WANTED = 12
 """The search for failing seeds stops when it has found this many."""
-SEEDS_MIN, SEEDS_MAX = 4, 240
+SEEDS_MIN = 4
+SEEDS_MAX = 240
 """The range of the number of seeds. Fewer are tried only if the runs far exceed the budget."""
 UNBUDGETED_RUNS_MAX = 100
 """A likely mitigation is tried whatever the budget, unless the failure is so rare that it takes more runs."""
@@ -220,7 +221,10 @@ class _Reruns:
     def __init__(
         self, case: Case, signature: FailureSignature, budget_s: float, confirming_s: float, pool: Pool
     ) -> None:
-        self.signature, self._case, self._confirming_s, self._pool = signature, case, confirming_s, pool
+        self.signature = signature
+        self._case = case
+        self._confirming_s = confirming_s
+        self._pool = pool
         self._failures_without: dict[frozenset[int], int] = {}
         faults = [fault for fault in injected_faults(case) if not fault.setting]
         start_s, variants = work_s(), 3 + len(faults)  # baseline and two fault classes
@@ -292,7 +296,8 @@ class _Reruns:
     @property
     def needed(self) -> int:
         """How many runs of a variant must lack the failure to rule out chance."""
-        runs, failures = len(self.seeds), max(1, len(self.failing))
+        runs = len(self.seeds)
+        failures = max(1, len(self.failing))
         # Fisher's exact test: how likely it is that all failures fall among the unchanged runs.
         return next(n for n in count(failures) if comb(runs, failures) <= CHANCE * comb(runs + n, failures))
 
@@ -303,17 +308,17 @@ class _Reruns:
         these do not finish by `end_s`. There are never fewer runs than of the unchanged scenario.
         """
         cases = self._list_trials(case)
-        runs, needed, wanted = len(self.seeds), self.needed, len(cases)
+        runs = len(self.seeds)
+        needed = self.needed
+        wanted = len(cases)
         results = self._pool.map(passes, cases[:needed])
         for _ in range(needed):
             if work_s() > end_s:
                 return None
             if not next(results):
                 return 0
-        results, end_s = (
-            self._pool.map(self.signature.is_absent, cases[needed:]),
-            work_s() + self._confirming_s,
-        )
+        results = self._pool.map(self.signature.is_absent, cases[needed:])
+        end_s = work_s() + self._confirming_s
         for done in range(needed, wanted):
             if done >= runs and work_s() > end_s:
                 return done
@@ -447,7 +452,8 @@ def _fault_classes(
 ) -> tuple[dict[FaultClass, int], tuple[str, ...], tuple[str, ...]]:
     """Return up to two fault classes without which no run fails, the others tested, and those untested."""
     needed: dict[FaultClass, int] = {}
-    others, untested = [], []
+    others = []
+    untested = []
     for fault_class in candidates:
         if len(needed) == 2 or not reruns.significant or work_s() >= end_s:
             untested.append(fault_class.name)
@@ -472,7 +478,8 @@ def _mitigations(
     budget_s: float,
 ) -> tuple[dict[Mitigation, int], dict[Mitigation, int], tuple[Mitigation, ...], tuple[Mitigation, ...]]:
     """Return the first two candidates with which no run fails, the stopgaps, those tried, and those left."""
-    end_s, scenario = work_s() + budget_s, from_dict(case)
+    end_s = work_s() + budget_s
+    scenario = from_dict(case)
     if reruns.signature.period_ns:  # fencing shortens no outage
         candidates = [each for each in candidates if each.settings != FENCING]
     effective: dict[Mitigation, int] = {}
@@ -526,7 +533,8 @@ def _find_improvements(
     end_s: float,
 ) -> dict[Mitigation, tuple[int, int]]:
     """Return the changes that make the failure much rarer, other than by outlasting its faults."""
-    scenario, is_advisable = from_dict(case), partial(_is_advisable, reruns.signature, tolerated)
+    scenario = from_dict(case)
+    is_advisable = partial(_is_advisable, reruns.signature, tolerated)
     found = {}
     for change in reversed(tried):  # the largest changes come last, and are the likeliest to help
         with suppress(Exception):  # the setting is refused, or the protocol raises with it

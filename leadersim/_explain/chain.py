@@ -76,7 +76,8 @@ def causal_chain(
     """
     if run.level != "full":
         raise ValueError(f"a causal chain needs a full trace, and this run has the level {run.level}")
-    facts, traffic = Facts(run), Traffic(run.details)
+    facts = Facts(run)
+    traffic = Traffic(run.details)
     incident = _incident(facts, traffic, subject)
     period = incident.from_ns, incident.to_ns
     events = [*unlisted_steps(facts, *period), *quorum_steps(facts, *period), *narration(facts, *period)]
@@ -127,21 +128,22 @@ def _incident(facts: Facts, traffic: Traffic, subject: Subject) -> _Incident:
 
 
 def _violation(violation: Violated) -> ChainStep:
-    key, sentence = "chain-violation", "{property} was violated: {evidence}"
+    key = "chain-violation"
+    sentence = "{property} was violated: {evidence}"
     if violation.property == EXCEPTION:
-        key, sentence = "chain-exception", "an exception was raised: {evidence}"
+        key = "chain-exception"
+        sentence = "an exception was raised: {evidence}"
     return chain_step(
         violation.at_ns, key, sentence, property=violation.property, evidence=violation.evidence
     )
 
 
 def _outage(facts: Facts, outage: Outage) -> _Incident:
-    key, sentence = "chain-outage-ended", "the outage ended after {duration:seconds}"
+    key = "chain-outage-ended"
+    sentence = "the outage ended after {duration:seconds}"
     if not outage.recovered:
-        key, sentence = (
-            "chain-outage-lasted",
-            "the simulation, extended to wait for a leader, stopped after {duration:seconds} of outage",
-        )
+        key = "chain-outage-lasted"
+        sentence = "the simulation, extended to wait for a leader, stopped after {duration:seconds} of outage"
     harm = [
         chain_step(outage.from_ns, "chain-outage-began", "the outage began"),
         chain_step(outage.to_ns, key, sentence, duration=outage.duration_ns / SECOND),
@@ -175,7 +177,8 @@ def _split_brain(facts: Facts, incident: SplitBrain) -> _Incident:
 def _stale_write(traffic: Traffic, write: WriteReachedStore) -> Iterator[ChainStep]:
     fields = {"node": write.node, "term": write.term}
     if arrived := traffic.last_write(write):
-        sent_ns, resent_ns = traffic.first_sent_ns(arrived), arrived.sent_at_ns
+        sent_ns = traffic.first_sent_ns(arrived)
+        resent_ns = arrived.sent_at_ns
         sentence = "{node} sent a write that it had decided on as leader"
         yield chain_step(sent_ns, "chain-write-sent", sentence, **fields)
         if sent_ns < resent_ns:
@@ -206,7 +209,9 @@ def _could_catch_up(facts: Facts, anomaly: AnomalyDetected) -> bool:
 def _anomaly(facts: Facts, anomaly: AnomalyDetected) -> ChainStep:
     if _could_catch_up(facts, anomaly):
         return chain_step(anomaly.at_ns, "chain-not-caught-up", "the run ended; that job was missed")
-    name, node, detail = anomaly.anomaly, anomaly.node, anomaly.detail
+    name = anomaly.anomaly
+    node = anomaly.node
+    detail = anomaly.detail
     sentences = {
         "updates_lost": (
             "chain-lost-writes",
@@ -305,7 +310,8 @@ def _shortened(steps: list[ChainStep], room: int) -> list[ChainStep]:
     middle = (len(steps) - 1) / 2
     inner = sorted(range(2, len(steps) - 2), key=lambda n: (not is_minor(steps[n]), abs(n - middle)))
     omitted = sorted(inner[: len(steps) - room + 1])
-    first, span = steps[omitted[0]], (steps[omitted[-1]].at_ns - steps[omitted[0]].at_ns) / SECOND
+    first = steps[omitted[0]]
+    span = (steps[omitted[-1]].at_ns - steps[omitted[0]].at_ns) / SECOND
     sentence = "({count:,} steps of the next {span:seconds} are left out)"
     gap = chain_step(first.at_ns, "chain-omitted", sentence, count=len(omitted), span=span)
     kept = [step for n, step in enumerate(steps) if n not in omitted]

@@ -98,7 +98,8 @@ def _tell_return(interruption: Interruption, nodes: str) -> Iterator[ChainStep]:
 
 
 def _tell_end(span: FaultSpan) -> ChainStep:
-    fault, at_ns = span.start, span.to_ns
+    fault = span.start
+    at_ns = span.to_ns
     if fault.description:
         fields = {"noun": fault.noun, "description": fault.description}
         return chain_step(at_ns, "chain-described-fault-ended", "the {noun} ended ({description})", **fields)
@@ -173,8 +174,12 @@ def quorum_steps(facts: Facts, from_ns: int, to_ns: int) -> Iterator[ChainStep]:
 
 def _blocked_step(facts: Facts, from_ns: int, to_ns: int) -> ChainStep:
     """Return why nobody could be elected. Servers are named only if they were down all that time."""
-    start, state = facts.start, ClusterState(facts.start)
-    down, lacks_quorum, is_cut, needs_quorum = set(start.election_servers), True, True, False
+    start = facts.start
+    state = ClusterState(facts.start)
+    down = set(start.election_servers)
+    lacks_quorum = True
+    is_cut = True
+    needs_quorum = False
     down_without_cuts = []  # the servers that were down whenever all the others were connected
     for at_ns, simultaneous in instants(between(facts.run.records, facts.start.at_ns, to_ns - 1)):
         for record in simultaneous:
@@ -190,7 +195,8 @@ def _blocked_step(facts: Facts, from_ns: int, to_ns: int) -> ChainStep:
             if not any(map(running.issuperset, state.cut)):
                 down_without_cuts.append(set(start.election_servers) - running)
     if not (needs_quorum and lacks_quorum):
-        key, sentence = "chain-unelectable", "no node could be elected for {duration:seconds}"
+        key = "chain-unelectable"
+        sentence = "no node could be elected for {duration:seconds}"
     elif down and down in down_without_cuts:  # their absence alone has cost the quorum
         key = "chain-no-quorum-down"
         sentence = "with {down:and} not running, there was no quorum for {duration:seconds}"
@@ -201,5 +207,6 @@ def _blocked_step(facts: Facts, from_ns: int, to_ns: int) -> ChainStep:
             "there was no quorum for {duration:seconds}"
         )
     else:
-        key, sentence = "chain-no-quorum", "there was no quorum for {duration:seconds}"
+        key = "chain-no-quorum"
+        sentence = "there was no quorum for {duration:seconds}"
     return chain_step(from_ns, key, sentence, duration=(to_ns - from_ns) / SECOND, down=sorted(down))

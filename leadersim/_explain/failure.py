@@ -198,7 +198,8 @@ def signature_of(result: Result, finding: Finding) -> FailureSignature:
     """Return the signature by which other runs are searched for a finding of `finding_to_explain`."""
     metric = finding.metric
     if finding.code == "expectation-failed":
-        name, limit = finding.fields["name"], finding.fields["expected"]
+        name = finding.fields["name"]
+        limit = finding.fields["expected"]
         stated = (each for each in result.expect or () if (each.name, each.text) == (name, limit))
         unmet = next(stated, Expectation(name, "==", 0, "0"))
         return FailureSignature(unmet.metric, unmet)

@@ -84,7 +84,8 @@ class Mitigation:
 
 
 FENCING = ("workload.fenced=true",)
-HALF, TWICE = 0.5, 2
+HALF = 0.5
+TWICE = 2
 _LONGER = (2, 3, 4, 6, 8)
 """The factors by which a timeout may be lengthened."""
 _FAR_LONGER = (12, 16, 32, 64)
@@ -159,7 +160,8 @@ def choose_stretch(mitigation: Mitigation, scenario: Scenario, needed: Collectio
     faults = [fault for index, fault in enumerate(scenario.faults) if index in needed]
     if not faults or mitigation.hastens_failover:
         return 1
-    old, new = scenario.protocol.parameters, load(scenario, mitigation.settings).protocol.parameters
+    old = scenario.protocol.parameters
+    new = load(scenario, mitigation.settings).protocol.parameters
     growth = 1
     for field in timeout_fields(old):
         before, after = getattr(old, field.name), getattr(new, field.name)
@@ -196,7 +198,8 @@ def priced(mitigation: Mitigation, scenario: Scenario) -> Mitigation:
 def _with_cost_of_timeouts(mitigation: Mitigation, scenario: Scenario, changed: Scenario) -> Mitigation:
     """Return a mitigation with what trials show its longer or shorter timeouts to cost."""
     if mitigation.delays_failover:
-        before_s, after_s = median_failover_s(scenario), median_failover_s(changed)
+        before_s = median_failover_s(scenario)
+        after_s = median_failover_s(changed)
         if before_s is not None and after_s is not None:
             times = f"{format_seconds(after_s)} instead of {format_seconds(before_s)}"
             cost = f"the median failover after a machine failure takes {times}"
@@ -469,7 +472,8 @@ def _wider_margins(scenario: Scenario, drift_ppm: int) -> Iterator[Mitigation]:
 
     Protocols state this margin in different ways, so their assumptions decide, in steps of 1 %.
     """
-    spec, old = scenario.protocol.spec, scenario.protocol.parameters
+    spec = scenario.protocol.spec
+    old = scenario.protocol.parameters
     for field in (each for each in effective_fields(old) if each.metadata["unit"] == "ratio"):
         lowest = int(100 * getattr(old, field.name)) + 1
         for percent in range(lowest, lowest + 100):
@@ -517,13 +521,15 @@ def broken_rules(spec: ProtocolSpec, parameters: Any) -> int:
 
 def _is_allowed(scenario: Scenario, values: Mapping[str, Any]) -> bool:
     """Return whether new values are valid, have no part in a broken rule, and keep the fault model."""
-    spec, old = scenario.protocol.spec, scenario.protocol.parameters
+    spec = scenario.protocol.spec
+    old = scenario.protocol.parameters
     for field in (each for each in fields(old) if each.name in values):
         value = values[field.name]
         lowest = min(value) if isinstance(value, tuple) else value
         if not isinstance(lowest, str | bool) and lowest < max(field.metadata["minimum"] or 0, 1e-3):
             return False
-    new, environment = replace(old, **values), Topology(scenario).environment
+    new = replace(old, **values)
+    environment = Topology(scenario).environment
     if broken_rules(spec, new) > broken_rules(spec, old):
         return False
     before = {rule.code for rule in spec.rules(old, environment)}

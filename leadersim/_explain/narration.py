@@ -116,7 +116,8 @@ def _narrated(facts: Facts, from_ns: int, to_ns: int) -> Iterator[_Clause]:
     for position, event in enumerate(facts.run.records):
         if isinstance(event, BecameLeader | BecameServerLeader) and event.at_ns < from_ns:
             elections.setdefault((event.node, event.term), position)
-    elected, clients = max(elections.values(), default=0), {}
+    elected = max(elections.values(), default=0)
+    clients = {}
     for record in facts.run.details:
         if isinstance(record, Noted) and record.note == "session_granted":
             clients[repr(record.values["session"])] = record.values["client"]

@@ -21,7 +21,8 @@ MAX_HOPS = 6
 """For how many messages and fsyncs an event is traced back."""
 MAX_LATE = 3
 """How many late messages are shown."""
-LATE_FACTOR, LATE_MIN_NS = 4, 10 * MS
+LATE_FACTOR = 4
+LATE_MIN_NS = 10 * MS
 """A message is late if it takes that many times the median delay of the run, and at least that long."""
 MAX_CONTENT = 100
 """The number of characters to which the fields of a message or record are cut."""
@@ -39,7 +40,8 @@ def leading_to(traffic: Traffic, node: str, at_ns: int) -> Iterator[ChainStep]:
         received = traffic.received_at(node, at_ns)
         yield from map(_received, reversed(received))
         if received:
-            node, at_ns = received[-1].source, received[-1].sent_at_ns
+            node = received[-1].source
+            at_ns = received[-1].sent_at_ns
             continue
         # A message that follows a save leaves only when the fsync completes.
         only_synced = bool(local) and all(isinstance(each, FsyncCompleted) for each in local)

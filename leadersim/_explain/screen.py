@@ -165,7 +165,9 @@ def answer(incident: Result, explained: Explained, verbose: bool = False) -> Ans
 
 def for_page(incident: Result, explained: Explained) -> IncidentAnalysis:
     """Return what `explain` adds to the page of a run."""
-    diagnosis, story, finding = explained.diagnosis, explained.story, explained.finding
+    diagnosis = explained.diagnosis
+    story = explained.story
+    finding = explained.finding
     # The page does not number the faults, so only their times tell those of the same name apart.
     names = [fault.name for fault in diagnosis.faults]
     names = [f.name if names.count(f.name) == 1 else f"{f.name} ({f.timing})" for f in diagnosis.faults]
@@ -222,7 +224,8 @@ def _meanings(scenario: Scenario, advice: Mitigation) -> Iterator[Paragraph]:
 
 
 def _what_happened(incident: Result, explained: Explained, verbose: bool) -> Iterator[Block]:
-    finding, story = explained.finding, explained.story
+    finding = explained.finding
+    story = explained.story
     sentences = [finding.text]
     if incident.verdict.ok and finding.severity in (Severity.UNSAFE, Severity.ERROR):
         sentences.append("The scenario allows for this, so the run does not fail.")
@@ -276,7 +279,8 @@ def _faults(explained: Explained) -> Iterator[Block]:
 
 def _reruns(explained: Explained) -> Paragraph:
     """Return how often the unchanged scenario fails."""
-    diagnosis, finding = explained.diagnosis, explained.finding
+    diagnosis = explained.diagnosis
+    finding = explained.finding
     runs = _of_runs(diagnosis.failures, diagnosis.runs)
     if finding.metric == "longest_outage":
         threshold = format_seconds(finding.fields["threshold"])
@@ -369,7 +373,8 @@ def _list_failed_attempts(diagnosis: Diagnosis) -> Iterator[Paragraph]:
 
 
 def _prevention(incident: Result, explained: Explained) -> Iterator[Section]:
-    diagnosis, is_bug = explained.diagnosis, explained.blame is Blame.BUG
+    diagnosis = explained.diagnosis
+    is_bug = explained.blame is Blame.BUG
     blocks: list[Block] = []
     is_outage = explained.finding.metric == "longest_outage"
     if diagnosis.mitigations and is_outage:
@@ -419,7 +424,8 @@ def _prevention(incident: Result, explained: Explained) -> Iterator[Section]:
 
 def _conclusion(incident: Result, explained: Explained) -> Conclusion:
     """Return a paragraph that can stand alone, at the top of a page or in a post-mortem."""
-    diagnosis, summary = explained.diagnosis, incident.summary
+    diagnosis = explained.diagnosis
+    summary = incident.summary
     names = [
         f"{fault.name} ({fault.setting or f'fault {number}'})"
         for number, fault in enumerate(diagnosis.faults, 1)

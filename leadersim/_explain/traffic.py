@@ -16,7 +16,8 @@ from sim.workloads.resource import StoreWrite
 
 R = TypeVar("R")
 _TRANSPORT = {kind.__name__ for kind in (*tcp.PACKETS, tcp.KeepAliveProbe, tcp.Reset, tcp.Close, Refused)}
-_AT, _SENT_AT = attrgetter("at_ns"), attrgetter("sent_at_ns")
+_AT = attrgetter("at_ns")
+_SENT_AT = attrgetter("sent_at_ns")
 
 
 class Traffic:

@@ -228,7 +228,8 @@ class Corpus:
     def _check_settings(self, protocol: ProtocolBlock) -> None:
         if broken := protocol.broken_rules:
             raise UserError(f"its settings break a rule: {broken[0]}")
-        parameters, defaults = protocol.parameters, protocol.spec.parameters()
+        parameters = protocol.parameters
+        defaults = protocol.spec.parameters()
         if changed := [name for name in self.keep if getattr(parameters, name) != getattr(defaults, name)]:
             raise UserError(f"it changes {changed[0]}, which is to be kept")
 
@@ -246,7 +247,8 @@ class Corpus:
 
 def find_cache_root() -> Path | None:
     """Return the folder below which counterexamples are cached, or None if that is turned off."""
-    test, base = current_test.get(), os.environ.get(CACHE_VARIABLE, ".leadersim")
+    test = current_test.get()
+    base = os.environ.get(CACHE_VARIABLE, ".leadersim")
     if not base:
         return None
     root = test.rootdir if test and test.rootdir != Path.cwd() else Path()
@@ -282,7 +284,8 @@ def _blames_the_protocol(scenario: Scenario) -> bool:
 
     A store without fencing, for example, accepts the late write of any deposed leader.
     """
-    workload, spec = scenario.workload, scenario.protocol.spec
+    workload = scenario.workload
+    spec = scenario.protocol.spec
     if workload is None:
         return True
     if workload.name == "database-primary":
@@ -297,6 +300,7 @@ def _is_quiescent(scenario: Scenario) -> bool:
     That is known only if the generator chose the timeouts, hardware, clients and deadline for this purpose,
     and no loss or disk latency has been added since.
     """
-    spec, case = scenario.protocol.spec, scenario.written
+    spec = scenario.protocol.spec
+    case = scenario.written
     is_generated = scenario.name in (case_name(spec), case_name(spec, is_shrunk=True))
     return is_generated and set(case.get("network") or ()) <= {"latency"} and not case.get("disk")

@@ -27,7 +27,8 @@ _TERMS_HOLD = {"synced": "", "unsynced": " unless a machine loses power", "none"
 
 def describe_pass(target: FuzzTarget, stats: FuzzStats, coverage: Coverage | None) -> str:
     """Return the evidence of a search without a counterexample. `coverage` is that of a service."""
-    spec, evidence = registry.get(target.protocol), stats.evidence
+    spec = registry.get(target.protocol)
+    evidence = stats.evidence
     checked = stats.checked - set(target.ignore)
     tried = [words for category, words in _FAULTS.items() if category in evidence.faults]
     if evidence.has_lost_state:

@@ -73,7 +73,8 @@ class ParameterSampler:
         if self.spec.presets and rng.chance(0.3):
             current = replace(current, **self._allowed(rng.choice(self.spec.presets).values()))
         current = self._with_most_guarantees(current)
-        base, conditional = current, self._with_more_conditions(current)
+        base = current
+        conditional = self._with_more_conditions(current)
         if conditional and rng.chance(0.3):
             current = rng.choice(conditional)
         chosen = {
@@ -206,7 +207,8 @@ class ParameterSampler:
 
     def _changed(self, current: Any, field: Field[Any], sampler: _ValueSampler) -> Any:
         """Return the settings with a new value for `field`, or None if the protocol rejects it."""
-        old, unit = getattr(current, field.name), field.metadata["unit"]
+        old = getattr(current, field.name)
+        unit = field.metadata["unit"]
         value = sampler.value(field, old)
         values = [value]
         if unit == "duration":  # some settings accept only whole milliseconds or seconds
@@ -228,7 +230,8 @@ class ParameterSampler:
     def is_valid(self, parameters: Any) -> bool:
         """Return whether the settings satisfy all rules. A rule that raises counts as violated."""
         for field in fields(parameters):
-            minimum, value = field.metadata["minimum"], getattr(parameters, field.name)
+            minimum = field.metadata["minimum"]
+            value = getattr(parameters, field.name)
             if minimum is not None and not isinstance(value, tuple) and value < minimum:
                 return False
         try:
@@ -300,7 +303,8 @@ class _ValueSampler:
 
     def value(self, field: Field[Any], old: Any) -> Any:
         """Return a new value for a setting."""
-        rng, unit = self.rng, field.metadata["unit"]
+        rng = self.rng
+        unit = field.metadata["unit"]
         if unit == "duration_range":
             return self._range(*old)
         if unit == "duration":

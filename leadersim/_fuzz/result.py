@@ -126,13 +126,15 @@ class FuzzResult(HasVerdict, Displayable):
         lock, the faults at each request and the tests of recovery take the place of the 100 test cases.
         A declared guarantee that cannot be checked makes the search inconclusive.
         """
-        is_safe, is_thorough = self.counterexample is None, None if self._inconclusive_reason else True
+        is_safe = self.counterexample is None
+        is_thorough = None if self._inconclusive_reason else True
         return decide([is_safe, is_thorough])
 
     @property
     def _inconclusive_reason(self) -> Finding | None:
         """The reason why the absence of a counterexample is inconclusive, or None."""
-        stats, coverage = self.stats, self.coverage
+        stats = self.stats
+        coverage = self.coverage
         if not stats.is_finished:
             return Finding("search-interrupted", {"cases": stats.cases})
         if stats.unconfirmed:
@@ -173,7 +175,8 @@ class FuzzResult(HasVerdict, Displayable):
             were `skipped`, the command to `continue`, the `findings`, and under `text` what the screen shows.
             A service also has its `failures` and its `coverage`.
         """
-        stats, found = self.stats, self.counterexample
+        stats = self.stats
+        found = self.counterexample
         reported = found and {
             "property": found.finding.property,
             "evidence": found.finding.evidence,
@@ -278,7 +281,8 @@ class FuzzResult(HasVerdict, Displayable):
             findings = ()  # the sections show them
             count = format_count(len(sections), "counterexample")
             text = f"{self.protocol} violated a guarantee; found {count}."
-            conclusion, steps = Conclusion("fail", LABELS["fail"], text), self._next_steps()
+            conclusion = Conclusion("fail", LABELS["fail"], text)
+            steps = self._next_steps()
             has_raised = any("exception" in each.fields for each in self.failures[0].findings)
             if self.stats.cases and not (self.stats.elections or has_raised):
                 steps.insert(
@@ -384,7 +388,8 @@ class FuzzResult(HasVerdict, Displayable):
 def _free_path(wanted: Path, scenario: dict[str, Any]) -> Path:
     """Return a path at which no other counterexample is overwritten, since it may be a regression test."""
     content = to_yaml(scenario).encode()
-    path, number = wanted, 1
+    path = wanted
+    number = 1
     while os.path.lexists(path):
         with suppress(OSError):
             if read_file(path, len(content)) == content:

@@ -58,7 +58,8 @@ from sim.trace.records import BecameLeader, BecameServerLeader, RunEnded, get_st
 
 WORK = 4_000_000
 """The default budget of a search, in events of the engine."""
-CASE_WORK, STEP_WORK = 200, 1.5
+CASE_WORK = 200
+STEP_WORK = 1.5
 """The work of generating and judging a test case, and that of one of `Execution.events`."""
 CASES_MIN = 100
 """The fewest test cases with which a search passes.
@@ -79,7 +80,8 @@ STEP_FAMILIES = 6
 """The families of step search that follow each one of scenarios, which costs as much as three or four."""
 SPLIT_PERIOD = 2
 """A family of split cases follows one in this many families of other scenarios."""
-OVERTIME, OVERTIME_MIN_S = 0.4, 5.0
+OVERTIME = 0.4
+OVERTIME_MIN_S = 5.0
 """The fraction of its time limit, and the least CPU seconds, by which a search may finish what it began."""
 FIRST_MAX = 10**19
 """The highest number of a first test case. The following numbers are used as seeds, which have 64 bits."""
@@ -250,7 +252,8 @@ def run_family(family: Family) -> tuple[list[CaseOutcome], float, float]:
 
     Return their outcomes, the CPU seconds used, and those that are left of this worker's budget.
     """
-    started_s, outcomes = cpu_s(), []
+    started_s = cpu_s()
+    outcomes = []
     worker = _worker(family.target, family.search)
     end_s = worker.joined_s + family.limits.budget_s
     with (
@@ -275,7 +278,8 @@ def run_family(family: Family) -> tuple[list[CaseOutcome], float, float]:
 
 
 def _outcomes(family: Family, worker: _Worker) -> Iterator[CaseOutcome]:
-    target, numbers = family.target, range(family.number, family.number + GROUP_SIZE)
+    target = family.target
+    numbers = range(family.number, family.number + GROUP_SIZE)
     if family.kind == "steps":
         yield from (_explore(target, worker.step_cases, number) for number in numbers)
     elif family.kind == "splits":
@@ -405,7 +409,8 @@ class FuzzSearch:
 
     def run(self, limits: SearchLimits, pool: Pool) -> Counterexample | None:
         """Return the first counterexample, or None at the limits."""
-        stats, batches = self.stats, self._batches()
+        stats = self.stats
+        batches = self._batches()
         search = uuid4()
         last = sys.maxsize if limits.cases is None else limits.cases
 
@@ -456,7 +461,8 @@ class FuzzSearch:
             Family(self.target, self.first, trial, is_saved=trial.source in saved)
             for trial in self.corpus.own()
         ]
-        families, planned = self._families(), 0
+        families = self._families()
+        planned = 0
         for index in count():
             size = max(BATCH, planned // 8)
             planned += size
@@ -483,10 +489,13 @@ class FuzzSearch:
 
     def _families(self) -> Iterator[Family]:
         """Yield families without end."""
-        target, rng = self.target, Seed(self.first).stream("families")
+        target = self.target
+        rng = Seed(self.first).stream("families")
         shipped = self.corpus.shipped(rng.copy())
-        generated, executions = count(self.first, GROUP_SIZE), count(self.first, GROUP_SIZE)
-        spec, splits = registry.get(target.protocol), count(self.first, GROUP_SIZE)
+        generated = count(self.first, GROUP_SIZE)
+        executions = count(self.first, GROUP_SIZE)
+        spec = registry.get(target.protocol)
+        splits = count(self.first, GROUP_SIZE)
         groups = STEP_FAMILIES if takes_steps(spec) else 0
         for index in count():
             if index >= BATCH and rng.chance(SHIPPED) and (scenario := next(shipped, None)):
@@ -500,7 +509,8 @@ class FuzzSearch:
 
     def _take(self, outcome: CaseOutcome) -> Counterexample | None:
         """Count a test case, and return it if it is a counterexample."""
-        stats, trial = self.stats, outcome.trial
+        stats = self.stats
+        trial = outcome.trial
         if outcome.is_cut_short:
             reason = "The time ran out before it ended, so it is not counted."
             if outcome.finding is not None:

@@ -17,7 +17,8 @@ def close_up(result: Result, from_us: int, to_us: int) -> dict[str, Any]:
     a pre-vote, that timeout precedes the candidacy.
     """
     assert result.excerpt is not None
-    start, width_us = get_start(result.records), to_us - from_us
+    start = get_start(result.records)
+    width_us = to_us - from_us
     earliest_us = max(0, from_us - 2 * width_us)
     details = result.excerpt(earliest_us * 1000, to_us * 1000)
     trace = merge_records(result.records, details, to_us)

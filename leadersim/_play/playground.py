@@ -190,11 +190,13 @@ class Playground:
     def _fault(self, edit: Mapping[str, Any]) -> dict[str, Any]:
         """Return an entry of `faults:`, new or from the file, with the time, duration and nodes of `edit`."""
         if edit["of"] is None:
-            kind, entry = str(edit["kind"]), {}
+            kind = str(edit["kind"])
+            entry = {}
             if kind not in EDITABLE:
                 raise ValueError(f"{kind} cannot be added by hand")
         else:
-            kind, entry = self.own.faults[edit["of"]].name, dict(self.own.written["faults"][edit["of"]])
+            kind = self.own.faults[edit["of"]].name
+            entry = dict(self.own.written["faults"][edit["of"]])
         if edit["at"] is not None:
             entry["at"] = self._written_time(float(edit["at"]), like=entry.get("at"))
         if edit["who"] is not None and kind in EDITABLE:
@@ -331,7 +333,8 @@ def _timeouts(topology: Topology) -> list[dict[str, Any]]:
     """Return the timeouts that the page can change. `values` has a number, or the ends of a range."""
     offered = []
     for declared in topology.main_timers():
-        value, is_time = getattr(topology.parameters, declared.name), "duration" in declared.metadata["unit"]
+        value = getattr(topology.parameters, declared.name)
+        is_time = "duration" in declared.metadata["unit"]
         if not isinstance(value, str | bool):
             values = [
                 end / SECOND if is_time else end for end in (value if isinstance(value, tuple) else (value,))
@@ -469,7 +472,8 @@ def _targeting(kind: str, before: Any, who: list[str]) -> dict[str, Any]:
 
 def _for_page(index: int, fault: Fault, entry: Mapping[str, Any]) -> dict[str, Any]:
     """Return a fault of the file in the page's format. Values that the page cannot express are null."""
-    moves, length = fault.at is not None, fault.duration_ns
+    moves = fault.at is not None
+    length = fault.duration_ns
     return {
         "of": index,
         "kind": fault.name,

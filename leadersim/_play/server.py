@@ -41,7 +41,8 @@ class PlayServer(ThreadingHTTPServer):
 
     def __init__(self, playground: Playground, token: str, port: int = 0) -> None:
         """Listen on `port`, or on any free port if it is 0. Raise OSError if it is in use."""
-        self.playground, self.token = playground, token
+        self.playground = playground
+        self.token = token
         self._running, self._submitting, self._closed = Lock(), Lock(), False
         self._workers: LocalPool | None = None
         super().__init__(("127.0.0.1", port), _Handler)
@@ -108,7 +109,8 @@ class _Handler(BaseHTTPRequestHandler):
 
     def do_POST(self) -> None:
         """Execute a call. The body is a JSON list of arguments; the response is JSON."""
-        call, size = self.path[1:], self.headers.get("Content-Length", "0").strip()
+        call = self.path[1:]
+        size = self.headers.get("Content-Length", "0").strip()
         if not re.fullmatch("[0-9]{1,18}", size):
             self.close_connection = True
             return self._send(400, b"", "text/plain")

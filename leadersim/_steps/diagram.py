@@ -27,7 +27,8 @@ VALUE_MAX = 120
 """The length to which a field, such as the state in a snapshot, is cut unless the diagram is verbose."""
 EFFECTS_MAX = 40
 """The most effects that are shown for one event. An endless loop may have millions."""
-RECOVERY_ROWS, RECOVERY_CHANGES = 10, 4
+RECOVERY_ROWS = 10
+RECOVERY_CHANGES = 4
 """The events and changes of leader that are shown of a recovery. They suffice to see what repeats."""
 _NOTED_FIELDS = ("entries", "voted_for", "from_index")
 """A protocol with a log reports appends, votes and truncations, so their records would only repeat that."""
@@ -124,7 +125,8 @@ class Diagram:
 
     def begin(self, number: int, step: Step) -> None:
         """Note that a step is about to be taken."""
-        self._number, value = number, step.value
+        self._number = number
+        value = step.value
         self._actions[number] = step.action
         if step.action == "wait":
             value = format_duration(value, compact=True)
@@ -172,7 +174,8 @@ class Diagram:
     def _on_started(self, node: NodeId, incarnation: int) -> None:
         world = self._execution.world
         if incarnation and (vote := world.durable_vote(node)):
-            term, candidate = vote[0], vote[1] or "none"
+            term = vote[0]
+            candidate = vote[1] or "none"
             self._effect(f"its disk has term {term}, vote: {candidate}")
         if incarnation and (log := world.log(node)):
             self._effect(f"its log ends at index {log.last_index}")
@@ -216,7 +219,8 @@ class Diagram:
 
     def _on_fired(self, node: NodeId, name: str) -> None:
         self._firings[self._number, node, name] += 1
-        firings, when = self._firings[self._number, node, name], f"{self._execution.now_ns / 1e9:.3f} s"
+        firings = self._firings[self._number, node, name]
+        when = f"{self._execution.now_ns / 1e9:.3f} s"
         text = f"timer '{name}' fires at {when}"
         if firings > 1 and self._actions.get(self._number) == "repeat" and not self._verbose:
             text = f"timer '{name}' fires {firings:,} times, until {when}"
@@ -271,7 +275,8 @@ class Diagram:
                 row.is_kept = True
 
     def _on_requested(self, node: NodeId, request: Request) -> None:
-        command, time_s = " ".join(map(str, request.command)), self._execution.now_ns / 1e9
+        command = " ".join(map(str, request.command))
+        time_s = self._execution.now_ns / 1e9
         self._add(node, f"client request {request.serial} at {time_s:.6f} s: {command}")
 
     def _fields(self, value: Any) -> str:

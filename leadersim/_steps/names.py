@@ -41,7 +41,8 @@ class KnownNames:
         return ""
 
     def _learn(self, node: NodeId) -> None:
-        process, machine = self._execution.world.processes[node], self._execution.machines[node]
+        process = self._execution.world.processes[node]
+        machine = self._execution.machines[node]
         self._classes.update(type(process).__mro__)
         self._timers.update(machine.timers)
         self._messages.update(cls.__name__ for cls in process.handlers)

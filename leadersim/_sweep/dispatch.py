@@ -137,7 +137,8 @@ class Dispatch:
         ):
             return not self._in_flight
         # Each worker may have one chunk running and one queued.
-        workers, in_flight = self._pool.workers, len(self._in_flight)
+        workers = self._pool.workers
+        in_flight = len(self._in_flight)
         room = in_flight < (2 * workers if workers > 1 else 1)
         return room and (in_flight + len(self._held) < 8 * workers or not in_flight)
 
@@ -168,7 +169,8 @@ class Dispatch:
     def _break(self, error: BrokenExecutor) -> Iterator[Finished]:
         """Replace a broken pool. Keep the chunks that finished, and count a failure for the others."""
         wait(self._in_flight)
-        in_flight, self._in_flight = self._in_flight, {}
+        in_flight = self._in_flight
+        self._in_flight = {}
         self._replace_pool(error)
         for future, span in in_flight.items():
             if future.exception() is None:

@@ -102,7 +102,8 @@ class Disk:
 
     def apply(self, record: PersistentState) -> None:
         """Store a record that has become durable."""
-        self.current_term, self.voted_for = record.current_term, record.voted_for
+        self.current_term = record.current_term
+        self.voted_for = record.voted_for
 
     def copy(self) -> Disk:
         """Return a copy for a process that starts."""
@@ -143,7 +144,8 @@ class Server:
 
     def persist(self, term: int, voted_for: NodeId | None) -> None:
         """Change the term and the vote. Whatever is sent afterwards waits until they are on disk."""
-        self.current_term, self.voted_for = term, voted_for
+        self.current_term = term
+        self.voted_for = voted_for
         self.host.save(PersistentState(term, voted_for))
 
     def observe(self, term: int) -> None:

@@ -195,7 +195,8 @@ class Client:
         if self.request is None or reply.request_id != self.request.request_id:
             return
         was_watching = self.request.operation == "watch"
-        self.request, self.session = None, reply.session
+        self.request = None
+        self.session = reply.session
         self.retry_timer.cancel()
         self.ping_timer.set(self.timeout // 3)
         if reply.session is None:

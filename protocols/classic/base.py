@@ -72,7 +72,8 @@ class Member:
     def lead(self, term: int) -> None:
         """Become the leader in `term`."""
         self.leading = term
-        self.leader, self.leader_term = self.id, term
+        self.leader = self.id
+        self.leader_term = term
         self.host.lead(term)
 
     def beat(self) -> None:
@@ -87,7 +88,9 @@ class Member:
             self.host.narrate("learned that {leader} was the leader", leader=leader)
         self.step_down(reason)
         if self._is_candidate or (leader, term) != (self.leader, self.leader_term):
-            self.leader, self.leader_term, self._is_candidate = leader, term, False
+            self.leader = leader
+            self.leader_term = term
+            self._is_candidate = False
             self.host.note("leader_known", leader, term)
 
     def note_candidacy(self, term: int) -> None:

@@ -343,7 +343,8 @@ class LockTable:
         """Free the lock. Return False, changing nothing, unless it is held with this token."""
         if self.grant is None or self.grant.token != token:
             return False
-        self.grant, self.expires_at = None, 0
+        self.grant = None
+        self.expires_at = 0
         return True
 
 
@@ -373,7 +374,9 @@ class LockServer(TcpServer):
         Renewals are not persisted, so a recovered lease restarts with its full duration, which is an upper
         bound.
         """
-        granted, freed, parameters = self._image.last(Granted), self._image.last(Freed), self.parameters
+        granted = self._image.last(Granted)
+        freed = self._image.last(Freed)
+        parameters = self.parameters
         until = self.clock() + max(parameters.ttl, granted.ttl if granted else 0)
         if parameters.durable == "nothing":
             self._silent_until = until if parameters.restart_wait else 0
@@ -382,7 +385,8 @@ class LockServer(TcpServer):
             if not parameters.restart_wait or (freed is not None and freed.token == granted.token):
                 return
             if parameters.durable == "table":
-                self.table.grant, self.table.expires_at = granted, until
+                self.table.grant = granted
+                self.table.expires_at = until
                 self.host.narrate(
                     "restored the holder's lease with its full {lasts_ns}",
                     lasts_ns=until - self.clock(),
@@ -394,8 +398,10 @@ class LockServer(TcpServer):
 
     def on_acquire(self, source: NodeId, asked: Acquire) -> None:
         """Grant the lock if possible, and persist a new grant before the reply."""
-        now, table = self.clock(), self.table
-        last_token, last_grant = table.token, table.grant
+        now = self.clock()
+        table = self.table
+        last_token = table.token
+        last_grant = table.grant
         self._narrate_lock(now, asked.owner)
         granted = now >= self._silent_until and table.acquire(now, asked)
         if table.grant is not None and table.token != last_token:
@@ -412,7 +418,9 @@ class LockServer(TcpServer):
 
     def _narrate_lock(self, now: int, contender: NodeId) -> None:
         """Tell what a request for the lock meets with."""
-        grant, left_ns, narrate = self.table.grant, self.table.expires_at - now, self.host.narrate
+        grant = self.table.grant
+        left_ns = self.table.expires_at - now
+        narrate = self.host.narrate
         if now < self._silent_until:
             narrate(
                 "withheld the lock for another {left_ns} after its restart", left_ns=self._silent_until - now
@@ -512,7 +520,8 @@ class LockContender(TcpContender):
     def _acquire(self) -> Script:
         parameters = self.parameters
         while self.term is None:
-            request, sent = self.next_request(), self.clock()
+            request = self.next_request()
+            sent = self.clock()
             asked = Acquire(request, self.host.id, parameters.ttl, parameters.waiters == "notify")
             reply = yield from self._ask(asked)
             if reply is None:

@@ -238,7 +238,8 @@ class RingMember(Member):
 
     def _on_hop_timeout(self) -> None:
         """Skip members that did not acknowledge."""
-        waiting, self._hops = self._hops, {}
+        waiting = self._hops
+        self._hops = {}
         for place, hop in waiting.values():
             self.host.narrate("skipped {member}, which had not acknowledged", member=self._successors[place])
             self._send_hop(place + 1, hop)

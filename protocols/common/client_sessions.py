@@ -192,7 +192,8 @@ class KeyValue(MachineWithSessions):
         session = self.sessions.get(request.client)
         if session is None:
             session = self.sessions[request.client] = Session(request.oldest, {})
-        serial, results = request.serial, session.results
+        serial = request.serial
+        results = session.results
         if serial < session.oldest:
             return STALE
         if serial in results:

@@ -152,7 +152,8 @@ class ScriptRunner:
         """
         self._timer.cancel()
         self._script.close()
-        self._script, self.done = script, False
+        self._script = script
+        self.done = False
         self.start()
 
     def on_reply(self, source: NodeId, reply: object) -> None:

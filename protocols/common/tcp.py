@@ -277,12 +277,14 @@ class Connection:
         if not self.opened:  # the server speaks first, and its data has overtaken its acceptance
             self.on_opened(Opened(self.id, self._retrying_since))
         if packet.acknowledged is None:
-            self._answered_at, self._keep_alives = self._stack.now(), 0
+            self._answered_at = self._stack.now()
+            self._keep_alives = 0
         else:
             self.on_acknowledged(packet.acknowledged)
             if self.failure is not None:
                 return
-        first, buffered = self._expected, self._out_of_order
+        first = self._expected
+        buffered = self._out_of_order
         if packet.number >= first:
             if self._is_orphan and type(packet.payload) is not Close:  # nobody could read it
                 self.reset()
@@ -404,7 +406,8 @@ class Connection:
     def _transmit_queued(self) -> None:
         """Transmit the segments that have waited for an answer of the peer, and restart the timeout."""
         self._stack.schedule(self, self._stack.now() + self._rto)
-        first, self._transmitted = self._transmitted, self._number
+        first = self._transmitted
+        self._transmitted = self._number
         self._transmit_from(first)
 
     def _transmit_from(self, first: int) -> None:
@@ -422,12 +425,14 @@ class Connection:
             self._rtt_variation += (abs(rtt_ns - self._rtt) - self._rtt_variation) // 4
             self._rtt += (rtt_ns - self._rtt) // 8
         else:
-            self._rtt, self._rtt_variation = rtt_ns, rtt_ns // 2
+            self._rtt = rtt_ns
+            self._rtt_variation = rtt_ns // 2
         if 4 * self._rtt_variation <= MINIMUM_RTO:
             self._rto = self._rtt + MINIMUM_RTO
         else:
             self._rto = min(self._rtt + 4 * self._rtt_variation, MAXIMUM_RTO)
-        self._retransmissions, self._has_probed = 0, False
+        self._retransmissions = 0
+        self._has_probed = False
 
     def _idle(self) -> None:
         """Decide what to wait for, now that there is nothing to retransmit."""
@@ -441,7 +446,8 @@ class Connection:
             self._stack.unschedule(self)
 
     def _keep_alive(self) -> None:
-        timeouts, now = self._timeouts, self._stack.now()
+        timeouts = self._timeouts
+        now = self._stack.now()
         silent_ns = now - self._answered_at
         if silent_ns < timeouts.keep_idle_ns:
             self._idle()
@@ -667,7 +673,9 @@ class Stack:
         self._timer.set(max(0, deadline - self.now()))
 
     def _on_timer(self) -> None:
-        now, deadlines, self._timer_at = self.now(), self._deadlines, None
+        now = self.now()
+        deadlines = self._deadlines
+        self._timer_at = None
         for connection in [*deadlines]:
             if connection in deadlines and deadlines[connection] <= now:
                 connection.on_deadline()

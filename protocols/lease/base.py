@@ -544,7 +544,8 @@ def reply_rules(
 
     The fix allows for a new connection and the request, and one more round trip. `check` must accept it.
     """
-    timeout_ns, rtt_ns = getattr(parameters, name), environment.contender_round_trip_ns
+    timeout_ns = getattr(parameters, name)
+    rtt_ns = environment.contender_round_trip_ns
     if timeout_ns <= rtt_ns:
         fix = {name: round_up(3 * rtt_ns, 10 * MS)}
         if any(check(replace(parameters, **fix))):

@@ -415,7 +415,9 @@ class Database(TcpServer):
         self.parameters = parameters
         self.row = image.last(Row) or EMPTY
         place = image.last(Promoted) or Promoted(1, host.id == group.servers[0], True)
-        self.timeline, self.primary, self.synced = place.timeline, place.primary, place.synced
+        self.timeline = place.timeline
+        self.primary = place.primary
+        self.synced = place.synced
         self.standby = next((server for server in group.servers if server != host.id), None)
         # A restarted primary waits for its standby, which may be missing commits and may be promoted.
         self.connected = self.primary  # whether commits wait for the standby
@@ -477,7 +479,9 @@ class Database(TcpServer):
 
     def _narrate_row(self, now: int, clock: NodeId) -> None:
         """Tell what a contender's statement finds in a row that has an owner, by the clock of a node."""
-        holder, left_ns, narrate = self.row.owner, self.row.expires_at - now, self.host.narrate
+        holder = self.row.owner
+        left_ns = self.row.expires_at - now
+        narrate = self.host.narrate
         if self.row.is_free(now):
             narrate(
                 "found that the lease of {holder} had expired {ago_ns} earlier by the clock of {clock}",
@@ -530,7 +534,8 @@ class Database(TcpServer):
 
     def _on_ship(self) -> None:
         assert self.standby is not None
-        now, unshipped = self.host.now(), self._unshipped
+        now = self.host.now()
+        unshipped = self._unshipped
         while unshipped and unshipped[0][0] <= now:
             self.host.send(self.standby, Wal(self.timeline, unshipped.popleft()[1]))
         if unshipped:
@@ -585,7 +590,9 @@ class Database(TcpServer):
 
     def _step_down(self, timeline: int) -> None:
         """Become the standby of a newer primary, discarding the local state."""
-        self.timeline, self.primary, self.synced = timeline, False, False
+        self.timeline = timeline
+        self.primary = False
+        self.synced = False
         self.connected = self.complete = False
         self._waiting.clear()
         self._unacknowledged.clear()
@@ -615,7 +622,9 @@ class Database(TcpServer):
             for guarantee in NEED_EVERY_COMMIT:
                 self.host.note("condition_broken", guarantee, "was promoted, and may lack commits")
         self.timeline += 1
-        self.primary, self.connected, self.complete = True, False, False
+        self.primary = True
+        self.connected = False
+        self.complete = False
         self.host.save(Promoted(self.timeline, True, False))
         self._lead()
 
@@ -652,13 +661,16 @@ class RowContender(TcpContender):
 
     def _take(self) -> Script:
         """Try to claim the row with the configured method, and return whether that succeeded."""
-        owner, ttl, sent = self.host.id, self.parameters.ttl, self.clock()
+        owner = self.host.id
+        ttl = self.parameters.ttl
+        sent = self.clock()
         if self.parameters.method == "update":
             reply = yield from self._ask(Claim(self.next_request(), owner, ttl, self._now()))
         else:
             reply = yield from self._ask(Select(self.next_request(), self._now()))
             if reply is not None and reply.changed:
-                sent, term = self.clock(), reply.row.term + 1
+                sent = self.clock()
+                term = reply.row.term + 1
                 reply = yield from self._ask(Overwrite(self.next_request(), owner, term, ttl, self._now()))
         if reply is None:
             self.host.narrate("got no answer from a primary when it tried to claim the row")

@@ -238,7 +238,8 @@ def derive_timers(parameters: KubernetesParameters, timeout_ns: int) -> Timers:
 
 def notices(parameters: KubernetesParameters) -> Iterator[str]:
     """Yield a line for each value that is derived or rounded."""
-    lease, timeout = parameters.lease_duration, parameters.timeout
+    lease = parameters.lease_duration
+    timeout = parameters.timeout
     if not parameters.request_timeout:
         origin = {
             "half-renew-deadline": "half of renew_deadline, and at least 1 s",
@@ -261,7 +262,8 @@ def rules(parameters: KubernetesParameters, environment: Environment) -> Iterato
 
 def _margin_rules(parameters: KubernetesParameters, environment: Environment) -> Iterator[BrokenRule]:
     """Yield a rule if a standby may take the Lease while its partitioned leader still acts."""
-    acting, waiting = parameters.acting_with_release, parameters.waiting
+    acting = parameters.acting_with_release
+    waiting = parameters.waiting
     latest = acting + environment.contender_round_trip_ns
     # A rolling update runs a second replica even if `nodes` is 1.
     if acting > waiting:
@@ -287,7 +289,8 @@ def _divide_margin(parameters: KubernetesParameters) -> Assumptions:
     margin, no bound on either makes the timers safe; see `assume`. The API server never judges an expiry, so
     its clock does not matter, and its pause only makes replies late.
     """
-    acting, waiting = parameters.acting, parameters.waiting
+    acting = parameters.acting
+    waiting = parameters.waiting
     if acting >= waiting:
         return Assumptions(pause_ns=0, roles=("contender",))
     ratio = (1 + waiting / acting) / 2
@@ -452,7 +455,8 @@ class ApiServer(TcpServer):
         self._version = self.lease.resource_version if self.lease else 0
         deleted = image.last(DeletedLease)
         if deleted is not None and deleted.resource_version > self._version:
-            self.lease, self._version = None, deleted.resource_version
+            self.lease = None
+            self._version = deleted.resource_version
 
     def on_get(self, source: NodeId, asked: GetLease) -> None:
         """Answer with the Lease."""
@@ -581,7 +585,8 @@ class LeaderElector(TcpContender):
     def _renew_until(self, deadline: int) -> Script:
         """Try immediately, then every retry_period. Return whether a try succeeded before `deadline`."""
         now = self.host.now
-        period, first = self.parameters.retry_period, now()
+        period = self.parameters.retry_period
+        first = now()
         while (began := now()) < deadline and not self.is_tenure_over():
             if (yield from self._try_acquire_or_renew(deadline)):
                 return True
@@ -592,7 +597,8 @@ class LeaderElector(TcpContender):
 
     def _try_acquire_or_renew(self, deadline: int | None) -> Script:
         """Return whether this contender now holds the Lease. Requests time out at `deadline`."""
-        now, wall = self.clock(), self.host.wall()
+        now = self.clock()
+        wall = self.host.wall()
         # Fast path: skip the read, because the Lease has usually not changed.
         if self._is_leader() and self._is_lease_valid(now) and (yield from self._update(wall, deadline)):
             return True
@@ -618,7 +624,8 @@ class LeaderElector(TcpContender):
 
     def _narrate_lease(self, record: LeaderElectionRecord, now: int) -> None:
         """Tell how this contender judges a Lease that it does not hold."""
-        holder, narrate = self._node_of(record.holder_identity), self.host.narrate
+        holder = self._node_of(record.holder_identity)
+        narrate = self.host.narrate
         lease_ns = record.lease_duration_seconds * SECOND
         if not holder:
             narrate("found the Lease released")
@@ -778,8 +785,10 @@ class LeaderElector(TcpContender):
 
     def _check_health(self) -> None:
         """Ping an idle HTTP/2 connection, and close it if nothing arrives in time."""
-        connection, now = self.connection(self.server), self.host.now()
-        pinged_at, self._pinged_at = self._pinged_at, None
+        connection = self.connection(self.server)
+        now = self.host.now()
+        pinged_at = self._pinged_at
+        self._pinged_at = None
         if connection is None:
             self._health.set(READ_IDLE_TIMEOUT)
         elif pinged_at is not None and connection.heard_at < pinged_at:

@@ -177,8 +177,11 @@ def check(parameters: RedlockParameters) -> Iterator[str]:
     if parameters.unsafe:
         return
     yield from clock_must_not_step("client_clock", parameters.client_clock)
-    ttl, count, needed = parameters.ttl, parameters.servers, parameters.majority
-    left, slowest = parameters.validity, count * parameters.node_timeout
+    ttl = parameters.ttl
+    count = parameters.servers
+    needed = parameters.majority
+    left = parameters.validity
+    slowest = count * parameters.node_timeout
     if count % 2 == 0:
         yield f"servers: {count} is even, and tolerates no more failures than {count - 1}"
     if 2 * needed <= count:
@@ -461,7 +464,8 @@ class RedlockContender(TcpContender):
 
     def renew(self, value: int) -> Script:
         """Extend the lock on a majority of the nodes."""
-        start, ttl = self.clock(), self.parameters.ttl
+        start = self.clock()
+        ttl = self.parameters.ttl
         extended = yield from self._ask_all(lambda request: ExtendIfEqual(request, value, ttl))
         return extended >= self.parameters.majority and self.settle(value, True, self._valid_until(start))
 

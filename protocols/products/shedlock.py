@@ -234,7 +234,8 @@ class LockDatabase(TcpServer):
 
     def on_statement(self, source: NodeId, asked: TryLock | Unlock) -> None:
         """Update the row if the statement's condition holds."""
-        parameters, row = self.parameters, self.row
+        parameters = self.parameters
+        row = self.row
         now = asked.now if parameters.time == "client" else self.host.wall()
         if not row.locked_by and (isinstance(asked, Unlock) or asked.statement == "update"):
             self.host.narrate("found no row to update")
@@ -276,7 +277,8 @@ class Scheduler(TcpContender):
 
     def run(self) -> Script:
         """Run the job at each scheduled time at which the lock is free."""
-        parameters, due = self.parameters, SCHEDULE_START - 1
+        parameters = self.parameters
+        due = SCHEDULE_START - 1
         while True:
             # The next time is never the previous one again, although a slow wall clock has not reached it.
             due = max(due + 1, self.host.wall())

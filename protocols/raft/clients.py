@@ -18,7 +18,9 @@ class Clients:
         machine: MachineWithSessions,
         reply: Callable[[NodeId, Request, Outcome, object], None],
     ) -> None:
-        self._log, self._machine, self._reply = log, machine, reply
+        self._log = log
+        self._machine = machine
+        self._reply = reply
         self.accepted: dict[tuple[NodeId, int], int] = {}  # the index of each request that is not applied yet
         self.waiting: dict[int, NodeId] = {}  # the client that waits for the entry at an index
 

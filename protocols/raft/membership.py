@@ -112,7 +112,9 @@ class Membership:
     def __init__(
         self, log: Log, first: Configuration, joint: bool, on_change: Callable[[Configuration], None]
     ) -> None:
-        self._log, self._joint, self._on_change = log, joint, on_change
+        self._log = log
+        self._joint = joint
+        self._on_change = on_change
         self._wanted: Configuration | None = None  # the target of the pending admin commands
         self._known: list[_Logged] = []  # the configuration of the snapshot, and then those in the log
         self.restore(first)
@@ -179,7 +181,8 @@ class Membership:
 
         It takes effect before it is sent, so that new members receive it and removed ones do not.
         """
-        current, wanted = self.newest, self._wanted
+        current = self.newest
+        wanted = self._wanted
         if current.outgoing:
             following = current.leave_joint()  # this also completes a change that an earlier leader began
         elif wanted is None or wanted == current:

@@ -17,7 +17,8 @@ class Progress:
     """
 
     def __init__(self, leader: NodeId, log: Log) -> None:
-        self._leader, self._log = leader, log
+        self._leader = leader
+        self._log = log
         self.reset()
 
     def reset(self) -> None:

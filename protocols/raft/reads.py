@@ -28,8 +28,10 @@ class Reads:
         is_quorum: Callable[[Container[NodeId]], bool],
         send_round: Callable[[int], None],
     ) -> None:
-        self._host, self._mode = host, parameters.reads
-        self._is_quorum, self._send_round = is_quorum, send_round
+        self._host = host
+        self._mode = parameters.reads
+        self._is_quorum = is_quorum
+        self._send_round = send_round
         # A voter that has counted n ticks may have waited only n - 1, so subtract one tick.
         shortest_ns = timeouts(parameters)[0] - parameters.tick
         self.lease_length = int(shortest_ns / parameters.clock_drift_bound)
@@ -80,7 +82,8 @@ class Reads:
     def _begin_round(self) -> None:
         self.round += 1
         if self._mode == "lease":
-            now, sent = self._host.now(), self._sent
+            now = self._host.now()
+            sent = self._sent
             while sent and now - sent[0][1] >= self.lease_length:
                 sent.popleft()  # too old to give a lease
             sent.append((self.round, now))

@@ -20,8 +20,10 @@ class Transfer:
     def __init__(
         self, host: Host, parameters: RaftParameters, progress: Progress, priorities: Mapping[NodeId, int]
     ) -> None:
-        self._host, self._parameters = host, parameters
-        self._progress, self._priorities = progress, priorities
+        self._host = host
+        self._parameters = parameters
+        self._progress = progress
+        self._priorities = priorities
         self.target: NodeId | None = None
         self._timer = host.timer("transfer", self.end)
         self._on_end: Callable[[], None] | None = None

@@ -13,8 +13,12 @@ Save = Callable[[object], None]
 
 class _Diverted:
     def __init__(self, host: Host, send: Send, save: Save) -> None:
-        self._host, self.send, self.save = host, send, save
-        self.id, self.now, self.random = host.id, host.now, host.random
+        self._host = host
+        self.send = send
+        self.save = save
+        self.id = host.id
+        self.now = host.now
+        self.random = host.random
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._host, name)

@@ -28,9 +28,14 @@ from protocols.zookeeper.messages import (
 )
 from protocols.zookeeper.parameters import ZooKeeperParameters
 
-DISCONNECTED, CONNECTED, EXPIRED = "disconnected", "connected", "expired"
-CONNECTION_LOSS, SESSION_EXPIRED = "connection_loss", "session_expired"
-KAZOO_FIRST_DELAY_NS, KAZOO_MAX_DELAY_NS, KAZOO_JITTER = 100 * MS, 3_600_000 * MS, 0.4
+DISCONNECTED = "disconnected"
+CONNECTED = "connected"
+EXPIRED = "expired"
+CONNECTION_LOSS = "connection_loss"
+SESSION_EXPIRED = "session_expired"
+KAZOO_FIRST_DELAY_NS = 100 * MS
+KAZOO_MAX_DELAY_NS = 3_600_000 * MS
+KAZOO_JITTER = 0.4
 """kazoo's back-off between rounds of attempts to connect (_RETRY_COMPAT_DEFAULTS, KazooRetry)."""
 
 Done = Callable[[str, Any], None]
@@ -144,7 +149,8 @@ class ZooKeeperClient:
             self._changed(state)
 
     def _fail_all(self, error: str) -> None:
-        pending, self._pending = self._pending, {}
+        pending = self._pending
+        self._pending = {}
         for _, done, _ in pending.values():
             done(error, None)
 
@@ -175,7 +181,8 @@ class ZooKeeperClient:
         """Adopt the session that the server granted, and register the watches again."""
         if self.session:
             self._host.narrate("reconnected, and found its session still valid")
-        self.session, self._password = connected.session, connected.password
+        self.session = connected.session
+        self._password = connected.password
         self.timeout = connected.timeout
         self._last_connected = (self._next - 1) % len(self._servers)
         self._silence_timer.set(self.read_timeout)
@@ -283,7 +290,8 @@ class KazooClient(ZooKeeperClient):
         return delay_ns
 
     def _resume(self, connected: Connected) -> None:
-        self._backoff_ns, self._unanswered = KAZOO_FIRST_DELAY_NS, False
+        self._backoff_ns = KAZOO_FIRST_DELAY_NS
+        self._unanswered = False
         super()._resume(connected)
 
     def _on_payload(self, connection: Connection, packet: object) -> None:

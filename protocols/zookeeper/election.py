@@ -11,7 +11,9 @@ from collections.abc import Callable, Iterable
 from protocols.api import Host, message
 from protocols.zookeeper.parameters import EnsembleParameters
 
-LOOKING, FOLLOWING, LEADING = 0, 1, 2
+LOOKING = 0
+FOLLOWING = 1
+LEADING = 2
 """The state of a server (QuorumPeer.ServerState)."""
 
 

@@ -67,7 +67,8 @@ class TxnLog:
     def reset(self, index: int, zxid: int) -> None:
         """Replace everything by a snapshot."""
         self.entries.clear()
-        self.base_index, self.base_zxid = index, zxid
+        self.base_index = index
+        self.base_zxid = zxid
 
     def copy(self) -> TxnLog:
         """Return an independent copy. The entries are shared: they never change."""

@@ -9,7 +9,9 @@ from typing import Any
 
 from protocols.api import Entry, message, record
 
-ELECTION, QUORUM, CLIENT = "election", "quorum", "client"
+ELECTION = "election"
+QUORUM = "quorum"
+CLIENT = "client"
 """Ports of a server: for votes (3888), for followers (2888), for clients (2181)."""
 COUNTER_BITS = 32
 

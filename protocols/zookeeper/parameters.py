@@ -219,7 +219,8 @@ def ensemble_rules(parameters: EnsembleParameters, environment: Environment) -> 
     # Joining takes a handshake and a request, and the follower may get the deciding vote one delay later.
     steps = [("init_limit", "Joining a new leader", 2.5), ("sync_limit", "A ping between servers", 1)]
     name, step, trips = min(steps, key=lambda each: getattr(parameters, each[0]) / each[2])
-    ticks, needed_ns = getattr(parameters, name), int(trips * environment.round_trip_ns)
+    ticks = getattr(parameters, name)
+    needed_ns = int(trips * environment.round_trip_ns)
     timeout_ns = ticks * parameters.tick_time
     if timeout_ns <= needed_ns:
         yield BrokenRule(
@@ -274,7 +275,8 @@ def _lengthen_session(parameters: ZooKeeperParameters, least_ns: int) -> dict[st
 
 def _expiry_rules(parameters: ZooKeeperParameters) -> Iterator[BrokenRule]:
     """Yield a rule if a session can expire before a partitioned server disconnects its client."""
-    granted, least = parameters.grant_timeout(parameters.session_timeout), parameters.safe_session
+    granted = parameters.grant_timeout(parameters.session_timeout)
+    least = parameters.safe_session
     if parameters.servers == 1 or granted >= least:
         return
     yield BrokenRule(
@@ -288,7 +290,8 @@ def _expiry_rules(parameters: ZooKeeperParameters) -> Iterator[BrokenRule]:
 
 def notices(parameters: ZooKeeperParameters) -> Iterator[str]:
     """Yield a line if servers change the session timeout, or if a setting does not suit the recipe."""
-    requested, default = parameters.session_timeout, ZooKeeperParameters()
+    requested = parameters.session_timeout
+    default = ZooKeeperParameters()
     granted = parameters.grant_timeout(requested)
     if granted != requested:
         verb, name, ticks = (

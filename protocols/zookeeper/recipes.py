@@ -108,7 +108,8 @@ class Contender:
 
     def _on_stop(self, source: NodeId, stop: Stop) -> None:
         """Step down and close the session (ClientCnxn.close). Without a connection, it is left to expire."""
-        self._closing, self._script = True, None
+        self._closing = True
+        self._script = None
         self.give_up()
         self.client.call(("close_session",), lambda error, value: stop.done())
 
@@ -123,13 +124,15 @@ class Contender:
     def follow(self, reason: str) -> None:
         """Step down, if leading."""
         if self.leading is not None:
-            self.leading, self.resigned = None, False
+            self.leading = None
+            self.resigned = False
             self.host.follow(reason)
 
     def give_up(self) -> None:
         """Step down on purpose, if leading."""
         if self.leading is not None:
-            self.leading, self.resigned = None, False
+            self.leading = None
+            self.resigned = False
             self.host.release()
 
     def _on_late(self, round_trip: int) -> None:

@@ -103,7 +103,8 @@ class QuorumPeer:
 
     def look(self, reason: str) -> None:
         """Give up the role, and look for a leader."""
-        role, self.role = self.role, None
+        role = self.role
+        self.role = None
         assert role is not None
         for timer in (self._step_timer, self.limit, self.beat):
             timer.cancel()
@@ -116,7 +117,8 @@ class QuorumPeer:
     def _look(self) -> None:
         self.host.note("campaigned", self.history.accepted_epoch + 1)
         self.election.start(self.log.last_zxid, self.history.current_epoch)
-        early, self._early = self._early, []
+        early = self._early
+        self._early = []
         for source, notification in early:
             if self.election.looking:
                 self.election.on_notification(source, notification)
@@ -158,7 +160,8 @@ class QuorumPeer:
 
     def _on_notification(self, source: NodeId, notification: Notification) -> None:
         """Process a vote, and reply if the sender is LOOKING and behind (WorkerReceiver.run)."""
-        server, election = self.servers.index(source) + 1, self.election
+        server = self.servers.index(source) + 1
+        election = self.election
         looks = notification.vote.state == LOOKING
         if self.role is not None:
             if looks:
@@ -364,7 +367,8 @@ class Leader:
 
     def _synchronise(self, learner: Learner) -> None:
         """Send what the follower needs to match the leader's history (LearnerHandler.syncFollower)."""
-        log, send = self.history.log, learner.connection.send
+        log = self.history.log
+        send = learner.connection.send
         index = log.index_up_to(learner.last_zxid)
         if learner.last_zxid < log.base_zxid or self.history.committed - index > self.parameters.commit_log:
             index = self.history.committed
@@ -463,7 +467,8 @@ class Leader:
 
         The timeout is initLimit ticks until the follower is up to date (LearnerCnxAcceptor), then syncLimit.
         """
-        now, parameters = self.host.now(), self.parameters
+        now = self.host.now()
+        parameters = self.parameters
         for learner in self.learners:
             limit = parameters.sync_limit if learner.up_to_date else parameters.init_limit
             if learner.closed_at is None and now - learner.heard_at > limit * parameters.tick_time:

@@ -181,7 +181,8 @@ class ClientService(Service):
 
     def take_touched_sessions(self) -> tuple[tuple[int, int], ...]:
         """Return the sessions that were heard from since the last call, with their timeouts."""
-        touched, self._touched = self._touched, {}
+        touched = self._touched
+        self._touched = {}
         return tuple(touched.items())
 
     def _expire(self, session: int) -> None:
@@ -309,7 +310,8 @@ class ClientService(Service):
 
     def _list_lock_znodes(self, command: DeleteLock) -> dict[str, NodeId]:
         """Return the paths of the ephemeral znodes, each with the client of its session."""
-        clients, nodes = command.sessions, self.peer.history.tree.nodes
+        clients = command.sessions
+        nodes = self.peer.history.tree.nodes
         return {path: clients[node.owner] for path, node in nodes.items() if node.owner in clients}
 
     # Watches ------------------------------------------------------------------------------------
@@ -382,7 +384,8 @@ class KeyValueService(Service):
 
     def _reply(self, to: NodeId, request: Request, outcome: Result, value: object = None) -> None:
         if value is STALE:  # the client has abandoned the command, and its result was discarded
-            outcome, value = "unknown", None
+            outcome = "unknown"
+            value = None
         peer = self.peer
         leader = peer.servers[peer.vote.leader - 1] if peer.serving else None
         epoch = peer.history.accepted_epoch

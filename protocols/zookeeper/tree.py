@@ -183,7 +183,8 @@ class SessionTracker:
     """
 
     def __init__(self, host: Host, tick_ns: int, expire: Callable[[int], None]) -> None:
-        self._now, self._narrate = host.now, host.narrate
+        self._now = host.now
+        self._narrate = host.narrate
         self._note_renewed = host.noter("session_renewed")
         self._tick_ns = tick_ns
         self._phase_ns = host.random.randrange(0, tick_ns)  # System.nanoTime has an arbitrary origin
@@ -215,7 +216,8 @@ class SessionTracker:
         if session not in self._timeouts:
             return False
         self._note_renewed(session, self._timeouts[session])
-        due, old = self.round_up(self._now() + self._timeouts[session]), self._due.get(session)
+        due = self.round_up(self._now() + self._timeouts[session])
+        old = self._due.get(session)
         if due != old:
             if old is not None:
                 del self._sessions_at[old][session]

@@ -14,7 +14,8 @@ from sim.scenario.hardware import Clocks
 
 def has_adverse_settings(scenario: Scenario, links: Collection[LinkSpec], timer_ns: int) -> bool:
     """Return whether any setting is large beside the protocol's timer or the client timeout."""
-    clocks, disk = scenario.clocks, scenario.disk
+    clocks = scenario.clocks
+    disk = scenario.disk
     durations_ns = [
         *(_find_extreme(link.latency) + _find_extreme(link.extra_latency) for link in links),
         *map(_find_extreme, clocks.offset.values()),

@@ -15,8 +15,12 @@ from sim.trace.records import ClockChanged, ClockRead
 
 def start_background(world: World, scenario: Scenario) -> None:
     """Start the scenario's clock processes on all nodes, and its disk stalls on protocol nodes."""
-    env, seed, clocks, stalling = world.kernel, world.seed, scenario.clocks, scenario.disk.stalls
-    drift, ntp = clocks.drift_model, clocks.ntp
+    env = world.kernel
+    seed = world.seed
+    clocks = scenario.clocks
+    stalling = scenario.disk.stalls
+    drift = clocks.drift_model
+    ntp = clocks.ntp
     if clocks.drift.bound_ppb:
         _apply_worst_drift(world, clocks.drift.bound_ppb)
     for name, node in world.nodes.items():
@@ -81,7 +85,8 @@ def ntp_step(env: Kernel, clock: Clock, errors: Sampler, ntp: Ntp) -> Steps:
 
 def ntp_slew(env: Kernel, clock: Clock, errors: Sampler, ntp: Ntp) -> Steps:
     """Periodically measure the error and slew it away. As on Linux, this affects both clocks."""
-    slew_ppb, poll = ntp.slew_rate_ppb, env.timeout(ntp.every_ns)
+    slew_ppb = ntp.slew_rate_ppb
+    poll = env.timeout(ntp.every_ns)
     while True:
         yield poll
         measured = clock.error_ns() + errors.draw()
@@ -92,7 +97,8 @@ def ntp_slew(env: Kernel, clock: Clock, errors: Sampler, ntp: Ntp) -> Steps:
         else:
             clock.slew(0)
         slew_ns = abs(measured) * BILLION // slew_ppb
-        corrected, poll = env.timeout(slew_ns), env.timeout(ntp.every_ns)
+        corrected = env.timeout(slew_ns)
+        poll = env.timeout(ntp.every_ns)
         if slew_ns <= ntp.every_ns:  # else the next measurement comes first
             yield corrected
             clock.slew(0)

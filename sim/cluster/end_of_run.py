@@ -50,7 +50,8 @@ class RunEnd:
 
     def extend(self, _: object) -> None:
         """At the scenario's duration, decide when the run may end at the earliest and at the latest."""
-        world, ends = self._world, self._list_fault_ends()
+        world = self._world
+        ends = self._list_fault_ends()
         last_random_ns = max((end.at_ns for end in ends if end.is_random), default=world.now)
         self._latest_ns = min(last_random_ns, 2 * world.now) + self._extension_ns
         awaited_ns = [end.at_ns for end in ends if end.at_ns <= self._latest_ns]
@@ -64,7 +65,8 @@ class RunEnd:
 
     def _check(self, _: object) -> None:
         """End the run if it has settled or the wait is over. Otherwise check again later."""
-        world, state = self._world, self._current_state()
+        world = self._world
+        state = self._current_state()
         leaders = state.effective_leaders([node for node in state.leader_terms if self._is_stalled(node)])
         # A client that is cut off stays so, and waiting for it would only prolong a split brain.
         clients = [client for client in state.running_clients if state.reaches_any(client, leaders)]
@@ -120,7 +122,8 @@ def longest_timer(parameters: Any) -> int:
         return int(parameters.main_timer)
     durations = [getattr(parameters, "longest_timer", 0)]
     for parameter in fields(parameters):
-        value, unit = getattr(parameters, parameter.name), parameter.metadata["unit"]
+        value = getattr(parameters, parameter.name)
+        unit = parameter.metadata["unit"]
         if unit == "duration_range":
             durations.append(value[1])
         elif unit == "duration":

@@ -29,7 +29,8 @@ def find_notes(
     """
     if start.resources and not start.fenced and not has_stale_writes:
         yield from _late_writes(fault, targets)
-    nodes, parameters = scenario.nodes, scenario.protocol.parameters
+    nodes = scenario.nodes
+    parameters = scenario.protocol.parameters
     is_supervised = nodes.restart not in (None, "never")
     match fault:
         case Stop() if "leader" in targets:

@@ -95,7 +95,9 @@ def add_deviations(cluster: Cluster) -> list[Record]:
 def _qualify_end(cluster: Cluster, records: Sequence[Record]) -> RunEnded:
     """Return the last record with the `deviations` and `notes`."""
     topology = cluster.topology
-    run, scenario, end = _History(topology, records, cluster.refused_clients), topology.scenario, records[-1]
+    run = _History(topology, records, cluster.refused_clients)
+    scenario = topology.scenario
+    end = records[-1]
     assert type(end) is RunEnded
     met: dict[str, MetLimitation] = {}
     for deviation in accuracy.list_deviations(topology.protocol.deviations_of):
@@ -120,7 +122,8 @@ class _History:
     def __init__(self, topology: Topology, records: Sequence[Record], refused_clients: set[str]) -> None:
         self._writes = [record for record in records if type(record) is DiskWritten]
         self.disturbances = list(_background(topology))
-        self._topology, self._end_ns = topology, records[-1].at_ns
+        self._topology = topology
+        self._end_ns = records[-1].at_ns
         self._traits = set(_traits(topology))
         self._leaders: set[str] = set()
         self._stalled: set[str] = set()  # the nodes that wait for a stalled disk
@@ -200,7 +203,8 @@ class _History:
 
     def _strike(self, record: FaultStarted) -> None:
         self._faults_ns.append(record.at_ns)
-        faults, group = self._topology.scenario.faults, self._topology.group
+        faults = self._topology.scenario.faults
+        group = self._topology.group
         if record.fault not in range(len(faults)):  # `liveness:` heals without an entry
             return
         fault = faults[record.fault]
@@ -316,7 +320,8 @@ def _next(times_ns: Sequence[int], after_ns: float) -> float:
 
 @lru_cache(maxsize=1)
 def _traits(topology: Topology) -> tuple[Trait, ...]:
-    group, protocol = topology.group, topology.protocol
+    group = topology.group
+    protocol = topology.protocol
     has_clients = bool(group.clients) and not group.resources
     traits: dict[Trait, bool] = {
         "clients": has_clients,
@@ -332,7 +337,8 @@ def _traits(topology: Topology) -> tuple[Trait, ...]:
 @lru_cache(maxsize=1)
 def _background(topology: Topology) -> tuple[_Disturbance, ...]:
     """Return the settings of the network and the machines that act like a fault for the whole run."""
-    scenario, group = topology.scenario, topology.group
+    scenario = topology.scenario
+    group = topology.group
     pairs = topology.list_representative_links()
     servers = frozenset(group.servers)
     links = dict.fromkeys((_kinds_of(topology.link(a, b)), _ends(servers, [a], [b])) for a, b in pairs)

@@ -45,7 +45,8 @@ class LivenessPhase:
 
     def run(self, end_faults: Callable[[], None]) -> Steps:
         """Wait for the time of healing, call `end_faults`, restart all nodes and check the recovery."""
-        world, liveness = self._world, self._liveness
+        world = self._world
+        liveness = self._liveness
         yield world.kernel.timeout(liveness.heal_at_ns - world.now)  # a warm-up begins before 0
         end_faults()
         if liveness.settle_ns:
@@ -101,7 +102,8 @@ class LivenessPhase:
         One leader does not show that the others can still get the lock. Waiting for each to have its turn
         would fail a lock that is not fair, and a leader that never resigns.
         """
-        world, on_finished = self._world, self._world.kernel.event()
+        world = self._world
+        on_finished = self._world.kernel.event()
 
         def waiting() -> Nodes:
             return tuple(node for node in world.contenders if node not in self._unavailable)
@@ -167,7 +169,9 @@ class LivenessPhase:
 
     def _on_committed(self, node: str, index: int, term: int) -> None:
         if index > self._due and self._world.now <= self._begin_ns + self._half_within_ns:
-            self._due, self._committer, self._term = index, node, term
+            self._due = index
+            self._committer = node
+            self._term = term
 
     def _on_store_served(
         self, resource: str, node: str, term: int, accepted: bool = True, fenced: bool = False
@@ -188,7 +192,8 @@ class LivenessPhase:
     # Final checks -------------------------------------------------------------------------------
 
     def _leader_has_served(self) -> bool:
-        world, leader = self._world, self._leader()
+        world = self._world
+        leader = self._leader()
         if leader is None:
             return False
         leadership = leader, world.leading_term(leader)
@@ -205,7 +210,8 @@ class LivenessPhase:
 
     def _check_split_brain(self) -> None:
         """Report a split brain that has lasted for more than half of `within`."""
-        world, leaders = self._world, self._leaders()
+        world = self._world
+        leaders = self._leaders()
         began = {record.node: record.at_ns for record in world.trace.events if type(record) is BecameLeader}
         # Under packet loss, a second leader may appear briefly at any time.
         if len(leaders) > 1 and world.now - max(began[node] for node in leaders) > self._half_within_ns:
@@ -213,7 +219,8 @@ class LivenessPhase:
 
     def _check_catch_up(self) -> None:
         """Report members that lack an entry committed by the middle of `within`."""
-        world, due = self._world, self._due
+        world = self._world
+        due = self._due
         if not self._leaders() and "convergence" in world.protocol.find_unguaranteed(world.parameters):
             return  # members catch up only from a leader, and these settings guarantee none
         living = [node for node in world.servers if node not in self._unavailable]
@@ -237,7 +244,8 @@ class LivenessPhase:
 
     def _check_membership_change(self) -> None:
         """Report a leader that commits but does not leave joint consensus."""
-        world, leader = self._world, self._leader()
+        world = self._world
+        leader = self._leader()
         if leader == self._committer and self._joint_since.get(leader, world.now) <= self._begin_ns:
             evidence = f"{leader} leads, but has not left joint consensus"
             world.report("unfinished_change", (leader,), evidence)
@@ -254,7 +262,8 @@ class LivenessPhase:
 
     def _check_stability(self, until_ns: int) -> None:
         """Report any change of leader before `until_ns`, unless the leader chose to give up."""
-        world, leaders = self._world, self._leaders()
+        world = self._world
+        leaders = self._leaders()
         if len(leaders) != 1:
             return
         leader = leaders[0]

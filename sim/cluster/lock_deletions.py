@@ -24,7 +24,8 @@ class LockDeletions:
         if only_holder and world.protocol.is_hosted:
             # A program's keys need not form a queue: the oldest may be the heartbeat of a standby.
             leaders = tuple(record.node for record in world.trace.events if type(record) is BecameLeader)
-            owners, only_holder = leaders[-1:], False
+            owners = leaders[-1:]
+            only_holder = False
         command = DeleteLock(len(self._asked), owners, dict(self._sessions), prefix, only_holder)
         self._asked.append((fault, world.now))
         for name in world.protocol.lock_servers or world.servers:

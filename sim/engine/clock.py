@@ -152,7 +152,8 @@ class NodeTimer:
             after_ns = max(0, ceil(after_ns))
         if rate_ppb := self._clock.rate_ppb:
             if rate_ppb == STOPPED_PPB:
-                self._held, after_ns = after_ns, _NEVER
+                self._held = after_ns
+                after_ns = _NEVER
             else:  # rounded up: no timer may fire before its time
                 after_ns = -(-after_ns * BILLION // (BILLION + rate_ppb))
         kernel = self._kernel

@@ -52,7 +52,8 @@ class Cpu:
         now_ns = self._kernel._now
         self._waiting.append(work)
         if len(self._waiting) == 1:
-            self._busy_since_ns, self._next_report_ns = now_ns, now_ns + SECOND
+            self._busy_since_ns = now_ns
+            self._next_report_ns = now_ns + SECOND
             self._arrivals.clear()
             self._begin()
         elif now_ns >= self._next_report_ns:

@@ -102,7 +102,8 @@ class Disk:
         kernel = self._kernel
         time_ns = kernel._now
         if self._once_ns:
-            time_ns, self._once_ns = time_ns + self._once_ns, 0
+            time_ns = time_ns + self._once_ns
+            self._once_ns = 0
         elif not self.instant:
             time_ns += (self._block or self._draw()).pop()
         heappush(kernel.queue, (time_ns, kernel.next_key(), self._on_synced, self._generation))
@@ -172,7 +173,8 @@ class Disk:
         for record in self.unsynced[:survivors]:
             if not self._lied:
                 self.image.apply(record)
-        self._syncing, self._next = [], []
+        self._syncing = []
+        self._next = []
         self._interrupted = False
         self._generation += 1
         self.durable = _ignore

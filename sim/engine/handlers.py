@@ -77,7 +77,8 @@ def _check_calls(function: object, cls: type) -> None:
     """Refuse a statement that calls a generator and drops it, as when `yield from` is forgotten."""
     if not isinstance(function, FunctionType) or is_our_module(str(function.__globals__.get("__name__"))):
         return
-    code, names = function.__code__, function.__globals__
+    code = function.__code__
+    names = function.__globals__
     if function.__closure__:  # which is where a decorator keeps the method
         with suppress(ValueError):  # a variable has no value yet
             names = {**names, **getclosurevars(function).nonlocals}

@@ -123,7 +123,8 @@ class Kernel(Environment):
 
     def _process_batch(self, events: int) -> bool:
         """Repeat `step`, which is inlined for speed. Return False if the queue ran empty."""
-        queue, pop = self.queue, heappop
+        queue = self.queue
+        pop = heappop
         for _ in repeat(None, events):
             try:
                 self._now, _, function, argument = pop(queue)
@@ -265,7 +266,8 @@ class Task(Process):
         if self.is_alive and self is not self.env.active_process:
             if self._target.callbacks is not None:
                 self._target.callbacks.remove(self._resume)
-            self._ok, self._value = True, None
+            self._ok = True
+            self._value = None
             self._generator.close()
             self.env.schedule(self)
 

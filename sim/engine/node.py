@@ -249,7 +249,8 @@ class Node:
             if self.token is not None:
                 return  # it has renewed its lease
             token = self.terms.invent_token()
-        self.token, self._passes_check = token, True
+        self.token = token
+        self._passes_check = True
         self.leading_term = term = self.terms.begin(token)
         rank = self.terms.note_leader(self.name, term)
         if self.contends:
@@ -262,7 +263,9 @@ class Node:
 
     def stop_leading(self, reason: str, released: bool = False) -> None:
         """Record that the process has stopped leading, if it was leading; see `Host.follow` and `release`."""
-        term, self.leading_term, self.token = self.leading_term, None, None
+        term = self.leading_term
+        self.leading_term = None
+        self.token = None
         if term is None:
             return
         self._passes_check = True
@@ -311,7 +314,8 @@ class Node:
         if self.process is None:
             return
         self.frozen |= frozen
-        was_paused, self.paused = self.paused, True
+        was_paused = self.paused
+        self.paused = True
         self._hold_events()
         if not was_paused:
             self.trace.announce(Paused(self.now, self.name, frozen))
@@ -331,8 +335,10 @@ class Node:
         self.trace.announce(Resumed(self.now, self.name))
         self.handlers = self._running_table()
         self._divert_timers()
-        arrivals, self.inbox = self.inbox, deque()
-        overdue, self._overdue = self._overdue, []
+        arrivals = self.inbox
+        self.inbox = deque()
+        overdue = self._overdue
+        self._overdue = []
         timers = [partial(self._fire_late, self.process, timer) for timer in overdue]
         messages = [partial(self._receive_late, self.process, *arrival) for arrival in arrivals]
         backlog = deque([*timers, *messages] if timers_first else [*messages, *timers])
@@ -356,7 +362,8 @@ class Node:
         """Let the kernel of a frozen machine catch up, while its process stays paused."""
         self.frozen = False
         self._hold_events()
-        arrivals, self.inbox = self.inbox, deque()
+        arrivals = self.inbox
+        self.inbox = deque()
         for source, message in arrivals:
             self.receive(source, message)
         if self._tcp_timer.take_overdue():
@@ -385,7 +392,8 @@ class Node:
             self.crash_after_step("stop")
             return
         process = self.process
-        self.handlers, self._ending = self.down_table, True
+        self.handlers = self.down_table
+        self._ending = True
 
         def die(_: object) -> None:
             if self.process is process:
@@ -405,7 +413,8 @@ class Node:
         self._restart_after(after_ns)
 
     def _restart_after(self, delay_ns: int) -> None:
-        incarnation, self._restart_due = self.incarnation, True
+        incarnation = self.incarnation
+        self._restart_due = True
 
         def restart(_: object) -> None:
             if self._restart_due and self.incarnation == incarnation:
@@ -630,7 +639,8 @@ class NodeHost:
 
     def _on_durable(self, count: int) -> None:
         outbox = self._waiting
-        self._waiting, self._later = self._later, None
+        self._waiting = self._later
+        self._later = None
         if self._waiting is None:
             self.outbox = None
         for listener in self._synced:

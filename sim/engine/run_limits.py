@@ -30,7 +30,8 @@ RECORDS_MAX = 1_500_000
 MEMORY_MAX_GB = 2.0
 """By how much a run may enlarge its process, unless the environment variable `MEMORY_VARIABLE` is set."""
 MEMORY_VARIABLE = "LEADERSIM_MAX_MEMORY_GB"
-_SAMPLE_EVENTS, _SAMPLE_RECORDS = 300_000, 50_000
+_SAMPLE_EVENTS = 300_000
+_SAMPLE_RECORDS = 50_000
 """Extrapolation starts at these counts, because every run begins with a burst."""
 _FIRST_NS = 1000
 _BEFORE_ALL = -(1 << 70)
@@ -131,7 +132,9 @@ class RunLimits:
 
         This limit depends on the machine. It can refuse a run, but never changes a result.
         """
-        limit_gb, first_gb, due_s = _memory_limit_gb(), inf, -inf
+        limit_gb = _memory_limit_gb()
+        first_gb = inf
+        due_s = -inf
 
         def check() -> None:
             nonlocal first_gb, due_s
@@ -172,7 +175,9 @@ class RunLimits:
                 _refuse("need", self.events, "events", duration_ns)
 
         def extrapolate(_: object) -> None:
-            elapsed_ns, events, records = trace.kernel.elapsed_ns, self.events - self._reserved, kept()
+            elapsed_ns = trace.kernel.elapsed_ns
+            events = self.events - self._reserved
+            records = kept()
             if events > _SAMPLE_EVENTS and events * duration_ns > EVENTS_MAX * elapsed_ns:
                 _refuse("need", events * duration_ns // elapsed_ns, "events", duration_ns)
             if records > _SAMPLE_RECORDS and records * duration_ns > RECORDS_MAX * elapsed_ns:

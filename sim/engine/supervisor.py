@@ -35,7 +35,8 @@ class Supervisor:
         if not by_supervisor:
             self._backoff_ns = 0
         if not by_supervisor or now_ns - self._interval_from_ns > SYSTEMD_START_INTERVAL_NS:
-            self._starts, self._interval_from_ns = 0, now_ns
+            self._starts = 0
+            self._interval_from_ns = now_ns
         self._starts += 1
 
     def on_exited(self, now_ns: int) -> int | None:

@@ -61,7 +61,8 @@ class Terms:
         if self.have_started_again:
             rank = self._ranks[node, term] = max(term, self.newest_rank + 1)
         if rank >= self.newest_rank:
-            self.newest_rank, self._newest_leader = rank, node
+            self.newest_rank = rank
+            self._newest_leader = node
         return rank
 
     def rank(self, node: str, token: int) -> int:

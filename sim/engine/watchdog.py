@@ -28,7 +28,8 @@ with suppress(ImportError):  # these names stay the real functions while a hoste
     from resource import RUSAGE_SELF, getrusage
     from signal import setitimer
 
-CHECK_S, TICK_S = 1.0, 0.01
+CHECK_S = 1.0
+TICK_S = 0.01
 """The CPU seconds between two signals while there is progress, and while there is none."""
 TRACE_S = 0.5
 """For how many CPU seconds a call is traced in order to find its loop."""
@@ -57,7 +58,8 @@ def watch_for_loops(progress: Callable[[], object]) -> Iterator[None]:
     if not _may_use_signal():
         yield
         return
-    outer, watchdog = Watchdog.active, Watchdog(progress, sys._getframe(2))
+    outer = Watchdog.active
+    watchdog = Watchdog(progress, sys._getframe(2))
     signal.signal(signal.SIGPROF, _on_signal)
     try:
         watchdog.reset()
@@ -75,7 +77,8 @@ def watch_for_loops(progress: Callable[[], object]) -> Iterator[None]:
 @contextmanager
 def remember_loops(loops: dict[tuple[str, str], int]) -> Iterator[None]:
     """Collect the endless loops in `loops`, and end them sooner when they are met again within this block."""
-    outer, Watchdog.remembered = Watchdog.remembered, loops
+    outer = Watchdog.remembered
+    Watchdog.remembered = loops
     try:
         yield
     finally:
@@ -94,7 +97,8 @@ class Watchdog:
     """Ends the run in place of the exception, which a hosted program would take for its own."""
 
     def __init__(self, progress: Callable[[], object], owner: FrameType) -> None:
-        self._progress, self._owner = progress, owner
+        self._progress = progress
+        self._owner = owner
         self.known = {} if self.remembered is None else self.remembered
         self._tracer = sys.gettrace()  # that of coverage.py, for example
         self._is_tracing = False
@@ -160,12 +164,14 @@ class _Call:
     """A call that was on the stack while there was no progress. It is the trace function of its frame."""
 
     def __init__(self, watchdog: Watchdog, known_line: int | None) -> None:
-        self._watchdog, self.known_line = watchdog, known_line
+        self._watchdog = watchdog
+        self.known_line = known_line
         self.age_s = 0.0
         self._top_line = sys.maxsize
 
     def __call__(self, frame: FrameType, event: str, _: object) -> None:
-        watchdog, line = self._watchdog, frame.f_lineno
+        watchdog = self._watchdog
+        line = frame.f_lineno
         if event not in ("line", "opcode") or watchdog is not Watchdog.active or self not in watchdog.calls:
             return
         if line == self.known_line and self.age_s >= KNOWN_S:
@@ -201,7 +207,8 @@ def _may_use_signal() -> bool:
 
 
 def _is_debugged() -> bool:
-    monitoring, tracer = getattr(sys, "monitoring", None), sys.gettrace()
+    monitoring = getattr(sys, "monitoring", None)
+    tracer = sys.gettrace()
     if monitoring is not None and monitoring.get_tool(monitoring.DEBUGGER_ID):
         return True
     return tracer not in (None, _ignore_new_calls) and not type(tracer).__module__.startswith("coverage")

@@ -27,7 +27,8 @@ class Campaign(Fault):
 
     example = "{at: 10s, campaign: a follower}"
     category = "admin"
-    at_once, command = True, "campaign"
+    at_once = True
+    command = "campaign"
     campaign: Targets = Field(description="nodes that start an election")
 
     @classmethod
@@ -54,7 +55,8 @@ class Transfer(Fault):
     noun = "handover"
     category = "admin"
     planned = True
-    at_once, command = True, api.TransferLeadership
+    at_once = True
+    command = api.TransferLeadership
     enabled_by = "leadership_transfer"
     hint = "; to shut a leader down gracefully, use `stop`"
     transfer: Targets = Field(description="node that hands over: leader, or service leader")
@@ -106,7 +108,8 @@ class Members(Fault):
     noun = "membership change"
     category = "admin"
     planned = True
-    at_once, command = True, api.ChangeMembers
+    at_once = True
+    command = api.ChangeMembers
     enabled_by = "membership"
     members: _Membership = Field(description="the change")
 
@@ -151,7 +154,8 @@ class Members(Fault):
 
     def _parts(self, on: ActiveFault) -> list[Nodes]:
         """Return the new voters, the new learners and the nodes that are removed."""
-        change, groups = self.members, iter(on.groups[1:])
+        change = self.members
+        groups = iter(on.groups[1:])
         return [
             () if part is None else next(groups) for part in (change.voters, change.learners, change.remove)
         ]
@@ -218,7 +222,8 @@ def _send(on: ActiveFault, command: object) -> None:
 def _check(on: ActiveFault, process: api.Process) -> None:
     """Reject an unsupported command whose target is only known at run time, such as "that node"."""
     if not supports(process, on.fault.command):
-        protocol, advice = on.world.protocol.name, advise_on_command(on.fault, on.world.parameters)
+        protocol = on.world.protocol.name
+        advice = advise_on_command(on.fault, on.world.parameters)
         raise UserError(f"{on.fault.name}: a {protocol} process does not support this admin command{advice}")
 
 

@@ -91,7 +91,8 @@ def _find_shared(first: Fault, second: Fault, context: Context) -> frozenset[Aff
     """
     if NETWORK in (first.acts_on, second.acts_on):
         return frozenset({(NETWORK, "")} if first.acts_on == second.acts_on else ())
-    firsts, seconds = _groups(first, context), _groups(second, context)
+    firsts = _groups(first, context)
+    seconds = _groups(second, context)
     if firsts is None or seconds is None:
         return None
     groups = [set(group) for group in (*firsts, *seconds)]
@@ -154,7 +155,8 @@ def _may_kill(fault: Fault, restart: Restart, at: int, context: Context) -> bool
         return False
     if isinstance(fault, Wipe):  # it conflicts with nothing, and so names no resources
         return True
-    killed, started = _resources(fault, context), _resources(restart, context)
+    killed = _resources(fault, context)
+    started = _resources(restart, context)
     return (
         killed is None
         or getattr(fault, "process", None) is not None

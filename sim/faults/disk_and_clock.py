@@ -102,7 +102,8 @@ class DiskFault(Fault):
     def begin(self, on: ActiveFault) -> None:
         """Apply the fault to the disk of each target."""
         for node in on.nodes:
-            disk, name = node.disk, node.name
+            disk = node.disk
+            name = node.name
             if self.disk.delays_writes:
                 disk.watch(partial(self._record_write, on, name))
             match self.disk.kind:
@@ -201,7 +202,9 @@ class ClockFault(Fault):
 
     def describe_event(self, on: ActiveFault) -> str:
         """Return a clause such as "n1's clock jumped back by 5s"."""
-        clocks, step, rate = name_parts(on.targets, "clock"), self.clock.step, self.clock.rate
+        clocks = name_parts(on.targets, "clock")
+        step = self.clock.step
+        rate = self.clock.rate
         amount = str(self.clock._as_written()[self.clock.kind]).lstrip("+-")
         if step is not None:
             direction = "back" if step < 0 else "ahead"
@@ -218,7 +221,8 @@ class ClockFault(Fault):
     def begin(self, on: ActiveFault) -> None:
         """Apply the fault to the clocks of each target."""
         for node in on.nodes:
-            clock, name = node.clock, node.name
+            clock = node.clock
+            name = node.name
             if self.clock.step is not None:
                 clock.step(self.clock.step)
                 _record_clock(on, node, self.clock.step)
@@ -296,7 +300,8 @@ def _override_rate(on: ActiveFault, node: Node, rate_ppb: int) -> None:
 
 def _change_rate_at(event: str, on: ActiveFault, node: Node, rate_ppb: int) -> None:
     """Change the fault's override of a node's clock at each such event of that node."""
-    overrides, listeners = on.held["rate", node.name], on.world.trace.of_node(node.name)[event]
+    overrides = on.held["rate", node.name]
+    listeners = on.world.trace.of_node(node.name)[event]
 
     def change(*_: object) -> None:
         overrides[on] = rate_ppb

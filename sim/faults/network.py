@@ -33,7 +33,8 @@ if TYPE_CHECKING:
     from sim.engine.kernel import Steps
     from sim.trace.records import FaultStarted
 
-_ALL, _OTHERS = Selector(("all",)), Selector(("others",))
+_ALL = Selector(("all",))
+_OTHERS = Selector(("others",))
 Pair = tuple[str, str]
 
 
@@ -114,7 +115,8 @@ class Cut(Fault):
     @classmethod
     def describe(cls, entry: Mapping[str, Any]) -> str:
         """Return a phrase such as "cut of the links from the leader to s1"."""
-        sources, targets = describe_selector(entry["cut"]["from"]), describe_selector(entry["cut"]["to"])
+        sources = describe_selector(entry["cut"]["from"])
+        targets = describe_selector(entry["cut"]["to"])
         return f"cut of the links from {sources} to {targets}"
 
     def describe_event(self, on: ActiveFault) -> str:
@@ -184,7 +186,8 @@ class Isolate(Fault):
 
     def begin(self, on: ActiveFault) -> None:
         """Cut the links of each target in the given direction."""
-        nodes, everyone = on.groups[0], tuple(on.world.nodes)
+        nodes = on.groups[0]
+        everyone = tuple(on.world.nodes)
         on.cut(around(nodes, everyone, self.direction), self.mode)
         if self.silent_after is not None:
             other = around(nodes, everyone, "out" if self.direction == "in" else "in")
@@ -454,7 +457,8 @@ def _apply_overrides(active: Mapping[ActiveFault, _Override], links: Collection[
     """
     # A link uses its newest degradation that suits a message, so those for one type must come last.
     for on, own in sorted(active.items(), key=lambda item: item[1].message is not None):
-        network, specs = on.world.network, {}
+        network = on.world.network
+        specs = {}
         alike = [other for other in active.values() if other.message in (None, own.message)]
         for link in (link for link in links if link in own.links):
             changes = [change for other in alike if link in other.links for change in other.changes.items()]

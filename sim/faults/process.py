@@ -219,7 +219,8 @@ class Restart(Fault):
     example = "{at: 10s, restart: n1}"
     category = "restart"
     acts_on = "process"
-    at_once, waits_for_leader = True, False
+    at_once = True
+    waits_for_leader = False
     restart: Targets = Field(description="nodes whose process is restarted")
 
     def describe_event(self, on: ActiveFault) -> str:

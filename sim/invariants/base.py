@@ -231,7 +231,8 @@ class History:
         self.leading.pop(node, None)
 
     # The servers of a coordination service hold the log.
-    on_service_led, on_service_followed = on_led, on_followed
+    on_service_led = on_led
+    on_service_followed = on_followed
 
     def on_membership(
         self, node: str, voters: tuple[str, ...], outgoing: tuple[str, ...], learners: tuple[str, ...]
@@ -273,7 +274,8 @@ class History:
         """Record an append. Forward it unless it extends the log's end and agrees with earlier appends."""
         window = self.appends
         items = window.items
-        index, term = prev_index, prev_term
+        index = prev_index
+        term = prev_term
         # The fast path: each entry is new, or is the very object that another node appended after the same
         # term. A `break` leaves everything else to the invariants.
         for entry in entries:
@@ -337,11 +339,13 @@ class History:
 
     def on_committed(self, node: str, index: int, term: int) -> None:
         """Record a commit. Forward it unless it advances within the log and agrees with earlier commits."""
-        log, position = self._logs.get(node), self.commit_index.get(node, 0) + 1
+        log = self._logs.get(node)
+        position = self.commit_index.get(node, 0) + 1
         if log is None or not log.first_index <= position <= index <= log.last_index:
             self._commit_on_slow_path(node, index, term)
             return
-        items, decides = self.commits.items, node in self.leading
+        items = self.commits.items
+        decides = node in self.leading
         while position <= index:
             entry = log.entry(position)
             known = items.get(position)

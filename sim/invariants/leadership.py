@@ -313,7 +313,8 @@ class ReadLease(Invariant):
 
     def on_vote_granted(self, node: str, candidate: str, term: int) -> None:
         """Check the old leaders if this vote, with the votes on disk, gives the candidate a majority."""
-        vote, view = (term, candidate), self.view
+        vote = (term, candidate)
+        view = self.view
         for voters in self.history.voters.get(candidate, (view.servers,)):
             granted = [voter for voter in voters if voter == node or view.durable_vote(voter) == vote]
             if 2 * len(granted) <= len(voters):

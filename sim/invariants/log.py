@@ -253,7 +253,8 @@ class NeedlessTruncation(LogInvariant):
 
     def on_truncated(self, node: str, from_index: int) -> None:
         """Compare the log with the disk, which does not reflect the truncation yet."""
-        log, saved = self.view.log(node), self.view.durable_log(node)
+        log = self.view.log(node)
+        saved = self.view.durable_log(node)
         if log is None or saved is None or saved.last_index < max(log.last_index + 1, saved.first_index):
             return
         index = saved.last_index
@@ -327,7 +328,9 @@ class DurableAcknowledgement(LogInvariant):
 
     def on_acknowledged(self, node: str, server: str, index: int) -> None:
         """Check that the server's disk has the leader's term, and its entry at `index`."""
-        own, saved, vote = self.view.log(node), self.view.durable_log(server), self.view.durable_vote(server)
+        own = self.view.log(node)
+        saved = self.view.durable_log(server)
+        vote = self.view.durable_vote(server)
         term = self.history.leading.get(node, 0)
         if own is None or saved is None or vote is None or vote[0] > term:
             return
@@ -361,7 +364,8 @@ class DurableTerm(LogInvariant):
 
     def on_crashed(self, node: str) -> None:
         """Check the state that the server will recover from its disk."""
-        vote, log = self.view.durable_vote(node), self.view.durable_log(node)
+        vote = self.view.durable_vote(node)
+        log = self.view.durable_log(node)
         if vote is None or log is None or log.last_index < log.first_index:
             return
         self._has_crashed = True
@@ -409,7 +413,8 @@ class MonotoneCommit(LogInvariant):
 
     def on_committed(self, node: str, index: int, term: int) -> None:
         """Check the commit index against its previous value and the end of the node's log."""
-        before, log = self.history.previous_commit_index, self.history.log
+        before = self.history.previous_commit_index
+        log = self.history.log
         if index < before:
             evidence = f"{node} had committed up to index {before}, and then up to {index}"
             self.report((node, index), (node,), evidence)

@@ -153,13 +153,15 @@ class SessionLifetime(Invariant):
             previous = self._newest[1]
             offset = self.view.clock(node) - self.view.clock(previous)
             inherited = {key: at + offset for key, at in self._deadlines[previous].items() if at is not None}
-        self._deadlines[node], self._terms[node] = inherited, term
+        self._deadlines[node] = inherited
+        self._terms[node] = term
         self._newest = max(self._newest or (term, node), (term, node))
 
     def on_session_inherited(self, node: str, session: int, duration: int) -> None:
         """Check that the new leader's deadline is not earlier than the one that the client was given."""
         self._expired_by.pop(session, None)
-        deadline, planned = self._deadlines[node].get(session), self.view.clock(node) + duration
+        deadline = self._deadlines[node].get(session)
+        planned = self.view.clock(node) + duration
         if deadline is not None and planned < deadline:
             evidence = (
                 f"the new leader {node} shortened session {session} by {(deadline - planned) / 1e9:.3g} s"
@@ -188,7 +190,8 @@ class SessionLifetime(Invariant):
     def on_session_expired(self, node: str, session: int) -> None:
         """Check that the session's deadline has passed."""
         deadlines = self._deadlines[node]
-        deadline, now = deadlines.get(session), self.view.clock(node)
+        deadline = deadlines.get(session)
+        now = self.view.clock(node)
         if deadline is not None and now < deadline:
             evidence = f"{node} expired session {session} {(deadline - now) / 1e9:.3g} s early"
             self.report((node, session), (node,), evidence)
@@ -200,7 +203,8 @@ class SessionLifetime(Invariant):
 
     def on_session_revoked(self, node: str, session: int, by: str) -> None:
         """Check that a deposed leader has not ended a session before the deadline of its successor."""
-        deadline, now = self._deadlines[node].pop(session, None), self.view.clock(node)
+        deadline = self._deadlines[node].pop(session, None)
+        now = self.view.clock(node)
         if deadline is not None and now < deadline:
             client = self._clients.get(session, "a client")
             evidence = (

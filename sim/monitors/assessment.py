@@ -145,7 +145,8 @@ class QuorumAssessor:
         return positions
 
     def _assess(self, node: str) -> tuple[bool, bool, bool]:
-        rules, view = self._rules, self.view
+        rules = self._rules
+        view = self.view
         has_quorum = node in view.running and rules.has_quorum(view, node)
         is_partitioned = node in view.running and not has_quorum and rules.is_partitioned(view, node)
         return self._is_impaired(node), has_quorum, is_partitioned

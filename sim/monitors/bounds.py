@@ -105,7 +105,8 @@ class Bounds:
 
         Timing messages is slow, so runs without such a bound skip it.
         """
-        roles, link = self._world.roles, f"{source}>{target}"
+        roles = self._world.roles
+        link = f"{source}>{target}"
         if not (self._has_delay_bound and source in roles and target in roles):
             return None
 
@@ -152,7 +153,8 @@ class Bounds:
     def _describe(self, bound: Bound, measured: int, where: str) -> str:
         assert bound.assumed is not None
         show = ratio if bound.name == "clock_rate" else format_duration
-        protocol, excess = self._world.protocol.name, show(measured - bound.assumed)
+        protocol = self._world.protocol.name
+        excess = show(measured - bound.assumed)
         meaning = _MEANINGS[bound.name].format(where)
         text = (
             f"{meaning} {show(measured)}; {protocol} tolerates {show(bound.assumed)} (exceeded by {excess})"

@@ -31,7 +31,8 @@ class Conditions:
         broken_rules: Sequence[str] = (),
         tolerated_delay_ns: int | None = None,
     ) -> None:
-        self._protocol, self._tolerated_delay_ns = spec.name, tolerated_delay_ns
+        self._protocol = spec.name
+        self._tolerated_delay_ns = tolerated_delay_ns
         self.assumptions = spec.assumptions_for(parameters)
         self.named = {name for assumed in self.assumptions for name in assumed.properties}
         self.stable_storage = all(assumed.stable_storage for assumed in self.assumptions)

@@ -55,7 +55,9 @@ class GuaranteeMonitor:
     """What the protocol still guarantees, after all that has happened in a run."""
 
     def __init__(self, world: World, scenario: Scenario, start: RunStarted) -> None:
-        self._world, self._start, self._required = world, start, scenario.must_tolerate
+        self._world = world
+        self._start = start
+        self._required = scenario.must_tolerate
         blocks = filter(None, (scenario.protocol, scenario.workload))
         broken_rules = [rule for block in blocks for rule in block.broken_rules]
         self.conditions = Conditions(world.protocol, world.parameters, broken_rules, self._required.delay_ns)
@@ -75,7 +77,8 @@ class GuaranteeMonitor:
         broken = self._drop_tolerated(found, property)  # rule 5
         if broken and property in OF_CONSENSUS and not any(each.is_specific for each in broken):  # rule 3
             evidence += f" (counts despite the broken assumption: {_describe(broken)})"
-            found, broken = [], []
+            found = []
+            broken = []
         if not broken and self._world.protocol.is_service:  # rule 4
             found += self._program.list_broken(property, nodes)
             broken = self._drop_tolerated(found, property)[:1]  # `fuzz` groups its test cases by this reason

@@ -14,7 +14,8 @@ class LastContacts:
     """Writes `LastContact` when a leader steps down or gets a successor, and at the end of the run."""
 
     def __init__(self, world: World, start: RunStarted, view: ClusterView) -> None:
-        self._world, self._view = world, view
+        self._world = world
+        self._view = view
         # A leader that elects among its peers and acts alone may never hear from them, as in Bully.
         self._needs_replies = start.needs_quorum_to_serve or start.contenders != start.servers
         self._elected_ns: dict[str, int] = {}  # of the nodes that consider themselves leader
@@ -36,7 +37,8 @@ class LastContacts:
                 self._record(node)
 
     def _record(self, node: str) -> None:
-        links, servers = self._world.network.links, self._view.servers
+        links = self._world.network.links
+        servers = self._view.servers
         directions = [{server: links[node, server].contact for server in servers if (node, server) in links}]
         if self._needs_replies:
             directions.append(
@@ -63,7 +65,8 @@ class LastContacts:
 
     def _contact_before(self, node: str, contacts: Mapping[str, Contact], at_ns: int) -> int:
         """Return the latest time from which on enough servers had been in contact, before `at_ns`."""
-        is_quorum, elected_ns = self._world.quorum_rules.is_quorum, self._elected_ns[node]
+        is_quorum = self._world.quorum_rules.is_quorum
+        elected_ns = self._elected_ns[node]
         servers = {node}.intersection(self._view.servers)
         if is_quorum(self._view, node, servers):
             return at_ns

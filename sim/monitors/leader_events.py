@@ -31,7 +31,7 @@ class _Request(NamedTuple):
 
 
 class LeaderEvents:
-    """Writes the records Campaigned, LeaderKnown, Served, Answered and Stalled.
+    """Writes the records Campaigned, LeaderKnown, ReadyToServe, FirstAnswerReceived and WriteStalled.
 
     They all concern the contenders. Elections among the servers of a service appear in a full trace.
     """
@@ -166,7 +166,8 @@ class LeaderEvents:
         """
         if node not in self._unconfirmed:
             return
-        requests, now = self._unconfirmed[node][1], self._trace.kernel._now
+        requests = self._unconfirmed[node][1]
+        now = self._trace.kernel._now
         if requests and requests[-1].number == number and requests[-1].since_ns > now:
             requests.pop()  # it was announced, and has been sent in time
         deadline_ns = None if patience_ns is None else now + patience_ns
@@ -206,7 +207,8 @@ class LeaderEvents:
         )
 
     def _stalled_until_given_up(self, node: str, term: int, requests: Sequence[_Request]) -> None:
-        since_ns, until_ns = min(request.since_ns for request in requests), self._given_up_ns(requests)
+        since_ns = min(request.since_ns for request in requests)
+        until_ns = self._given_up_ns(requests)
         if until_ns - since_ns > self._timeout_ns:
             self._trace.add_event(WriteStalled(self._trace.now, node, term, since_ns, until_ns))
 

@@ -19,7 +19,8 @@ def watch_lost_renewals(
     informed: dict[int, set[str]] = {}  # the servers that have renewed a session since it was last heard
 
     def on_heard(server: str, session: int, client: str) -> None:
-        clients[session], informed[session] = client, set()
+        clients[session] = client
+        informed[session] = set()
 
     def on_renewed(server: str, session: int, length_ns: int) -> None:
         if session in informed:

@@ -35,7 +35,8 @@ class LostState:
         if not set(nodes).isdisjoint(world.contenders):
             self._of_contenders = self._of_contenders or event
         if not self._of_servers and not set(nodes).isdisjoint(world.servers):
-            self._of_servers, self._is_hidden = event, is_replicated
+            self._of_servers = event
+            self._is_hidden = is_replicated
             self._let_terms_start_again(world.servers)
         if not is_replicated or world.protocol.replication:  # the revisions of a log outlast a deleted key
             self._let_terms_start_again(world.contenders)

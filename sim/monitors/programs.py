@@ -50,7 +50,9 @@ class ProgramAssumptions:
     """What a service guarantees in one run. That depends on what its leaders have passed to `leading`."""
 
     def __init__(self, world: World, faults: Sequence[Fault], bounds: Bounds) -> None:
-        self._world, self._faults, self._bounds = world, faults, bounds
+        self._world = world
+        self._faults = faults
+        self._bounds = bounds
         self.has_terms = False  # whether the copies are peers, and a leader has stated its term
         self._is_exclusive = False  # whether such peers also guarantee one leader at a time
         if world.protocol.peers is not None:
@@ -137,7 +139,8 @@ def _may_be_late(world: World, faults: Sequence[Fault], node: str) -> bool:
 def _find_lost_state(world: World) -> str:
     """Return how a peer has lost state that the service does not claim to keep, or "" if none has."""
     assert world.protocol.peers is not None
-    name, storage = world.protocol.name, world.protocol.peers.storage
+    name = world.protocol.name
+    storage = world.protocol.peers.storage
     ended: dict[str, Crashed] = {}
     for record in world.trace.events:
         if type(record) is Crashed and record.node in world.contenders:

@@ -111,7 +111,8 @@ class Exponential:
 
     def quantiles(self) -> list[int]:
         """Return the value at each word of the grid."""
-        scale, minimum = Decimal(self.mean - self.minimum), Decimal(self.minimum)
+        scale = Decimal(self.mean - self.minimum)
+        minimum = Decimal(self.minimum)
         return [
             _round(_EXACT.subtract(minimum, _EXACT.multiply(scale, x))) for x in _tabulate_log_survivals()
         ]

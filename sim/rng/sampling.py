@@ -18,7 +18,8 @@ from sim.rng.streams import Words, block_after, words
 Values = npt.NDArray[np.int64]
 Transform = Callable[[Words], Values]
 
-_SHIFT_32, _SHIFT_11 = np.uint64(32), np.uint64(11)
+_SHIFT_32 = np.uint64(32)
+_SHIFT_11 = np.uint64(11)
 _UNIT = 2.0**-53
 
 

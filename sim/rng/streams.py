@@ -23,9 +23,13 @@ T = TypeVar("T")
 
 _MASK = (1 << 64) - 1
 _GOLDEN = 0x9E3779B97F4A7C15
-_MIX_1, _MIX_2 = 0xBF58476D1CE4E5B9, 0x94D049BB133111EB
-_U30, _U27, _U31 = np.uint64(30), np.uint64(27), np.uint64(31)
-_M1, _M2 = np.uint64(_MIX_1), np.uint64(_MIX_2)
+_MIX_1 = 0xBF58476D1CE4E5B9
+_MIX_2 = 0x94D049BB133111EB
+_U30 = np.uint64(30)
+_U27 = np.uint64(27)
+_U31 = np.uint64(31)
+_M1 = np.uint64(_MIX_1)
+_M2 = np.uint64(_MIX_2)
 _UNIT = 2.0**-53  # a float has 53 bits of precision, so the lowest 11 bits of a word are dropped
 
 BLOCK = 512

@@ -145,7 +145,8 @@ def _read_protocol(written: object, context: Context) -> ProtocolBlock:
     own = component.spec.workload
     resources = own.resources(None, component.spec) if own else ()
     context.names = Names(Group(contenders, servers, (), resources), None if has_regions else ())
-    context.protocol, context.parameters = component.spec, component.parameters
+    context.protocol = component.spec
+    context.parameters = component.parameters
     return component
 
 
@@ -407,7 +408,8 @@ _UNITS: dict[Unit, tuple[Callable[[object], Any], Mapping[str, object]]] = {
 
 
 def _read_parameter(field: Field[object], value: object) -> object:
-    unit, minimum = field.metadata["unit"], field.metadata["minimum"] or 0
+    unit = field.metadata["unit"]
+    minimum = field.metadata["minimum"] or 0
     if type(value) is bool and "true" in field.metadata["choices"]:
         value = str(value).lower()
     allowed = list_allowed_values(field)

@@ -103,7 +103,9 @@ def _read_conditions(
         invariant = name.removeprefix(VIOLATION_PREFIX)
         if invariant not in PROPERTIES:  # nothing could violate it, so the condition would always hold
             raise ValueError(f"unknown property '{invariant}'{nearest(invariant, PROPERTIES)}")
-        metric, percentile, unit = name, "", "count"
+        metric = name
+        percentile = ""
+        unit = "count"
     else:
         metric, percentile = read_figure(name, metrics)
         unit = metrics[metric].unit
@@ -234,7 +236,8 @@ def _check_watched(condition: Expectation, context: Context) -> None:
 
 
 def _explain_unchecked(name: str, context: Context) -> str:
-    spec, liveness = context.protocol, context.document.values.get("liveness")
+    spec = context.protocol
+    liveness = context.document.values.get("liveness")
     if spec is None:
         return ""
     needs_guarantee = name == "step_down" or any(cls.name == name for cls in OPT_IN)

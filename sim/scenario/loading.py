@@ -249,7 +249,8 @@ def _drop_expect_of_example(context: Context, own_protocol: object, changed: Col
     A user's service must neither inherit the harm that an example allows, nor be held to its timings.
     """
     document = context.document
-    path, expect = FilePath(document.name), document.values.get("expect")
+    path = FilePath(document.name)
+    expect = document.values.get("expect")
     if not isinstance(expect, Mapping) or not _is_example(path):
         return
     # In Python, the document may be that of a loaded example, which the user has changed since.
@@ -266,7 +267,8 @@ def _drop_expect_of_example(context: Context, own_protocol: object, changed: Col
 
 def _is_example(path: FilePath) -> bool:
     """Return whether the index of the examples lists a file. In a checkout, users put theirs beside them."""
-    shipped, path = folder().resolve(), path.resolve()
+    shipped = folder().resolve()
+    path = path.resolve()
     if not path.is_relative_to(shipped):
         return False
     link = f"]({path.relative_to(shipped).as_posix()})"
@@ -373,7 +375,8 @@ def _find_spec(context: Context) -> ProtocolSpec | None:
 
 def _rename_nodes(context: Context, replaces: bool) -> None:
     """Put the protocol's own setting in the place of `nodes`. If both are there, do so only if `replaces`."""
-    document, spec = context.document, _find_spec(context)
+    document = context.document
+    spec = _find_spec(context)
     block = _copy_protocol_block(document)
     nodes = to_integer(block.pop("nodes", None))
     if spec is None or type(nodes) is not int:
@@ -386,7 +389,8 @@ def _rename_nodes(context: Context, replaces: bool) -> None:
 
 def _drop_timers(context: Context) -> None:
     """Remove the file's timers, which an override of `timeout` replaces. Those of other overrides stay."""
-    document, spec = context.document, _find_spec(context)
+    document = context.document
+    spec = _find_spec(context)
     if spec is None or not derives_timers(spec):
         return
     block = _copy_protocol_block(document)
@@ -416,7 +420,8 @@ def _replace_at(container: Any, path: Path, value: object) -> Any:
     """Return a copy of `container` that has `value` at `path`."""
     if not path:
         return value
-    step, parts = path[0], container or {}
+    step = path[0]
+    parts = container or {}
     if isinstance(container, tuple):
         parts = dict(enumerate(container))
         if step not in parts and (step != len(parts) or len(path) > 1):  # the next index appends an item
@@ -502,7 +507,8 @@ def _find(written: str) -> list[FilePath]:
         raise ValueError("does not exist")
     if path == FilePath(BLANK):
         return [folder() / BLANK]
-    shipped, wanted = names(), path.as_posix()
+    shipped = names()
+    wanted = path.as_posix()
     matches = [name for name in shipped if f"/{name}".endswith(f"/{wanted}")]
     if len(matches) > 1:
         raise ValueError(f"is ambiguous; choose from {', '.join(matches)}")

@@ -328,7 +328,8 @@ class Scenario(Model):
             raise ValueError(
                 f"found {total:,} entries in all, more than the limit of {INITIAL_ENTRIES_MAX:,}"
             )
-        names, protocol = info.context.names, info.data.get("protocol")
+        names = info.context.names
+        protocol = info.data.get("protocol")
         if value is None or names is None or protocol is None:
             return value
         servers = names.group.servers
@@ -375,7 +376,8 @@ class Scenario(Model):
     @property
     def notices(self) -> tuple[str, ...]:
         """Remarks on the settings, such as a value that the real program rounds, or an unsafe default."""
-        spec, parameters = self.protocol.spec, self.protocol.parameters
+        spec = self.protocol.spec
+        parameters = self.protocol.parameters
         timers = list_timer_notices(self.protocol, self._as_written()["protocol"])
         combined = list_workload_notices(self.protocol, self.workload)
         links = list_network_notices(self.network, self.faults)
@@ -392,7 +394,8 @@ class Scenario(Model):
             values = values | {"names": dict(self.names)}
         if "machines" in values:
             values = values | {"machines": tuple(dict.fromkeys(self.machines.values()))}
-        block, main = values["protocol"], find_main_timer(self.protocol.parameters)
+        block = values["protocol"]
+        main = find_main_timer(self.protocol.parameters)
         if main and {main.name, "timeout"} <= block.keys() and derives_timers(self.protocol.spec):
             # Headings state the timeout, so it must be the one that is in effect.
             block = {key: value for key, value in block.items() if key != "timeout"}

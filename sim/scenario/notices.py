@@ -43,7 +43,8 @@ def list_network_notices(network: Network, faults: tuple[Fault, ...]) -> Iterato
 
 def list_timer_notices(protocol: ProtocolBlock, written: Mapping[str, object]) -> Iterator[str]:
     """Yield the timers that `timeout` has set, and the settings that do not time what they seem to."""
-    parameters, main = protocol.parameters, find_main_timer(protocol.parameters)
+    parameters = protocol.parameters
+    main = find_main_timer(protocol.parameters)
     if main is None:
         return
     shown = {}
@@ -72,7 +73,8 @@ def list_workload_notices(protocol: ProtocolBlock, workload: WorkloadBlock | Non
     """Yield the notices on the settings of the workload, which depend on the protocol."""
     if workload is None:
         return
-    spec, is_fenced = protocol.spec, getattr(workload.parameters, "fenced", False)
+    spec = protocol.spec
+    is_fenced = getattr(workload.parameters, "fenced", False)
     if spec.workload is None:
         yield from workload.spec.notices(workload.parameters, spec, protocol.parameters)
         has_store = workload.spec.resources(workload.parameters, spec)

@@ -150,7 +150,8 @@ def check_wipes(faults: tuple[Fault, ...], protocol: ProtocolBlock, context: Con
     """
     if context.names is None:
         return
-    group, spec = context.names.group, protocol.spec
+    group = context.names.group
+    spec = protocol.spec
     members = {"contender": group.contenders, "server": group.servers}
     with_disk = {node for role in spec.roles if has_disk(spec, role) for node in members[role.name]}
     with collect_errors() as at:
@@ -192,7 +193,8 @@ def check_lock_deletions(faults: tuple[Fault, ...], protocol: ProtocolBlock, con
 def _require_deletable_lock(protocol: ProtocolBlock, group: api.Group) -> None:
     from protocols.testing import samples
 
-    spec, name = protocol.spec, protocol.name
+    spec = protocol.spec
+    name = protocol.name
     if spec.is_service and not spec.peers:
         if not spec.lock_servers:
             raise ValueError(
@@ -252,6 +254,7 @@ def check_daemons(faults: tuple[Fault, ...], protocol: ProtocolBlock, context: C
 def _list_possible_targets(selector: Selector, context: Context) -> tuple[str, ...]:
     """Return the nodes that a selector may resolve to, or () if their role is not known before the run."""
     assert context.names is not None
-    group, parts = context.names.group, (ROLE_OF_WORD.get(part, part) for part in selector.parts)
+    group = context.names.group
+    parts = (ROLE_OF_WORD.get(part, part) for part in selector.parts)
     known = (resolve_static(Selector((part,)), group, context.place) or () for part in parts)
     return tuple(node for nodes in known for node in nodes)

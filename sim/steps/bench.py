@@ -271,7 +271,8 @@ class Bench:
         """Finish the step that a node has begun."""
         self._world.finish_step()
         self._collect(node)
-        failures, self._failures = self._failures, []
+        failures = self._failures
+        self._failures = []
         if failures:
             raise AssertionError("\n".join(failures))
 

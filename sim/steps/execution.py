@@ -312,7 +312,8 @@ class Execution:
     """
 
     def __init__(self, setup: Setup) -> None:
-        spec, parameters = setup.spec, setup.parameters
+        spec = setup.spec
+        parameters = setup.parameters
         self.setup = setup
         self.assumed = strictest_assumptions(spec, parameters)
         self.is_punctual = self.assumed.pause_ns is not None
@@ -341,7 +342,10 @@ class Execution:
         self.world.finish_step()
 
     def take(self, step: Step) -> None:
-        """Take a step. Raise `StepImpossible`, `StepPreempted`, `TooManyTimers`, or what the protocol raises."""
+        """Take a step.
+
+        It raises `StepImpossible`, `StepPreempted`, `TooManyTimers`, or whatever the protocol raises.
+        """
         self._count_event()
         if step.action == "receive" and not step.number:
             step = self._find_message(step).step
@@ -457,7 +461,9 @@ class Execution:
         raise StepImpossible(f"no {step.value} from {step.source} to {step.node} is in flight")
 
     def _receive(self, sent: SentMessage) -> None:
-        source, node, world = sent.step.source, sent.step.node, self.world
+        source = sent.step.source
+        node = sent.step.node
+        world = self.world
         if sent.channel is not None and sent.has_arrived:
             raise StepImpossible("the message has arrived already, and TCP does not duplicate it")
         oldest = sent.channel[0] if sent.channel else sent
@@ -495,11 +501,13 @@ class Execution:
 
     def next_timer(self, nodes: Iterable[NodeId]) -> tuple[NodeId, str] | None:
         """Return the node and the name of the timer that is due first on these nodes, if any is set."""
-        first, first_ns = None, inf
+        first = None
+        first_ns = inf
         for node in nodes:
             for name, due_ns in self.machines[node].due.items():
                 if due_ns < first_ns:
-                    first, first_ns = (node, name), due_ns
+                    first = (node, name)
+                    first_ns = due_ns
         return first
 
     def _fire(self, machine: StepHost, name: str) -> None:
@@ -543,7 +551,8 @@ class Execution:
             timer = self.next_timer(nodes)
             if timer is None or self.violation is not None:
                 return False
-            machine, name = self.machines[timer[0]], timer[1]
+            machine = self.machines[timer[0]]
+            name = timer[1]
             if machine.due[name] > until_ns:
                 return False
             at_once = 0 if machine.due[name] > self.now_ns else at_once + 1
@@ -561,7 +570,8 @@ class Execution:
     # Processes and disks ------------------------------------------------------------------------
 
     def _end(self, machine: StepHost, action: Action) -> None:
-        node, world = machine.id, self.world
+        node = machine.id
+        world = self.world
         stopping = [host.id for host in self.machines.values() if host.is_stopping]
         down = world.conditions.down | {node, *stopping}
         if self._down_at_once is not None and len(down) > self._down_at_once:
@@ -625,7 +635,8 @@ class Execution:
         return True
 
     def _run_command(self, step: Step) -> None:
-        node, world = step.node, self.world
+        node = step.node
+        world = self.world
         if not self.supports(node, step.action):
             raise StepUnsupported(
                 f"{node} does not support `{step.action}` with this protocol and its settings"

@@ -12,13 +12,16 @@ from sim.steps.execution import Execution, SentMessage, Step, StepImpossible
 from sim.syntax.quantities import write_duration
 from sim.trace.wording import join_words
 
-DEADLINE, STEADY = 100, 2
+DEADLINE = 100
+STEADY = 2
 """The time allowed, and the time for which one node must lead alone, in multiples of the longest timer."""
-BUSY_DEADLINE, BUSY_EVENTS = 5, 5000
+BUSY_DEADLINE = 5
+BUSY_EVENTS = 5000
 """A shorter deadline, for nodes that have had so many events that it is not attempts that they lack."""
 EVENTS_MAX = 100_000
 """The number of events after which a recovery is left undecided."""
-BURST_MAX, BURST_LATENCY = 1000, 0.002
+BURST_MAX = 1000
+BURST_LATENCY = 0.002
 """After this many steps between two timers, messages take this fraction of the longest timer.
 
 Without latency, no time would pass for nodes that retry without a pause.
@@ -50,8 +53,10 @@ class FairRun:
         self.latency_ns = latency_ns
         self._in_flight: deque[SentMessage] = deque(execution.list_tcp_in_flight())  # old datagrams are lost
         self.leaders: list[NodeId] = []
-        self._changed_ns, self._changed_at = execution.now_ns, execution.events
-        self._began_ns, self._began_at = execution.now_ns, execution.events
+        self._changed_ns = execution.now_ns
+        self._changed_at = execution.events
+        self._began_ns = execution.now_ns
+        self._began_at = execution.events
         self._elections = 0
         self._serial = max(execution.operations, default=0) + 1  # of the write that a leader must confirm
         self._next_request_ns = 0
@@ -107,11 +112,14 @@ class FairRun:
                     self._take(Step("disconnect", node, own.peer))
 
     def _note_leaders(self) -> None:
-        execution, world = self._execution, self._execution.world
+        execution = self._execution
+        world = self._execution.world
         leaders = [node for node in world.leading if node in world.group.contenders]
         if leaders != self.leaders:
             self._elections += len(set(leaders) - set(self.leaders))
-            self.leaders, self._changed_ns, self._changed_at = leaders, execution.now_ns, execution.events
+            self.leaders = leaders
+            self._changed_ns = execution.now_ns
+            self._changed_at = execution.events
 
     def _needs_write(self) -> bool:
         """Return whether the leader takes requests, but has yet to show that it serves."""
@@ -121,7 +129,8 @@ class FairRun:
 
     def _find_next(self) -> tuple[float, Step | None]:
         """Return the next step and its true time, or no step if nothing will ever happen."""
-        execution, now_ns = self._execution, self._execution.now_ns
+        execution = self._execution
+        now_ns = self._execution.now_ns
         for node in self._nodes:
             if node not in execution.world.processes:
                 return now_ns, Step("restart", node)

@@ -77,7 +77,8 @@ def _observe(spec: ProtocolSpec) -> ObservedBehaviour:
         raise
     except (Exception, EndlessLoop, SystemExit):
         pass  # the first test case meets this bug again, and reports it
-    timers, declared_ns = execution.longest_timers, longest_timer(defaults)
+    timers = execution.longest_timers
+    declared_ns = longest_timer(defaults)
     active_ns = max([declared_ns, *(ns for name, ns in timers.items() if name not in untouched)])
     housekeeping = frozenset(name for name in untouched if timers[name] > HOUSEKEEPING_FACTOR * active_ns)
     longest_ns = max((ns for name, ns in timers.items() if name not in housekeeping), default=0)

@@ -43,7 +43,8 @@ def recover(execution: Execution, watch_events: float = inf) -> None:
         Impossible: No leader is guaranteed with the nodes that are running.
         Undecided: It takes too many events, or the failure need not be a bug.
     """
-    world, first = execution.world, len(execution.steps)
+    world = execution.world
+    first = len(execution.steps)
     nodes = [node for node in execution.machines if node in world.processes]
     execution.voters.forget_replaced()
     if not must_recover(execution, set(nodes)):
@@ -62,7 +63,8 @@ def recover(execution: Execution, watch_events: float = inf) -> None:
     if not must_recover(execution, set(nodes)) or _is_blocked_by_learner(execution, nodes):
         raise Undecided("a change of members has left the running nodes without a quorum")
     # The steps are replaced first, so that a replay also repeats an exception in the control.
-    taken, execution.steps[first:] = execution.steps[first:], [RECOVER]
+    taken = execution.steps[first:]
+    execution.steps[first:] = [RECOVER]
     steady = CONTROL_STEADY if failure.property == "stability" else STEADY
     is_bug = _settles_from_start(execution, nodes, recovery, steady)
     if is_bug:
@@ -75,7 +77,8 @@ def recover(execution: Execution, watch_events: float = inf) -> None:
 
 def must_recover(execution: Execution, nodes: Set[NodeId]) -> bool:
     """Return whether the protocol guarantees a leader if only these nodes are running."""
-    setup, group = execution.setup, execution.world.group
+    setup = execution.setup
+    group = execution.world.group
     ppm = find_common_assumptions(setup.spec, setup.parameters).clock_rate_ppm or DRIFT_MAX_PPM
     if not counts_in_steps(execution.world.conditions, "convergence") or setup.drifts_more_than(ppm):
         return False
@@ -101,7 +104,8 @@ def _is_blocked_by_learner(execution: Execution, nodes: list[NodeId]) -> bool:
 
 def _find_time_scale(execution: Execution) -> int:
     """Return the longest timer for which a recovery may have to wait, such as a back-off, in nanoseconds."""
-    spec, parameters = execution.setup.spec, execution.setup.parameters
+    spec = execution.setup.spec
+    parameters = execution.setup.parameters
     used = [ns for name, ns in execution.longest_timers.items() if name not in observe(spec).housekeeping]
     return max([find_longest_timer(spec, parameters), *used])
 

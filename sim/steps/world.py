@@ -126,7 +126,8 @@ class StepWorld:
             raise NeverRuns(
                 f"the spec has `releases_lock`, but {type(process).__name__} has no method `resign`"
             )
-        self.processes[node], self.handlers[node] = process, dict(process.handlers)
+        self.processes[node] = process
+        self.handlers[node] = dict(process.handlers)
         self.note(node, "started", self._starts[node])
         self._starts[node] += 1
         check_result(process.start())  # type: ignore[func-returns-value]
@@ -137,7 +138,8 @@ class StepWorld:
         if node not in self.processes:
             return
         self.follow(node, "crashed")
-        process, self.handlers[node] = self.processes.pop(node), {}
+        process = self.processes.pop(node)
+        self.handlers[node] = {}
         for save in self.stalled.pop(node, ()):
             self.note(node, "save_lost", save.record)
         if host_up and hasattr(process, "unsynced"):  # see `UsesPageCache`

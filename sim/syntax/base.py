@@ -165,7 +165,8 @@ def _reword_details(model: type[Model], error: ValidationError) -> list[ErrorAt]
 
 
 def _word_error(model: type[Model], detail: ErrorDetails) -> Reason:
-    kind, location = detail["type"], detail["loc"]
+    kind = detail["type"]
+    location = detail["loc"]
     fields_by_key = keys_of(model)
     if kind in (_WORDED, "value_error"):
         return get_reason(detail)
@@ -206,7 +207,8 @@ def read_arguments(
     Raises:
         ScenarioError: An argument is positional, or its key is given twice.
     """
-    name, values = f"{cls.__name__}()", dict(fixed or {})
+    name = f"{cls.__name__}()"
+    values = dict(fixed or {})
     if args:
         text = f"found {describe(args[0])} without a name, expected arguments of the form key=value"
         raise ScenarioError([Problem(name, 1, 1, "", text)])
@@ -261,7 +263,8 @@ def validate_arguments(
     result = validate_document(context, partial(validate, context=context))
     problems = list(document.problems)
     for mistake in result if isinstance(result, list) else ():
-        text, steps = str(mistake.reason), [str(step) for step in mistake.path]
+        text = str(mistake.reason)
+        steps = [str(step) for step in mistake.path]
         if len(steps) == 1:  # name the argument, not the key
             if keyword.iskeyword(steps[0]):
                 steps[0] += "_"

@@ -36,7 +36,8 @@ class WrongValue(Correction):
 
     def __init__(self, message: str, found: object, meant: object) -> None:
         super().__init__(message)
-        self.found, self.meant = found, meant
+        self.found = found
+        self.meant = meant
 
 
 class OtherForm(WrongValue):
@@ -53,7 +54,8 @@ class WrongKey(Correction, BadKey):
 
     def __init__(self, message: str, *meant: str, is_accepted: bool = False) -> None:
         super().__init__(message)
-        self.meant, self.is_accepted = meant, is_accepted
+        self.meant = meant
+        self.is_accepted = is_accepted
 
 
 def suggest_value(problem: str, found: object, meant: object) -> WrongValue:
@@ -89,7 +91,8 @@ class Corrector:
 
     def correct(self, errors: Iterable[ErrorAt]) -> bool:
         """Make the corrections among some errors, and return whether there were any."""
-        values, is_changed = _convert_lists(self._document.values, list), False
+        values = _convert_lists(self._document.values, list)
+        is_changed = False
         for location, reason in errors:
             path, existing = _locate(location, values)
             if not isinstance(reason, Correction) or path != existing:
@@ -109,7 +112,8 @@ class Corrector:
 
     def list_mistakes(self, remaining: Iterable[ErrorAt]) -> list[Mistake]:
         """Return what was corrected, and the errors that remain unless the parser has reported them."""
-        document, mistakes = self._document, []
+        document = self._document
+        mistakes = []
         for location, reason in remaining:
             path, existing = _locate(location, document.values)
             self._doubtful.add(_find_line(path))
@@ -157,7 +161,8 @@ class Corrector:
     def _move(self, mapping: Any, path: Path, meant: tuple[str, ...]) -> Path | None:
         if not isinstance(mapping, dict):  # the key is part of a text, as in `preconditions`
             return None
-        order, value = list(mapping), mapping.pop(path[-1])
+        order = list(mapping)
+        value = mapping.pop(path[-1])
         if not meant:
             return path
         new_path = (*path[:-1], *meant)

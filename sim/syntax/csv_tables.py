@@ -35,7 +35,8 @@ def read_column(path: Path, units: Mapping[str, int], name: str | None, unit: st
     _, first_row = table[0]
     header = []
     if not _is_number(first_row[0]):
-        header, table = [cell.lower() for cell in first_row], table[1:]
+        header = [cell.lower() for cell in first_row]
+        table = table[1:]
     sizes = {symbol.lower(): size for symbol, size in units.items()}
     index = _find_column(path, table, header, sizes, name, unit)
     suffix = unit or (header[index].rpartition("_")[2] if header else "")

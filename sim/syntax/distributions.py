@@ -129,7 +129,8 @@ def _read_by_fields(kind: type, content: object, unit: Quantity[int]) -> Distrib
     if not isinstance(content, Mapping):
         keys = ", ".join(field.name for field in fields(kind))
         problem = f"found {describe(content)}, expected a mapping with {keys}"
-        required, listed = list_required_fields(kind), content if isinstance(content, tuple) else (content,)
+        required = list_required_fields(kind)
+        listed = content if isinstance(content, tuple) else (content,)
         if kind in (Normal, Exponential) and len(listed) == len(required):  # the others have no usual order
             raise suggest_value(problem, content, dict(zip(required, listed, strict=True)))
         raise ValueError(problem)

@@ -146,7 +146,8 @@ def from_buckets(buckets: Buckets, maximum_ns: int | None, notices: list[str]) -
     if not all(0 <= count < 2**63 and count == int(count) for count in buckets.values()):
         raise ValueError("expected whole numbers of observations")
     edges, counts = [0, *map(int, bounds)], [0, *(int(buckets[bound]) for bound in bounds)]
-    total, last = int(buckets.get(math.inf, counts[-1])), write_duration(edges[-1])
+    total = int(buckets.get(math.inf, counts[-1]))
+    last = write_duration(edges[-1])
     if [*counts, total] != sorted([*counts, total]):
         raise ValueError("found a count below that of a lower bound, expected cumulative counts")
     if not total:

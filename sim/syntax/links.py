@@ -51,7 +51,8 @@ class _BurstLoss(Model):
 def _read_loss(loss: _BurstLoss | float, context: Context) -> Loss:
     if not isinstance(loss, _BurstLoss):
         return Loss(loss)
-    fraction, length = loss.burst.rate, loss.burst.length
+    fraction = loss.burst.rate
+    length = loss.burst.length
     # The good state must last at least one message on average: fraction <= length / (length + 1).
     if fraction * (length + 1) > length:
         limit = f"{100 * length / (length + 1):.4g}%"
@@ -128,11 +129,13 @@ def _check_round_trip(written: Mapping[str, object]) -> None:
 def reject_jitter(written: Mapping[str, object]) -> Mapping[str, object]:
     """Return a mapping unless its latency has a jitter, as in `jitter: 20ms` and netem's `100ms 20ms`."""
     rest = dict(written)
-    mean, jitter = rest.get("latency"), rest.pop("jitter", None)
+    mean = rest.get("latency")
+    jitter = rest.pop("jitter", None)
     if isinstance(mean, str) and jitter is None:
         mean, jitter, *_ = *re.split(r" ?(?:±|\+/?-) ?|(?<=s) ", mean, maxsplit=1), None
     if is_duration(mean) and is_duration(jitter):
-        low_ns, high_ns = max(0, duration(mean) - duration(jitter)), duration(mean) + duration(jitter)
+        low_ns = max(0, duration(mean) - duration(jitter))
+        high_ns = duration(mean) + duration(jitter)
         latency = f"{write_duration(low_ns)}..{write_duration(high_ns)}"
         text = f"found a jitter, which is written as a range; did you mean `latency: {latency}`?"
         raise WrongValue(text, written, rest | {"latency": latency})
@@ -263,7 +266,8 @@ class Network(LinkChanges):
         if not isinstance(self.latency, Constant):
             text = "a jitter needs a constant latency, such as 20ms; set one, or leave the jitter out"
             raise validation_error([(("jitter",), WrongKey(text) if self.latency else text)])
-        low_ns, high_ns = self.latency.value - self.jitter, self.latency.value + self.jitter
+        low_ns = self.latency.value - self.jitter
+        high_ns = self.latency.value + self.jitter
         if low_ns < 0:
             written = self._as_written()
             error = suggest_value("a jitter cannot exceed the latency", written["jitter"], written["latency"])
@@ -277,10 +281,12 @@ class Network(LinkChanges):
         if not isinstance(written, Mapping):
             return written
         rest = dict(written)
-        regions, latencies = rest.pop("regions", None), rest.get("latency")
+        regions = rest.pop("regions", None)
+        latencies = rest.get("latency")
         if not isinstance(regions, Mapping):
             return written
-        meant, found = dict(regions), "the latencies of regions in `latency`"
+        meant = dict(regions)
+        found = "the latencies of regions in `latency`"
         if {type(nodes) for nodes in regions.values()} == {tuple}:
             meant = {"place": {str(node): name for name in regions for node in regions[name]}}
             found = "lists of nodes in `regions`"

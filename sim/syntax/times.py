@@ -27,7 +27,8 @@ def read_time(written: object, context: Context) -> int:
     read_time_of_day(written)
     if not context.is_start_known:
         return 0
-    start_ns, duration_ns = context.start_ns, context.duration_ns
+    start_ns = context.start_ns
+    duration_ns = context.duration_ns
     if start_ns is None:
         raise ValueError(
             f"found the time of day {written}, but the scenario does not say when it starts; add a line "

@@ -156,7 +156,8 @@ def _describe_syntax_error(error: yaml.MarkedYAMLError, text: str, name: str, pa
     lines = _LINE_BREAK.split(text)
     line, column = (mark.line, mark.column) if mark else (0, 0)
     if line >= len(lines):  # libyaml counts one line more at the end of a text without a line break
-        line, column = len(lines) - 1, len(lines[-1])
+        line = len(lines) - 1
+        column = len(lines[-1])
     message = f"not YAML: {error.problem or error.context}"
     if "maximum nesting depth" in message:  # newer libyaml has its own limit and may reach it first
         message = TOO_DEEP

@@ -135,9 +135,11 @@ class OperationTally:
 
         As for availability, the time before the first leader is left out, unless there is no other.
         """
-        good, ended = self.good, self.writes
+        good = self.good
+        ended = self.writes
         if ended > self.early:
-            good, ended = good - self.early_good, ended - self.early
+            good = good - self.early_good
+            ended = ended - self.early
         return 1 - max(0, good - (lost - self.lost_uncounted)) / ended if ended else None
 
     @property

@@ -8,8 +8,8 @@ Two questions about a leader are kept apart:
   availability.
 
 Only a leader that is *ready* can be effective. It is ready from its election on or, if it has a replicated
-log, from its first commit, which the record `ReadyToServe` marks. Writes to an external store need no commit, so
-with one every leader is ready at once.
+log, from its first commit, which the record `ReadyToServe` marks. Writes to an external store need no commit,
+so with one every leader is ready at once.
 
 An isolated leader is impaired and not effective. The holder of a lease that is cut off only from the lock
 server is impaired, and remains effective until it steps down.

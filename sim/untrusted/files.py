@@ -169,7 +169,9 @@ def walk(root: Path, is_wanted: Callable[[Path, bool], bool]) -> Iterator[Path]:
         root: The folder.
         is_wanted: Given a path and whether it is a folder, returns whether to yield or to enter it.
     """
-    waiting, links, entered = [root], list[Path](), set[Path]()
+    waiting = [root]
+    links = list[Path]()
+    entered = set[Path]()
     while waiting or links:
         folder = waiting.pop() if waiting else links.pop(0)
         try:

@@ -40,7 +40,7 @@ OnReply = Callable[[StoreReply], None]
 REQUEST_IDS_PER_INCARNATION = 1_000_000_000
 """The size of the range of request numbers that is reserved for each incarnation of a process."""
 RETRY_BUDGET = 10
-"""The `StoreRequests.retry_budget` of a leader that serves clients, whose retries could keep a store overloaded."""
+"""The retry budget of a leader that serves clients, whose retries could keep a store overloaded."""
 
 
 class _Call(NamedTuple):
@@ -142,7 +142,8 @@ class StoreRequests:
             self._resend_within_budget(request)
 
     def _resend_within_budget(self, request: StoreWrite | StoreRead) -> None:
-        now_ns, retried_ns = self._node.now, self._retried_ns
+        now_ns = self._node.now
+        retried_ns = self._retried_ns
         while retried_ns and retried_ns[0] <= now_ns - self._retry_ns:
             retried_ns.popleft()
         if len(retried_ns) < self.retry_budget:
@@ -252,7 +253,8 @@ class Applications:
             claim.begin(token)
 
     def _on_led(self, name: str, term: int) -> None:
-        application, node = self._running[name], self._world.nodes[name]
+        application = self._running[name]
+        node = self._world.nodes[name]
         assert node.token is not None
         if application.fenced and not node.has_own_token:
             raise self._make_fencing_error("leads without a term", "pass a term to `host.lead`")

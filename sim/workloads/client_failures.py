@@ -27,7 +27,8 @@ class ClientFailures:
     """
 
     def __init__(self, world: World, client: str) -> None:
-        self._world, self._client = world, client
+        self._world = world
+        self._client = client
         self._timeout_ns = world.scenario.client_timeout_ns
         self._period = _Period()
         self._open: dict[int, tuple[int, _Period]] = {}  # when each request was sent, the oldest first

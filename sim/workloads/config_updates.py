@@ -93,7 +93,8 @@ class Publisher(Application):
 
     def _on_newest(self, reply: StoreReply) -> None:
         if reply.accepted:
-            self._newest, self._committing = reply.result, False
+            self._newest = reply.result
+            self._committing = False
             self._next.start_in_this_step()
 
     def _check(self) -> None:
@@ -103,7 +104,8 @@ class Publisher(Application):
             return
         self._next.schedule_next()
         if not self._committing:
-            self._newest, self._committing = self._newest + 1, True
+            self._newest = self._newest + 1
+            self._committing = True
             configuration = self._newest, self.host.id, term
             self.work(lambda: self._commit(term, configuration))
 
@@ -180,7 +182,8 @@ class Subscriber(Resource):
 
     def handle_write(self, source: NodeId, write: StoreWrite) -> int | None:
         """Apply a configuration. Return the previous number, or None if the configuration is ignored."""
-        configuration, before = Configured(*write.action), self.image.newest
+        configuration = Configured(*write.action)
+        before = self.image.newest
         is_same_leadership = (configuration.node, configuration.term) == (before.node, before.term)
         if (is_same_leadership or self.fence.fenced) and configuration.number < before.number:
             return None
@@ -195,7 +198,8 @@ class ConfigurationChecker(AnomalyChecker):
         super().__init__(world, SPEC.anomalies)
         self._publishers: dict[int, tuple[NodeId, int]] = {}
         self._newest_at = dict.fromkeys(name_subscribers(parameters), (0, world.now))  # (number, arrival)
-        self._interval_ns, self._work_ns = parameters.interval, parameters.work
+        self._interval_ns = parameters.interval
+        self._work_ns = parameters.work
         steady_delay_ns = parameters.interval // 2  # a whole interval would also hide a lost push
         self._deliveries = {
             name: Deliveries(world, name, parameters.interval, steady_delay_ns) for name in self._newest_at

@@ -142,7 +142,8 @@ class Primary(Application):
 
     def on_request(self, client: NodeId, request: Request) -> None:
         """Check leadership, then read the row that the command uses."""
-        term, update = self.node.leads(), (client, request.serial)
+        term = self.node.leads()
+        update = (client, request.serial)
         if term is None:
             self.answer(request, "not_leader")
         elif update not in self._in_progress:

@@ -31,7 +31,8 @@ class Deliveries:
 
     def __init__(self, world: World, node: str, interval_ns: int, steady_delay_ns: int = 0) -> None:
         self.interval_ns = interval_ns
-        self._world, self._node = world, node
+        self._world = world
+        self._node = node
         self._timeout_ns = world.scenario.client_timeout_ns
         self._steady_delay_ns = steady_delay_ns
         self._due_ns: int | None = None

@@ -247,7 +247,9 @@ class SectionChecker(AnomalyChecker):
             if node != self._holder:
                 self.measure("hand_over", free_ns)
             self._check_free_time(node, term, free_ns)
-        self._holder, self._free_since, self._was_released = node, None, False
+        self._holder = node
+        self._free_since = None
+        self._was_released = False
 
     def _check_free_time(self, node: NodeId, term: int, free_ns: int) -> bool:
         """Count a missed notification if the lock was free for too long, and return whether it was."""

@@ -93,7 +93,8 @@ class JobScheduler(Application):
     def _on_last_job(self, reply: StoreReply) -> None:
         if not reply.accepted:
             return
-        clock_ns, last_job = self._read_clock_ns(), reply.result
+        clock_ns = self._read_clock_ns()
+        last_job = reply.result
         if last_job is None:
             # A real schedule has no beginning for which a clock that is behind would have to wait.
             last_job = min(0, clock_ns // self._parameters.interval)
@@ -116,7 +117,8 @@ class JobScheduler(Application):
         if self._next_job * self._parameters.interval > self._read_clock_ns():
             self._schedule_next()  # as when the wall clock was set back while the timer was running
             return
-        term, job = self.node.leads(), self._next_job
+        term = self.node.leads()
+        job = self._next_job
         if term is not None:
             self.work(lambda: self.calls.write(term, (job,)))
             self._next_job += 1

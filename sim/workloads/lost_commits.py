@@ -53,7 +53,8 @@ class LostCommits:
         )
         if victims:
             world.tally.on_lost(at_ns for _, at_ns in victims)
-            node, detail = world.leader() or world.servers[0], "acknowledged, and missing from the final log"
+            node = world.leader() or world.servers[0]
+            detail = "acknowledged, and missing from the final log"
             world.trace.add_observation(
                 AnomalyDetected(
                     world.now, "updates_lost", node, node, 0, len(victims), detail, victims=victims
@@ -63,7 +64,8 @@ class LostCommits:
 
     def _list_final_logs(self) -> list[ReplicatedLog]:
         """Return the log of the newest leader or, if that is gone, all logs, since any may yet prevail."""
-        world, leader = self._world, self._world.leader()
+        world = self._world
+        leader = self._world.leader()
         logs = [getattr(world.nodes[node].disk.image, "log", None) for node in world.servers]
         if leader is not None:
             node = world.nodes[leader]

@@ -112,7 +112,8 @@ class Limiter(Application):
         if self._parameters.reload_counts:
             self._admitted |= Counter(dict(reply.result))
         self._ready_term = self._counted_term = term
-        held, self._held = self._held, []
+        held = self._held
+        self._held = []
         for arrived_ns, request in held:
             if self.host.now() - arrived_ns < self._parameters.deadline:
                 self.on_request(request.client, request)
@@ -122,7 +123,8 @@ class Limiter(Application):
 
     def on_request(self, client: NodeId, request: Request) -> None:
         """Check leadership and the counter. Forward an admitted request when the work is done."""
-        term, window = self.node.leads(), self._get_window()
+        term = self.node.leads()
+        window = self._get_window()
         if term is None:
             self.answer(request, "not_leader")
         elif term != self._ready_term:  # a rejection would send the client to search all other nodes
@@ -221,7 +223,8 @@ class WindowChecker(AnomalyChecker):
 
     def on_refused(self, node: NodeId, term: int) -> None:
         """Note a refusal. Only a refusal shows that somebody is waiting for an admission."""
-        now_ns, window_ns = self.world.now, self._parameters.window
+        now_ns = self.world.now
+        window_ns = self._parameters.window
         self._refusals.append(Decision(now_ns, is_refusal=True, node=node, term=term))
         due_ns = max(self._served_ns[0] + window_ns, self._served_ns[-1])
         # The last admission may still be on its way to the backend.
@@ -230,7 +233,8 @@ class WindowChecker(AnomalyChecker):
 
     def close(self) -> None:
         """Judge the decisions. That must wait until now, since admissions reach the backend in any order."""
-        limit, window_ns = self._parameters.limit, self._parameters.window
+        limit = self._parameters.limit
+        window_ns = self._parameters.window
         start_ns = self.world.kernel.start_ns
         for at_ns, _, node, term in find_excess(self._replay(self._admissions), limit, window_ns, start_ns):
             detail = f"more than {limit} in one window"

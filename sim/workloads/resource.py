@@ -283,7 +283,9 @@ class Resource:
 
     def on_request(self, source: NodeId, request: StoreWrite | StoreRead) -> None:
         """Accept or reject a request. `on_durable` completes it once its changes are on disk."""
-        accepted, result, changes_data = self.passes(request), None, False
+        accepted = self.passes(request)
+        result = None
+        changes_data = False
         if accepted:
             self._admit(request)
             if isinstance(request, StoreWrite):
@@ -295,7 +297,8 @@ class Resource:
         self.host.send(self.host.id, Durable(source, request, accepted, result, standing, changes_data))
 
     def _admit(self, request: StoreWrite | StoreRead) -> None:
-        admitted, token = self.image.admitted, self.fence.token(request.term, request.claim)
+        admitted = self.image.admitted
+        token = self.fence.token(request.term, request.claim)
         if token != admitted.token:
             self.write(Admitted(token, admitted.generation + 1))
 
@@ -325,9 +328,12 @@ class Resource:
         self.checker.on_read(rank)
 
     def _record_write(self, node: NodeId, write: StoreWrite, accepted: bool, result: object) -> None:
-        world, resource, highest = self.checker.world, self.host.id, self._highest_term
+        world = self.checker.world
+        resource = self.host.id
+        highest = self._highest_term
         terms = world.nodes[node].terms
-        term, rank = terms.of(write.term), terms.rank(node, write.term)
+        term = terms.of(write.term)
+        rank = terms.rank(node, write.term)
         if accepted:
             self._highest_term = max(highest, rank)
         if accepted:

@@ -10,7 +10,8 @@ from sim.workloads.resource import AnomalyChecker
 if TYPE_CHECKING:
     from sim.engine.world import World
 
-MISSED, REPEATED = "jobs_missed", "jobs_run_twice"
+MISSED = "jobs_missed"
+REPEATED = "jobs_run_twice"
 
 
 class ScheduledRuns(AnomalyChecker):
@@ -55,7 +56,8 @@ class ScheduledRuns(AnomalyChecker):
 
 def check_scheduled_runs(world: World) -> None:
     """Check the runs if the protocol has a schedule, unless the workload counts jobs of its own."""
-    schedule, workload = world.protocol.schedule, world.scenario.workload
+    schedule = world.protocol.schedule
+    workload = world.scenario.workload
     if schedule is None or (workload is not None and MISSED in workload.spec.anomalies):
         return
     interval_ns, _ = schedule(world.parameters)

@@ -51,7 +51,8 @@ class TimerQueue(Generic[T]):
 
     def fire_due(self) -> None:
         """Call back for the items whose deadline has come."""
-        due, now = self._due, self._host.now()
+        due = self._due
+        now = self._host.now()
         while due:
             at, _, item = due[0]
             if not self._is_needed(item):

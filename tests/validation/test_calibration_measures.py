@@ -151,10 +151,17 @@ def test_trials_in_a_row_are_told_apart() -> None:
     early = FaultStarted(5, 0, "pause", (), "", missed=True)
     second = FaultStarted(900 * MS, 0, "pause", ("n3",), ""), Paused(900 * MS, "n3")
     found = cluster(
-        early, BecameLeader(10, "n1", 1), *PAUSE, Campaigned(150 * MS, "n3", 2), BecameLeader(200 * MS, "n3", 2),
-        Resumed(230 * MS, "n1"), LostLeadership(230 * MS, "n1", 1, "quorum_lost"), *second,
-        LostLeadership(905 * MS, "n3", 2, "quorum_lost"), BecameLeader(950 * MS, "n2", 3),
-    )  # fmt: skip
+        early,
+        BecameLeader(10, "n1", 1),
+        *PAUSE,
+        Campaigned(150 * MS, "n3", 2),
+        BecameLeader(200 * MS, "n3", 2),
+        Resumed(230 * MS, "n1"),
+        LostLeadership(230 * MS, "n1", 1, "quorum_lost"),
+        *second,
+        LostLeadership(905 * MS, "n3", 2, "quorum_lost"),
+        BecameLeader(950 * MS, "n2", 3),
+    )
 
     assert [each(found) for each in EACH] == [(100.0, 50.0), (130.0, 5.0), (30.0, 0.0), (0.0, 0.0)]
     assert measures.last_leader_ms(found) == 50.0

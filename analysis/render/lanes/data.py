@@ -115,7 +115,8 @@ _ROLES: dict[str, tuple[Role, Condition]] = {
 
 def _split(part: LaneSegment, heard: Sequence[tuple[int, int]]) -> Iterator[LaneSegment]:
     """Yield the segment, split wherever the node began to follow another leader."""
-    since, leadership = part.from_ns, part.leadership
+    since = part.from_ns
+    leadership = part.leadership
     for at_ns, now in heard:
         if at_ns >= part.to_ns:
             break
@@ -216,7 +217,8 @@ def strikes(records: Sequence[Record]) -> list[FaultOccurrence]:
             lost.setdefault(record.at_ns, Counter()).update(node for link in record.links for node in link)
     occurrences = []
     for span in (span for span in fault_spans(records) if not span.start.missed):
-        fault, nodes = span.start, span.start.targets
+        fault = span.start
+        nodes = span.start.targets
         if fault.category == "partition" and span.from_ns in lost:
             links = lost[span.from_ns]
             nodes = nodes or tuple(links)  # a ring partition has no targets
@@ -247,8 +249,10 @@ def build_drawing(metrics: Metrics) -> dict[str, Any]:
     """Return the input of `<leader-lanes>`. Times are in µs, and nodes and leaderships are list indices."""
     facts = metrics.facts
     records = facts.run.records
-    start, led = facts.start, facts.leaderships
-    nodes, places = nodes_of(records), leadership_numbers(led)
+    start = facts.start
+    led = facts.leaderships
+    nodes = nodes_of(records)
+    places = leadership_numbers(led)
     lane = {node: place for place, node in enumerate(nodes)}
     judged = [record for record in facts.of(WriteReachedStore) if record.node in lane]
     return {
@@ -404,7 +408,8 @@ def _excerpts(facts: Facts) -> Iterator[tuple[str, int, tuple[int, int, int], st
         yield node, term, (at_ns, max(0, from_ns - margin_ns), to_ns + margin_ns), f"How {node} was elected"
     stale = next((write for write in facts.stale_writes if write.at_ns >= 0), None)
     if stale is not None and (stale.node, stale.term) in elected:
-        since, to = max(0, stale.at_ns - NEAR_NS // 2), stale.at_ns + NEAR_NS // 3
+        since = max(0, stale.at_ns - NEAR_NS // 2)
+        to = stale.at_ns + NEAR_NS // 3
         yield stale.node, stale.term, (stale.at_ns, since, to), STALE
 
 

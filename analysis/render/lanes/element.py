@@ -42,7 +42,8 @@ def element(
             violation of each invariant. This needs a full trace.
         shows: What is open at first, besides the lanes.
     """
-    data, run = build_drawing(metrics), metrics.facts.run
+    data = build_drawing(metrics)
+    run = metrics.facts.run
     excerpts = data["excerpts"]
     close_up = close_up or close_up_of(metrics, None)
     messages_by_index = dict(close_up["excerpts"])
@@ -113,7 +114,8 @@ def close_up_of(metrics: Metrics, excerpt: Excerpt | None) -> dict[str, Any]:
     `excerpts` is `[[index in the drawing, messages]]`, or [] if there is no such event or no message. If the
     trace has no messages, `excerpt` is called to get all trace events between two times.
     """
-    data, run = build_drawing(metrics), metrics.facts.run
+    data = build_drawing(metrics)
+    run = metrics.facts.run
     index = _most_notable(data, run)
     if index is None:  # nobody was elected, so show how that began
         at_us = from_us = to_us = data["outages"][0][0] if data["outages"] else 0

@@ -87,7 +87,8 @@ def lanes(records: Sequence[Record], scale: Scale) -> dict[str, list[Cell]]:
     empty = len(STATES) - 1, NOBODY
     by_node = {node: [empty] * scale.columns for node in nodes_of(records)}
     for part in parts(records):
-        cells, cell = by_node[part.node], (_rank(part), part.leadership)
+        cells = by_node[part.node]
+        cell = (_rank(part), part.leadership)
         for column in range(scale.column(part.from_ns), scale.column(part.to_ns - 1) + 1):
             if cell[0] <= cells[column][0]:
                 cells[column] = cell
@@ -225,7 +226,8 @@ def _labels_fit(step: int, scale: Scale) -> bool:
 
 LANES_MAX = 40
 _MARKS = {"^": "split brain", "!": "invariant violated"}
-COLUMNS_MIN, COLUMNS_MAX = 20, 400
+COLUMNS_MIN = 20
+COLUMNS_MAX = 400
 Line = list[tuple[str, str]]
 """The stretches of a line of text, each with its rich style."""
 

@@ -140,7 +140,8 @@ def _refuse_inapplicable(requirements: Iterable[Requirement], found: Sequence[As
 
 def _apply_rules(found: Assessment, deployment: Deployment, requirements: Sequence[Requirement]) -> None:
     """Add the findings of the rules, and report the requirements that a simulation cannot decide."""
-    system, election = deployment.system, found.election
+    system = deployment.system
+    election = found.election
     election.findings += rules.lint(deployment)
     for requirement in requirements:
         if requirement.figure.group not in TIMES and requirement.figure not in system.figure_names():
@@ -160,7 +161,8 @@ def _apply_rules(found: Assessment, deployment: Deployment, requirements: Sequen
 
 def _why_not_simulated(deployment: Deployment, requirement: Requirement) -> FileFinding | None:
     """Return the reason why a simulation cannot decide a requirement, or None if it can."""
-    system, text = deployment.system, str(requirement)
+    system = deployment.system
+    text = str(requirement)
     if not system.can_fail_over:
         return deployment.finding(
             "requirement-needs-failover", requirement=text, reason=system.prerequisites()
@@ -212,7 +214,8 @@ def _verdicts(requirements: Iterable[Requirement], measured: Measurement) -> dic
 
 
 def _measure(runner: ExperimentRunner, found: Assessment, deployment: Deployment, has_screen: bool) -> None:
-    system, required = deployment.system, figures_of(found.pending)
+    system = deployment.system
+    required = figures_of(found.pending)
     names, limits = _plan(system, found.detail)
     cases = system.cases() if found.detail == "full" else []
     wanted = {name: () for name in names} | required
@@ -263,7 +266,8 @@ def _doubt(runner: ExperimentRunner, found: Assessment, deployment: Deployment, 
 
 def _advise(found: Assessment, deployment: Deployment, requirement: Requirement) -> str:
     """Return what to do about a requirement that the figures do not meet."""
-    system, best = deployment.system, found.proposal and found.proposal.system
+    system = deployment.system
+    best = found.proposal and found.proposal.system
     if not found.recommended:
         fix = "None of the settings that were tried meets all requirements."
     elif isinstance(best, LeaseSystem) and best.margin_ns is None:
@@ -288,7 +292,8 @@ def _report_unmet(
 
 def _trade_off(deployment: Deployment, other: System) -> tuple[FigureName, ...]:
     """Return the figures that show what another configuration gains and costs."""
-    system, still_off = deployment.system, [safeguard.name for safeguard in other.safeguards()]
+    system = deployment.system
+    still_off = [safeguard.name for safeguard in other.safeguards()]
     names = [
         name
         for safeguard in system.safeguards()

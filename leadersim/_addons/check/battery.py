@@ -93,7 +93,8 @@ def is_valid(metrics: Metrics) -> bool:
 
 def _observed(metrics: Metrics, name: str) -> Observed | None:
     """Return the value of a metric or its lower bound, or None if the run had nothing to measure."""
-    bound, value = metrics.at_least(name), metrics[name]
+    bound = metrics.at_least(name)
+    value = metrics[name]
     if bound is not None:
         return Observed(bound, censored=True)
     return None if value is None else Observed(value)
@@ -137,13 +138,16 @@ def highest_passed(
     seeds do. The search ends when all seeds have passed at one level, so the result is observed and does not
     rest on monotonicity. Level 0 passes by definition.
     """
-    level, witness, passed = top, None, 0
+    level = top
+    witness = None
+    passed = 0
     for seed in cycle(seeds):
         if level == 0 or passed == len(seeds):
             break
         if crosses(level, seed):
             level = bisect_left(range(1, level), True, key=lambda lower: crosses(lower, seed))
-            witness, passed = seed, 0
+            witness = seed
+            passed = 0
         passed += 1
     return level, witness
 
@@ -176,7 +180,8 @@ class LimitSearch:
 
     def run(self) -> Limit:
         """Return the limit. Raise UserError if hardly any run has a leader for the fault to hit."""
-        sizes, used = self._sizes(), dict[int, int]()
+        sizes = self._sizes()
+        used = dict[int, int]()
         met: list[MetLimitation] = []
 
         def crosses(level: int, seed: int) -> bool:

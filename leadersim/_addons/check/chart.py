@@ -35,7 +35,8 @@ def charts(found: Assessment) -> list[Plot]:
 
 @apply_style
 def _draw(samples: dict[str, Distribution]) -> Axes:
-    ax, lines = axes_or_new(None), []
+    ax = axes_or_new(None)
+    lines = []
     for index, (label, sample) in enumerate(samples.items()):
         # A failover that did not finish keeps its line below 100 %.
         times = [value for value, censored in sample.observations if not censored]

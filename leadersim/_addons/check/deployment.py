@@ -87,7 +87,8 @@ def deployments_of(files: ParsedFiles) -> list[Deployment | None]:
 
 def deployment_of(election: ConfiguredElection, metrics: Sequence[EtcdMetrics]) -> Deployment:
     """Complete an election of the status `ok` with its options and etcd's metrics."""
-    product, options = system_of(election), election.options
+    product = system_of(election)
+    options = election.options
     metrics = metrics if election.system == "etcd" else ()
     settings, notes = dict(election.settings), [*election.notes, *(n for m in metrics for n in m.notes)]
     if product is ZooKeeperClients and options.session_timeout:
@@ -140,7 +141,8 @@ def _on_its_network(
 
 def _validated(deployment: Deployment) -> Deployment:
     """Add the protocol's notices, or the reason why it cannot simulate this configuration."""
-    system, settings = deployment.system, deployment.settings
+    system = deployment.system
+    settings = deployment.settings
     election = deployment.election
     if election.absent:
         return replace(deployment, skip_reason="some of its voters do not run; start or remove them")

@@ -31,7 +31,8 @@ def lines(findings: Sequence[FileFinding], look: terminal.OutputCapabilities | N
 
 def election_as_dict(found: Assessment) -> dict[str, Any]:
     """Return an election with its settings, verdicts and figures, as JSON values."""
-    election, deployment = found.election, found.deployment
+    election = found.election
+    deployment = found.deployment
     values = {
         "system": election.system,
         "name": election.name,
@@ -71,7 +72,8 @@ def election_as_dict(found: Assessment) -> dict[str, Any]:
 
 
 def _measurement_as_dict(measured: Measurement) -> dict[str, Any]:
-    faults, limits = [], dict[str, Any]()
+    faults = []
+    limits = dict[str, Any]()
     for case, sample in measured.samples.items():
         measures: Sequence[str] = ["failover"]
         if isinstance(measured.system, DatabaseSystem):

@@ -192,7 +192,8 @@ def _largest_survived(fault: str, samples: Mapping[FaultCase, CaseSample]) -> Li
 
 
 def _figure(measured: Measurement, name: FigureName, sources: Sequence[FaultCase]) -> MeasuredFigure:
-    system, (group, subject) = measured.system, name
+    system = measured.system
+    (group, subject) = name
     samples = [measured.samples[case] for case in sources]
     if group in TIMES:
         return samples[0].figure(system.measure_of(sources[0]), subject)

@@ -24,11 +24,13 @@ def scenarios(measured: Measurement) -> Iterator[dict[str, Any]]:
     for sample in measured.samples.values():
         yield from _worst_runs(system, sample)
     for (fault, kind), (_, beyond, number, _) in measured.limits.items():
-        case, (suffix, meaning, condition) = FaultCase(fault, beyond), _OUTCOMES[kind]
+        case = FaultCase(fault, beyond)
+        (suffix, meaning, condition) = _OUTCOMES[kind]
         if case in measured.samples or (number is None and kind != "survives"):
             continue
         if number is None:
-            meaning, condition = "the largest that was tried", _OUTCOMES["always"][2]
+            meaning = "the largest that was tried"
+            condition = _OUTCOMES["always"][2]
         values = _scenario(system, case, number or 0, fault + suffix, f"{case.size_text}, {meaning}")
         values["preconditions"] = [condition]
         if number is not None and kind != "always":  # the failed expectation is what `explain` explains
@@ -38,7 +40,8 @@ def scenarios(measured: Measurement) -> Iterator[dict[str, Any]]:
 
 def _worst_runs(system: System, sample: CaseSample) -> Iterator[dict[str, Any]]:
     """Yield the run behind each maximum. The names of all but the first end in their measure."""
-    case, measures = sample.case, ["failover"]
+    case = sample.case
+    measures = ["failover"]
     if isinstance(system, DatabaseSystem):
         measures = [sample.field(measure) for measure in HARMS]
     name = f"{case.fault}-{case.size / SECOND:g}s" if case.size else case.fault

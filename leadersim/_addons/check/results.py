@@ -287,9 +287,11 @@ def _ask_for_values(missing: list[str]) -> list[Block]:
     if not missing:
         return []
     if is_command_line():
-        where, code = "command", " \\\n".join(_as_options(missing))
+        where = "command"
+        code = " \\\n".join(_as_options(missing))
     else:
-        where, code = "call", f"settings={dict(setting.rsplit('=', 1) for setting in missing)}"
+        where = "call"
+        code = f"settings={dict(setting.rsplit('=', 1) for setting in missing)}"
     return [Paragraph(f"Add to the {where}, with your values:"), Code(code)]
 
 

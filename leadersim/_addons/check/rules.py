@@ -75,7 +75,8 @@ def _voters(deployment: Deployment) -> Iterator[FileFinding]:
 
 def _absent_voters(deployment: Deployment, quorum: int) -> FileFinding:
     election = deployment.election
-    known, running = election.sizes["members"], election.members - election.absent
+    known = election.sizes["members"]
+    running = election.members - election.absent
     if election.system in ("consul", "nomad"):  # the first election waits for all of bootstrap_expect
         quorum = known.value
     code = "absent-voters"
@@ -87,7 +88,8 @@ def _absent_voters(deployment: Deployment, quorum: int) -> FileFinding:
 
 def _coordinator(deployment: Deployment) -> Iterator[FileFinding]:
     """Report members that were replicated for availability, but whose coordinator survives no failure."""
-    election, servers = deployment.election, deployment.election.sizes.get("servers")
+    election = deployment.election
+    servers = deployment.election.sizes.get("servers")
     if not servers or servers.value > 2 or election.members == 1:
         return
     if servers.value == 2:
@@ -108,7 +110,8 @@ def _leaving(deployment: Deployment) -> Iterator[FileFinding]:
 
 def _session(deployment: Deployment) -> Iterator[FileFinding]:
     """Report a session timeout outside the bounds of ZooKeeper's servers."""
-    system, bounds = deployment.system, ("max_session_timeout", "min_session_timeout", "tick_time")
+    system = deployment.system
+    bounds = ("max_session_timeout", "min_session_timeout", "tick_time")
     if not isinstance(system, ZooKeeperClients) or not deployment.is_simulated:
         return
     if system.timeout_ns != system.values["session_timeout"]:
@@ -134,7 +137,8 @@ def _of_the_product(deployment: Deployment) -> Iterator[FileFinding]:
 
 def _graded(rule: BrokenRule, deployment: Deployment) -> str:
     """Return the code of a rule. How much the unsafe timers of a Lease matter depends on who chose them."""
-    system, election = deployment.system, deployment.election
+    system = deployment.system
+    election = deployment.election
     if not isinstance(system, Kubernetes) or not deployment.is_simulated:
         return rule.code
     is_written = any(deployment.settings[key].is_chosen for key in system.timers)
@@ -147,6 +151,7 @@ def _graded(rule: BrokenRule, deployment: Deployment) -> str:
 
 
 def _release_on_cancel(deployment: Deployment) -> Iterator[FileFinding]:
-    system, key = deployment.system, "release_on_cancel"
+    system = deployment.system
+    key = "release_on_cancel"
     if system.values.get(key) and system.members > 1:
         yield deployment.finding("release-of-successor", key)

@@ -43,11 +43,13 @@ def screens(assessments: Iterable[Assessment], with_charts: bool) -> Iterator[An
 
 
 def _results(found: Assessment, deployment: Deployment) -> Answer:
-    system, measured = deployment.system, found.measured
+    system = deployment.system
+    measured = found.measured
     title = f"{system.title}, {deployment.size_text}"
     if deployment.election.absent:
         title += f", {deployment.election.members - deployment.election.absent} running"
-    sentences, blocks = [], list[Block]()
+    sentences = []
+    blocks = list[Block]()
     if measured and found.detail != "findings":
         sentences = list(_summary(found, deployment, measured))
     if measured:
@@ -84,7 +86,8 @@ def _proviso(deployment: Deployment, figure: FigureName) -> str:
 def _failover(deployment: Deployment, measured: Measurement) -> Iterator[str]:
     system = deployment.system
     typical, slow = system.failover_figures
-    leader, median = system.leader_noun, measured.figures[typical]
+    leader = system.leader_noun
+    median = measured.figures[typical]
     tail = f"{slow.subject} {measured.figures[slow].text}"
     if median.censored:
         yield f"When the {leader}'s machine dies, service does not resume: the outage is {median.text}."
@@ -97,7 +100,9 @@ def _failover(deployment: Deployment, measured: Measurement) -> Iterator[str]:
 
 
 def _tolerance(found: Assessment, deployment: Deployment, measured: Measurement) -> Iterator[str]:
-    system, leader, figures = deployment.system, deployment.system.leader_noun, measured.figures
+    system = deployment.system
+    leader = deployment.system.leader_noun
+    figures = measured.figures
     names = [name for name in system.concerns if name.group == "survives"]
     survived = [name for name in names if figures[name].value]
     if limits := [f"{figures[name].text} of {system.noun(name.subject)}" for name in survived]:
@@ -132,9 +137,12 @@ def _safeguards(
 def _loss(
     found: Assessment, deployment: Deployment, measured: Measurement, name: FigureName
 ) -> Iterator[str]:
-    system, fault = deployment.system, name.subject
+    system = deployment.system
+    fault = name.subject
     case = max(case for case in system.cases() if case.fault == fault)
-    sample, leader, size = measured.samples[case], system.leader_noun, case.size_text
+    sample = measured.samples[case]
+    leader = system.leader_noun
+    size = case.size_text
     lost = _writes(sample.figure("lost_writes"))
     if fault != "replication_lag":
         lost += _proviso(deployment, name)
@@ -222,7 +230,8 @@ def _failovers(measured: Measurement) -> Section:
 
 def _limits(measured: Measurement) -> Section:
     system = measured.system
-    faults, kinds = dict.fromkeys(fault for fault, _ in measured.limits), system.limit_kinds("pause")
+    faults = dict.fromkeys(fault for fault, _ in measured.limits)
+    kinds = system.limit_kinds("pause")
     rows = (
         [system.label(FaultCase(fault)), *(_limit(measured, fault, kind) for kind in kinds)]
         for fault in faults

@@ -165,7 +165,8 @@ def service(
     programs = [main, *(each for each in (servers or {}).values() if not isinstance(each, Ensemble))]
     _check_importable(programs)
     _refuse_monkey_patching(main)
-    placement, listed = _Placement(dict(servers or {})), tuple(writes)
+    placement = _Placement(dict(servers or {}))
+    listed = tuple(writes)
     tolerated = placement.tolerated(listed) if tolerates is None else tuple(tolerates)
     peers = None
     if set(placement.programs) <= set(listed):

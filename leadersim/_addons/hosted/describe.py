@@ -72,11 +72,13 @@ def _json(body: bytes) -> str:
 
 
 def _redis(data: bytes) -> str:
-    words, at = [], 0
+    words = []
+    at = 0
     while match := _RESP.match(data, at):
         at = match.end()
         if match[1]:
-            word, at = _text(data[at : at + int(match[1])]), at + int(match[1]) + 2
+            word = _text(data[at : at + int(match[1])])
+            at = at + int(match[1]) + 2
             words.append(
                 word[:8] if re.fullmatch("[0-9a-f]{32,}", word) else word or '""'
             )  # hashes and tokens
@@ -92,7 +94,8 @@ def _counted(body: bytes) -> Iterator[str]:
     at = 2
     for _ in range(int.from_bytes(body[:2])):
         size = int.from_bytes(body[at : at + 4], signed=True)
-        value, at = body[at + 4 : at + 4 + max(0, size)], at + 4 + max(0, size)
+        value = body[at + 4 : at + 4 + max(0, size)]
+        at = at + 4 + max(0, size)
         binary = size <= 8 and not (value.isascii() and value.decode().isprintable())
         if size < 0:
             yield "NULL"
@@ -108,7 +111,9 @@ def _postgres(data: bytes, statements: dict[bytes, str]) -> str:
     parts: list[str] = []
     from_client = data[:1] in b"QPBX"
     while len(data) >= 5 and 4 <= (size := int.from_bytes(data[1:5])) < len(data):
-        kind, body, data = data[:1], data[5 : size + 1], data[size + 1 :]
+        kind = data[:1]
+        body = data[5 : size + 1]
+        data = data[size + 1 :]
         first, second, rest = (*body.split(b"\0", 2), b"", b"")[:3]
         if kind == b"P":
             statements[first] = _text(second)
@@ -133,7 +138,8 @@ def _zookeeper(data: bytes) -> str:
     """Return the operation and the path of a request. Replies do not say what they answer."""
     if int.from_bytes(data[:4]) != len(data) - 4:
         return ""
-    name, path = _OPERATIONS.get(int.from_bytes(data[8:12])), data[16 : 16 + int.from_bytes(data[12:16])]
+    name = _OPERATIONS.get(int.from_bytes(data[8:12]))
+    path = data[16 : 16 + int.from_bytes(data[12:16])]
     if data[4:8] == b"\xff\xff\xff\xfe":
         return "ping"
     if data[4:8] == b"\0\0\0\0" and data[28:32] == b"\0\0\0\x10":  # the version, and the size of a password

@@ -60,7 +60,8 @@ MAX_SERVERS = 4
 """The number of fork servers kept alive. The least recently used one is closed first."""
 EXIT_DISCONNECTED = 3
 """The exit status of a fork whose client has disconnected."""
-STARTUP_COST, EVENT_COST = 3000, 4
+STARTUP_COST = 3000
+EVENT_COST = 4
 """The cost of starting a hosted run, and of each of its events, in events of a built-in protocol."""
 LOOP_PATIENCE_S = 8
 """The `Watchdog.patience_s` for programs, which may compute for much longer than a protocol's handler."""
@@ -278,7 +279,8 @@ def serve() -> None:
     channel.send(files)
     gc.collect()
     gc.freeze()
-    status, server = 0, os.getpid()
+    status = 0
+    server = os.getpid()
     while status != EXIT_DISCONNECTED and select.select([channel], [], []):
         child = os.fork()  # the fork reads the request, so that the server's memory never changes
         if not child:
@@ -310,7 +312,8 @@ def _import(channel: Connection) -> list[str]:
         part.install()
     patches.patch_imported_names()
     # This copy of the service only provides its specification. What it configures is discarded with it.
-    initial, loaded = isolation.Namespace.active, isolation.Namespace({"HOSTNAME": "import"})
+    initial = isolation.Namespace.active
+    loaded = isolation.Namespace({"HOSTNAME": "import"})
     program: Preload = channel.recv()
     module = program.module
     if program.prepare is None:
@@ -415,7 +418,8 @@ def _start_watchdog() -> None:
         # This is no failure of the program: in reality, another thread might end the loop.
         patches.abort(f"{loop}, and busy waiting is not simulated; {SLEEP_IN_THE_LOOP}")
 
-    Watchdog.patience_s, Watchdog.abort = LOOP_PATIENCE_S, refuse_loop
+    Watchdog.patience_s = LOOP_PATIENCE_S
+    Watchdog.abort = refuse_loop
     signal.signal(signal.SIGALRM, check_progress)
     signal.setitimer(signal.ITIMER_REAL, HANG_TIMEOUT_S / 2, HANG_TIMEOUT_S / 2)
 

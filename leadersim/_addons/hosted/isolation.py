@@ -124,13 +124,15 @@ def _has_extension_module(package_folder: str) -> bool:
 
 def _load(spec: ModuleSpec, real: Any = _bootstrap._load_unlocked) -> ModuleType:
     """Execute a module, in the context that it belongs to. This replaces the last step of `import`."""
-    context, package = patches.current, _top(spec.name)
+    context = patches.current
+    package = _top(spec.name)
     if context is not None and spec.name in UNAVAILABLE:
         reason, advice = UNAVAILABLE[spec.name]
         raise Unavailable(patches.refusal(spec.name, f"{reason}, so {advice}"), name=spec.name)
     if package not in _is_shared:
         _is_shared[package] = _must_be_shared(spec)
-    shared, stack = _is_shared[package], [] if context is None else own(imports_in_progress)
+    shared = _is_shared[package]
+    stack = [] if context is None else own(imports_in_progress)
     stack.append(spec.name)
     try:
         with running(SHARED if shared and context is not None else context):
@@ -264,7 +266,8 @@ class _PerProcess:
     def __get__(self, obj: Any, owner: type | None = None) -> Any:
         if obj is None:
             return self
-        context, key = patches.current, (obj, self._name)
+        context = patches.current
+        key = (obj, self._name)
         if context is None or context is SHARED:
             return vars(obj)[self._name]
         if key not in context.state:
@@ -281,9 +284,11 @@ class _PerProcess:
 
 def _get_logger(manager: Any, name: str, real: Any = logging.Manager.getLogger) -> Any:
     """Return a logger, and enable it when this process first asks for it, as if it had just been created."""
-    logger, state = real(manager, name), patches.current.state
+    logger = real(manager, name)
+    state = patches.current.state
     if (logger, "created") not in state and (logger, "created") not in SHARED.state:
-        state[logger, "created"], logger.disabled = True, False
+        state[logger, "created"] = True
+        logger.disabled = False
     return logger
 
 

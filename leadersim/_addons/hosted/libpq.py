@@ -37,12 +37,15 @@ _TCP_OPTIONS = {
 class LibpqBridge:
     """One connection of libpq. Once it is attached, it stands for libpq's descriptor in `select`."""
 
-    error, eof, broken = 0, False, False
+    error = 0
+    eof = False
+    broken = False
 
     def __init__(self, given: dict[str, Any]) -> None:
         """Begin to connect to the server that the connection parameters name."""
         given = {name: os.environ.get(f"PG{name.upper()}") for name in ("host", "port", "user")} | given
-        host, port = given.get("hostaddr") or given["host"] or "/", given["port"] or 5432
+        host = given.get("hostaddr") or given["host"] or "/"
+        port = given["port"] or 5432
         if host[0] in "/@" or "," in f"{host}{port}" or given.get("service"):
             refuse("a PostgreSQL connection without exactly one host", "give the host name of a server")
         self._address = host, int(port)
@@ -54,8 +57,10 @@ class LibpqBridge:
                 if int(given.get(name) or 0) > 0:
                     self._far.setsockopt(socket.IPPROTO_TCP, option, int(given[name]))
         self._far.connect_ex(self._address)
-        self._end, self._fd = self._far._end, -1
-        self._inbound, self._answered = b"", False
+        self._end = self._far._end
+        self._fd = -1
+        self._inbound = b""
+        self._answered = False
         with running(None):
             self._near = _RealSocket(socket.AF_UNIX)
             # Error messages show the name, so it is the same in every run. Another run holds it only briefly.
@@ -70,7 +75,8 @@ class LibpqBridge:
     def attach(self, fd: int) -> None:
         """Accept the connection that libpq has begun on the descriptor `fd`."""
         with running(None):
-            listener, self._near = self._near, _RealSocket(fileno=self._near._accept()[0])
+            listener = self._near
+            self._near = _RealSocket(fileno=self._near._accept()[0])
             listener.close()
         self._near.setblocking(False)
         self._fd, program().stack.files[fd] = fd, self
@@ -112,10 +118,12 @@ class LibpqBridge:
             try:
                 data = self._far.recv(1 << 16)
             except OSError as error:
-                data, text = b"", f"SFATAL\0M{error.strerror}\0\0".encode()
+                data = b""
+                text = f"SFATAL\0M{error.strerror}\0\0".encode()
                 if not self._answered:  # libpq shows an ErrorResponse as the reason why it cannot connect
                     self._inbound += b"E" + struct.pack("!i", len(text) + 4) + text
-            self._inbound, self._answered = self._inbound + data, True
+            self._inbound = self._inbound + data
+            self._answered = True
             if not data:
                 self._far.close()
         if self._inbound:
@@ -151,7 +159,9 @@ def _bridge(fd: int) -> LibpqBridge:
 
 def _adapt_psycopg(psycopg: Any) -> None:
     """Connect through a bridge, and wait in Python. This works for psycopg 3.1 and later."""
-    generators, waiting, pq = psycopg.generators, psycopg.waiting, psycopg.pq
+    generators = psycopg.generators
+    waiting = psycopg.waiting
+    pq = psycopg.pq
 
     def connect_start(conninfo: bytes) -> Any:
         bridge = LibpqBridge(psycopg.conninfo.conninfo_to_dict(conninfo.decode()))
@@ -236,7 +246,8 @@ def _connection_class(base: Any) -> type:
 
 def _adapt_psycopg2(psycopg2: Any) -> None:
     """Connect through a bridge, and wait in the callback that psycopg2 offers to coroutine libraries."""
-    extensions, connect = psycopg2.extensions, psycopg2._connect
+    extensions = psycopg2.extensions
+    connect = psycopg2._connect
 
     def wait(connection: Any) -> None:
         deadline = None
@@ -250,7 +261,8 @@ def _adapt_psycopg2(psycopg2: Any) -> None:
                 raise psycopg2.OperationalError("connection to server failed: timeout expired")
 
     def connect_through_bridge(dsn: str, connection_factory: Any = None, **asynchronous: Any) -> Any:
-        base, given = connection_factory or extensions.connection, extensions.parse_dsn(dsn)
+        base = connection_factory or extensions.connection
+        given = extensions.parse_dsn(dsn)
         if not isinstance(base, type):
             refuse("a connection_factory that is not a class", "pass a subclass of psycopg2's connection")
         bridge = LibpqBridge(given)

@@ -32,7 +32,8 @@ def _record(text: str, error: BaseException | None, place: str) -> None:
     owner = patches.current
     if not isinstance(owner, Program) or owner.service.is_server:
         return
-    message, exception = text.strip().partition("\n")[0][:MESSAGE_MAX], ""
+    message = text.strip().partition("\n")[0][:MESSAGE_MAX]
+    exception = ""
     if error is not None:
         exception, reason = uncaught.describe(error)
         if exception.rpartition(".")[2] not in message or reason not in message:
@@ -42,7 +43,8 @@ def _record(text: str, error: BaseException | None, place: str) -> None:
     pattern = exception or _WORD_WITH_DIGIT.sub("*", message)
     if (place, pattern) not in own(_recorded):
         own(_recorded).add((place, pattern))
-        node, is_fatal = owner.host._node, error is not None and uncaught.is_fatal(error)
+        node = owner.host._node
+        is_fatal = error is not None and uncaught.is_fatal(error)
         # What a program logs does not affect the run, so the digest does not depend on its log level.
         node.trace.add_observation(ErrorLogged(node.now, node.name, message, pattern, place, is_fatal))
 

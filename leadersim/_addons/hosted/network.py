@@ -26,7 +26,8 @@ if TYPE_CHECKING:
 
 FIRST_FD = 512
 """The lowest descriptor of a socket or pipe. Those of files are real, and lower."""
-LOOPBACK, ANY_ADDRESS = "127.0.0.1", "0.0.0.0"
+LOOPBACK = "127.0.0.1"
+ANY_ADDRESS = "0.0.0.0"
 _IN_CLUSTER = re.compile(r"(?P<name>[^.]+)(\.default|\..*\bsvc\b.*)")
 """The longer names of a Service in Kubernetes, such as redis.default or redis.prod.svc.cluster.local."""
 KEEPALIVE = socket.SOL_SOCKET, socket.SO_KEEPALIVE
@@ -112,7 +113,8 @@ class SocketEndpoint:
     """The kernel's state of a socket, or of one end of a pipe."""
 
     def __init__(self, stack: NetworkStack, kind: int = socket.SOCK_STREAM) -> None:
-        self.stack, self.kind = stack, kind
+        self.stack = stack
+        self.kind = kind
         self.options = dict(DEFAULT_OPTIONS)
         self.connection: Connection | None = None
         self.inbox = bytearray()
@@ -123,7 +125,10 @@ class SocketEndpoint:
         self.datagrams: deque[tuple[bytes, Any]] = deque()
         self.backlog: deque[SocketEndpoint] = deque()
         self.other: SocketEndpoint | None = None  # the other end of a socket pair or pipe
-        self.address, self.port, self.peer, self.peer_port = ANY_ADDRESS, 0, "", 0
+        self.address = ANY_ADDRESS
+        self.port = 0
+        self.peer = ""
+        self.peer_port = 0
         self.blocking = True
         self.listening = self.eof = self.read_shut = False
         self.broken = False  # sending fails with EPIPE
@@ -135,7 +140,9 @@ class SocketEndpoint:
     def join(self, connection: Connection, port: int, peer_port: int) -> None:
         """Attach this endpoint to `connection`."""
         self.connection, connection.owner = connection, self
-        self.port, self.peer, self.peer_port = port, connection.peer, peer_port
+        self.port = port
+        self.peer = connection.peer
+        self.peer_port = peer_port
         node = self.stack.host._node
         self.joined_ns = node.now
         if connection.opener and node.trace.listeners.get(REQUEST_SENT):
@@ -170,7 +177,8 @@ class SocketEndpoint:
 
     def transmit(self, data: bytes) -> None:
         """Send bytes to the other end."""
-        stack, connection = self.stack, self.connection
+        stack = self.stack
+        connection = self.connection
         if self.other is not None:
             self.other.inbox += data
             stack.owner.notify()
@@ -190,7 +198,8 @@ class SocketEndpoint:
 
     def end_waits(self, reply: bytes) -> None:
         """Stop timing the requests to a server in `writes` that these bytes answer."""
-        waiting, self._unanswered = self._unanswered, []
+        waiting = self._unanswered
+        self._unanswered = []
         for origin, request in waiting:
             if may_answer(reply, request):
                 WriteChecker.current.end_wait(origin)
@@ -244,12 +253,15 @@ class NetworkStack:
     """The sockets, ports and connections of one program."""
 
     def __init__(self, host: NodeHost, owner: Program, names: Addresses) -> None:
-        self.host, self.owner, self.names = host, owner, names
+        self.host = host
+        self.owner = owner
+        self.names = names
         self.files: dict[int, SocketEndpoint] = {}
         self.ports: dict[tuple[int, int], SocketEndpoint] = {}  # bound sockets, by type and port
         self.on_send: Callable[[str], Origin | None] = lambda node: None  # called for each TCP write
         self.on_connect_ended: Callable[[str, int, bool], None] = lambda node, since_ns, is_open: None
-        self.digest, self.traced = host._node.trace.digest, host._node.trace.level == "full"
+        self.digest = host._node.trace.digest
+        self.traced = host._node.trace.level == "full"
         self.connections = _SocketConnections(self)
         self.handlers: dict[type, Handler] = {Datagram: self._on_datagram}
 
@@ -262,7 +274,8 @@ class NetworkStack:
 
     def pair(self) -> tuple[int, int]:
         """Return the descriptors of two connected endpoints."""
-        first, second = SocketEndpoint(self), SocketEndpoint(self)
+        first = SocketEndpoint(self)
+        second = SocketEndpoint(self)
         first.other, second.other = second, first
         return self.open(first), self.open(second)
 
@@ -317,7 +330,8 @@ class _SocketConnections(Connections):
             return
         listener = self._sockets.ports[socket.SOCK_STREAM, int(connection.service)]
         accepted = SocketEndpoint(self._sockets)
-        accepted.options, accepted.address = dict(listener.options), listener.address
+        accepted.options = dict(listener.options)
+        accepted.address = listener.address
         accepted.join(connection, listener.port, ephemeral_port(connection))
         listener.backlog.append(accepted)
 

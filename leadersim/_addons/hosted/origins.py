@@ -42,7 +42,8 @@ class Origins:
             taken = min(left, len(data) - self._offset)
             if not self._offset:
                 self._begin_request(self.current, data)
-            left, self._offset = left - taken, self._offset + taken
+            left = left - taken
+            self._offset = self._offset + taken
             if self._offset == len(data):
                 self._unread.popleft()
                 self._offset = 0
@@ -64,7 +65,8 @@ class Origins:
 
     def on_replied(self, now_ns: int) -> None:
         """Note that the server has written to the connection."""
-        self._replied_ns, self._owes_reply = now_ns, False
+        self._replied_ns = now_ns
+        self._owes_reply = False
 
     def _begins_write(self, data: bytes) -> bool:
         """Return whether a send counts as a write. The body of an HTTP request may be a send of its own."""

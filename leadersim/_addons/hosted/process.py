@@ -40,7 +40,8 @@ if TYPE_CHECKING:
 Main = Callable[..., Awaitable[Any] | None]
 POLL_NS = 10 * MS
 """How often a leader is asked again if the function passed to `leading` reads a clock itself."""
-READINESS_POLL_S, READINESS_LIMIT_NS = 0.1, 10 * SECOND
+READINESS_POLL_S = 0.1
+READINESS_LIMIT_NS = 10 * SECOND
 """How often a program checks whether etcd or ZooKeeper serves, and when in the run it starts regardless."""
 
 
@@ -71,8 +72,12 @@ class HostedProcess:
         `ensembles` has `Ensemble.is_serving` for each node of etcd or ZooKeeper.
         """
         HostedProcess.instances.append(self)
-        self.host, self.main, self.arguments, self.writes = host, main, arguments, writes
-        self.is_server, self._ensembles = is_server, ensembles or {}
+        self.host = host
+        self.main = main
+        self.arguments = arguments
+        self.writes = writes
+        self.is_server = is_server
+        self._ensembles = ensembles or {}
         self._node = node = host._node
         self.program = program = Program(host, names.number(host.id), node.incarnation)
         program.stack = stack = NetworkStack(host, program, names)
@@ -86,7 +91,8 @@ class HostedProcess:
             environment |= dict.fromkeys(("KUBERNETES_SERVICE_PORT", "KUBERNETES_SERVICE_PORT_HTTPS"), "443")
             files.provide(SERVICE_ACCOUNT, program.wall())
         self._namespace = isolation.Namespace(environment)
-        program.enter, program.leave = self._namespace.activate, self._after_turn
+        program.enter = self._namespace.activate
+        program.leave = self._after_turn
         self.delete_lock: Callable[[DeleteLock], object] = lambda command: None  # a server replaces it
         self._conditions: Conditions | None = None
         self.term: int | None = None
@@ -124,7 +130,8 @@ class HostedProcess:
     @contextmanager
     def _inside(self) -> Iterator[None]:
         """Run a block in the program's context, but outside its turn."""
-        previous, self.program.now = isolation.Namespace.active, self.host.now()
+        previous = isolation.Namespace.active
+        self.program.now = self.host.now()
         self._namespace.activate()
         try:
             with running(self.program):
@@ -279,7 +286,8 @@ class HostedProcess:
 
     def _current_term(self) -> int | None:
         """Return the term that the program leads, or None, and have it asked again when that may change."""
-        readings, self._is_overdue = self.program.clock_readings, False
+        readings = self.program.clock_readings
+        self._is_overdue = False
         belief = self._belief()
         if belief is None:
             return None

@@ -29,14 +29,16 @@ class PendingRequests:
     """The requests of one connection that have had no reply yet."""
 
     def __init__(self, node: Node, connection: Connection) -> None:
-        self._node, self._connection = node, connection
+        self._node = node
+        self._connection = connection
         self._pending: list[tuple[Request, bytes]] = []
         self._statements: dict[bytes, str] = {}
         self.is_lost = False  # a reply was lost, and so is all that arrives before the reset
 
     def sending(self, data: bytes) -> None:
         """Announce a write to the listeners of `request_sent`, unless it continues a request."""
-        node, text = self._node, describe(data, self._statements)
+        node = self._node
+        text = describe(data, self._statements)
         if self._pending and self._pending[-1][0].sent_ns == node.now and not is_complete(data):
             return
         request = Request(node.name, self._connection, text, node.now)

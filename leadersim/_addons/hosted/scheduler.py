@@ -32,12 +32,14 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 MAX_WAIT_NS = 1 << 60
-READING_NS, READINGS_MAX_NS = 250, 50_000
+READING_NS = 250
+READINGS_MAX_NS = 50_000
 """Each reading of a clock is this much later than the last, up to a limit within one instant.
 
 Code relies on clocks that never stand still: it divides by an elapsed time, or polls until that is positive.
 """
-SPIN_MAX_NS, SPINS_MAX = 1_000_000, 5000
+SPIN_MAX_NS = 1_000_000
+SPINS_MAX = 5000
 """A thread that reaches that limit is delayed, by at most this much and at most this often in a row."""
 SLEEP_IN_THE_LOOP = "simulated time advances only while a program blocks, so sleep in the loop"
 
@@ -51,7 +53,8 @@ class SteadyTimer(NodeTimer):
     """A timer that fires even while the process is paused. A freeze delays it if it is `in_kernel`."""
 
     def __init__(self, node: Node, name: str, callback: Callable[[], None], in_kernel: bool) -> None:
-        self._node, self._in_kernel = node, in_kernel
+        self._node = node
+        self._in_kernel = in_kernel
         super().__init__(name, node.kernel, node.clock, callback)
 
     @property
@@ -94,7 +97,8 @@ class Waiter:
         """Make the thread runnable. Return False if it was woken before."""
         if self.woken:
             return False
-        self.woken, self.timed_out = True, timed_out
+        self.woken = True
+        self.timed_out = timed_out
         self.ready.append(self)
         return True
 
@@ -148,7 +152,8 @@ class Program:
         self.clock_readings += 1
         if self._read_ns >= self.now + READINGS_MAX_NS and self._running and self.may_block:
             self._spin()
-        read_ns, now = self._read_ns + READING_NS, self.now
+        read_ns = self._read_ns + READING_NS
+        now = self.now
         if read_ns < now:
             read_ns = now
         elif read_ns > now + READINGS_MAX_NS:
@@ -193,14 +198,16 @@ class Program:
             self._run()
             self.leave()
         finally:
-            patches.current, self._running = None, False
+            patches.current = None
+            self._running = False
         if patches.refusals:
             raise NotSimulated(patches.refusals[0])
 
     def notify(self) -> None:
         """Wake the threads in `wait_until`, so that they check their conditions again."""
         self.notifications += 1
-        idle, self._idle = self._idle, []
+        idle = self._idle
+        self._idle = []
         for waiter in idle:
             waiter.wake()
         if idle and not self._running:
@@ -216,7 +223,9 @@ class Program:
         self.turn()
 
     def _run(self) -> None:
-        ready, timers, now = self._ready, self._timers, self.now
+        ready = self._ready
+        timers = self._timers
+        now = self.now
         if self.devices:
             self._poll_devices()
         while not self.exited:
@@ -272,7 +281,8 @@ class Program:
         if (loop := _get_running_loop()) is None:
             self._hub.switch()
         else:
-            hooks, task = sys.get_asyncgen_hooks(), current_task(loop)
+            hooks = sys.get_asyncgen_hooks()
+            task = current_task(loop)
             if task is not None:
                 _leave_task(loop, task)
             _set_running_loop(None)
@@ -349,7 +359,8 @@ class Program:
         if self._main is None:
             self._main, self.main_thread, thread._native_id = green, thread, self.pid
         waiter = self.waiter()
-        waiter.green_thread, waiter.parked = green, True
+        waiter.green_thread = green
+        waiter.parked = True
         waiter.wake()
 
     def finished(self, thread: threading.Thread) -> None:

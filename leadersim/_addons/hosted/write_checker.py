@@ -136,7 +136,9 @@ class WriteChecker(AnomalyChecker):
                         yield pending
 
     def _judge(self, server: NodeId, origin: Origin, accepted: bool) -> None:
-        world, node, term = self.world, origin.node, self._rank(origin)
+        world = self.world
+        node = origin.node
+        term = self._rank(origin)
         highest = self._highest.get(origin.store, NEVER_LED)
         if accepted:
             self._highest[origin.store] = max(highest, term)

@@ -168,7 +168,8 @@ def _intercept(function: FunctionType, items: list[tuple[str, Any]]) -> None:
     """Change a function in place, so that it reports the calls that match one of `items`."""
     code = function.__code__
     real = FunctionType(code, function.__globals__, None, function.__defaults__, function.__closure__)
-    real.__kwdefaults__, real.__qualname__ = function.__kwdefaults__, function.__qualname__
+    real.__kwdefaults__ = function.__kwdefaults__
+    real.__qualname__ = function.__qualname__
 
     def call(*args: Any, **kwargs: Any) -> Any:
         if (path := _listed_as(items, args)) is None:
@@ -178,11 +179,14 @@ def _intercept(function: FunctionType, items: list[tuple[str, Any]]) -> None:
             return work.follow(real(*args, **kwargs))
 
     if code.co_flags & inspect.CO_COROUTINE:
-        prefix, keyword = "async ", "await"
+        prefix = "async "
+        keyword = "await"
     elif code.co_flags & inspect.CO_GENERATOR:
-        prefix, keyword = "", "yield from"
+        prefix = ""
+        keyword = "yield from"
     else:
-        prefix, keyword = "", ""
+        prefix = ""
+        keyword = ""
     source = _FORWARDER.replace("{prefix} ", prefix).format(
         cells=", ".join(f"cell{number}" for number in range(len(code.co_freevars))),
         keyword=keyword,

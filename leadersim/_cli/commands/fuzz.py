@@ -133,15 +133,18 @@ def fuzz(
 
     line = Line(progress, quiet)
     campaign.on_found = partial(_announce, line, quiet)
-    stopped, codes = "", []
+    stopped = ""
+    codes = []
     try:
         with line:
             campaign.run(SearchLimits(None if budget_ns is None else budget_ns / 1e9, cases), jobs, scheduler)
     except KeyboardInterrupt as interruption:
         may_hang_elsewhere = ":" in protocol and jobs != 1 and not campaign.counterexample
-        stopped, codes = _interrupted(interruption, may_hang_elsewhere), [Exit.INTERRUPTED]
+        stopped = _interrupted(interruption, may_hang_elsewhere)
+        codes = [Exit.INTERRUPTED]
     except SweepLost as lost:
-        stopped, codes = str(lost), [Exit.INCOMPLETE]
+        stopped = str(lost)
+        codes = [Exit.INCOMPLETE]
     result = campaign.result()
     if stopped and campaign.counterexample:
         stopped += " while shrinking: the counterexample fails, but is larger than it needs to be"

@@ -127,7 +127,8 @@ class SampledConfig:
         The phases are sized to fit into half of `steps` engine steps, which leaves the other half for clients
         and faults. Without `recovers` there is no recovery phase, and without `quiescent` no steady phase.
         """
-        measured, timeouts = self.probed.failover_ns, self.timeouts
+        measured = self.probed.failover_ns
+        timeouts = self.timeouts
         failover = measured or rng.choice(sorted(timeouts)[-3:])
         affordable = 0.5 * steps / self.probed.steps_per_ns if self.probed.steps_per_ns else 1e18
         within = (8 * failover if measured else 2 * sum(timeouts)) + 20 * self.latency_ns
@@ -330,7 +331,8 @@ class CaseGenerator:
 
     def _targeted(self, rng: Stream, number: int, group: CaseGroup) -> Fragment:
         """Return the scenario of a group, plus faults triggered by events in its profile."""
-        failover, within = group.context.failover_ns, group.within_ns
+        failover = group.context.failover_ns
+        within = group.within_ns
         span = failover * (log_uniform(rng, 3, 15) if within else FAILOVERS_PER_CASE)
         # Keep running after recovery: state that the faults left behind may break the cluster only later.
         settle = failover * log_uniform(rng, 1, 3) if within and rng.chance(0.6) else 0
@@ -424,7 +426,8 @@ class CaseGenerator:
         }
 
     def _context(self, config: SampledConfig, failover: float, span: float) -> FaultContext:
-        victims, has_service = self._victims(config.tolerates), len(self.spec.roles) > 1
+        victims = self._victims(config.tolerates)
+        has_service = len(self.spec.roles) > 1
         return FaultContext(
             config.timeouts,
             config.latency_ns,
@@ -471,7 +474,8 @@ class CaseGenerator:
         """Sample a latency and, unless `given`, settings. Prefer those with which a failover succeeds."""
         for _ in range(ATTEMPTS):
             parameters = self.sampler.draw(rng, quiescent) if given is None else given
-            timeouts, tolerates = timeouts_of(self.spec, parameters), self._fault_model(rng, parameters)
+            timeouts = timeouts_of(self.spec, parameters)
+            tolerates = self._fault_model(rng, parameters)
             latency_fraction = 0.002 if quiescent else log_uniform(rng, 0.003, 0.2 if recovers else 0.7)
             latency = min(latency_fraction * min(timeouts), (tolerates.delay_ns or 1e18) / 4)
             probed = self._probe(rng, parameters, latency)
@@ -545,7 +549,8 @@ class CaseGenerator:
     def _opposed_clocks(self, rng: Stream, config: SampledConfig) -> Fragment:
         """Return clocks that each run as fast or as slowly as the fault model allows."""
         ppm = largest_drift_ppm(config.tolerates, DEFAULT_DRIFT_PPM)
-        slow, fast = f"-{ppm}ppm", f"{ppm}ppm"
+        slow = f"-{ppm}ppm"
+        fast = f"{ppm}ppm"
         if len(self.spec.roles) > 1 and rng.chance(0.6):  # a lease then outlasts its expiry at the servers
             return {"drift": {"contenders": slow, "servers": fast}}
         nodes = group_of(self.spec, config.parameters).contenders
@@ -568,7 +573,8 @@ class CaseGenerator:
         if not self._log:
             # Releasing the lock after each job gives about seven times as many leaderships.
             if not quiescent and rng.chance(0.3):
-                held, long = us(gap_ns), us(2 * gap_ns)
+                held = us(gap_ns)
+                long = us(2 * gap_ns)
                 lock = {"hold": [held, held], "gap": held, "notification_timeout": long, "fenced": True}
                 return {"name": "distributed-lock", **lock}
             return {"name": "external-store", "rate": rate, "fenced": True}

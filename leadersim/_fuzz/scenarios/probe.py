@@ -71,7 +71,10 @@ def probe(
 
 def _measure_failover(cluster: Cluster, silent: bool) -> tuple[int, int]:
     """Crash the first leader. Return the time until the next one (0 if none) and the steps taken."""
-    kernel, records, seen, died_ns = cluster.kernel, cluster.trace.events, 0, 0
+    kernel = cluster.kernel
+    records = cluster.trace.events
+    seen = 0
+    died_ns = 0
     for steps in range(STEPS):
         if not kernel.queue:
             break

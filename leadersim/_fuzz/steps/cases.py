@@ -47,13 +47,15 @@ class StepCases:
 
         The settings are derived from those of `near`, if it is given.
         """
-        spec, rng = self.sampler.spec, Seed(number).stream("drift")
+        spec = self.sampler.spec
+        rng = Seed(number).stream("drift")
         parameters = (
             self._parameters(number // GROUP_SIZE) if near is None else self.sampler.for_steps(near, rng)
         )
         drift = {}
         if ppm := largest_drift_ppm(strictest_assumptions(spec, parameters), if_unbounded=0):
-            group, ppb = group_of(spec, parameters), ppm * PPB_PER_PPM
+            group = group_of(spec, parameters)
+            ppb = ppm * PPB_PER_PPM
             drift = {node: rng.choice((-ppb, ppb)) for node in (*group.contenders, *group.servers)}
         return Setup(spec, parameters, number, drift, self._ignore)
 
@@ -76,7 +78,8 @@ class StepCases:
 @quiet_collector()
 def explore(setup: Setup, number: int, turns: int = 0) -> StepCase:
     """Run the test case with this number, for `turns` turns of the scheduler or for one of `TURNS`."""
-    execution, rng = Execution(setup), Seed(number).stream("steps")
+    execution = Execution(setup)
+    rng = Seed(number).stream("steps")
     scheduler = StepScheduler(execution, rng, timeouts_of(setup.spec, setup.parameters))
     finding = judged(execution, partial(scheduler.drive, turns or rng.choice(TURNS)))
     return StepCase(execution, finding, scheduler.elections)

@@ -111,7 +111,8 @@ class StepScheduler:
 
     def drive(self, turns: int) -> None:
         """Take steps for `turns` turns, or until the first violation."""
-        rng, ready = self._rng, self._ready
+        rng = self._rng
+        ready = self._ready
         moves, weights = self._draw_moves()
         for event in EVENTS:
             self._world.listen(event, partial(self._react, event))
@@ -181,7 +182,10 @@ class StepScheduler:
 
     def _draw_moves(self) -> tuple[list[tuple[Move, Callable[[], NodeId]]], list[float]]:
         """Return the moves, each with the function that chooses its node, and their cumulative weights."""
-        rng, leader, anyone, victim = self._rng, self._leader, self._anyone, self._victim
+        rng = self._rng
+        leader = self._leader
+        anyone = self._anyone
+        victim = self._victim
         faults = rng.choice((0.05, 0.15, 0.5))
         elections = rng.choice((0.1, 0.3, 1))  # some bugs need a leader that lasts
         needed: list[tuple[Move, Callable[[], NodeId], float]] = [
@@ -274,7 +278,8 @@ class StepScheduler:
     # Routine work -------------------------------------------------------------------------------
 
     def _deliver(self, sent: SentMessage) -> None:
-        step, rng = sent.step, self._rng
+        step = sent.step
+        rng = self._rng
         if sent.channel is not None and sent.has_arrived:
             return
         self._seen[step.value] += 1
@@ -396,7 +401,8 @@ class StepScheduler:
 
         Requests are held back for a while before that, since none need be due just then.
         """
-        rng, execution = self._rng, self._execution
+        rng = self._rng
+        execution = self._execution
         if holder not in self._world.leading:
             return
         self._restart_all("")
@@ -417,7 +423,8 @@ class StepScheduler:
             self._run_until(execution.now_ns)
 
     def _cut_off_holder(self, holder: NodeId) -> None:
-        rng, due = self._rng, self._execution.machines[holder].due
+        rng = self._rng
+        due = self._execution.machines[holder].due
         if rng.chance(0.3):  # a renewal may be wrong where the first grant is right
             self._heal("")
             self._run_until(max(due.values(), default=0))
@@ -434,7 +441,8 @@ class StepScheduler:
 
     def _disturb_renewal(self, holder: NodeId) -> None:
         """Let a renewal begin. Then its replies come at the last moment, or old ones come in their place."""
-        rng, execution = self._rng, self._execution
+        rng = self._rng
+        execution = self._execution
         self._heal("")
         self._run_until(min(execution.machines[holder].due.values(), default=0) - 1)
         self._fire_next([holder])
@@ -463,7 +471,8 @@ class StepScheduler:
 
     def _isolate(self, *side: NodeId) -> None:
         others = [node for node in self._nodes if node not in side]
-        outwards, inwards = set(product(side, others)), set(product(others, side))
+        outwards = set(product(side, others))
+        inwards = set(product(others, side))
         self._set_cut(outwards | inwards if self._rng.chance(0.8) else self._rng.choice((outwards, inwards)))
         self._cut_off = min(side, others, key=len)
 
@@ -482,7 +491,8 @@ class StepScheduler:
 
     def _set_cut(self, cut: set[tuple[NodeId, NodeId]]) -> None:
         """Replace the partition. Some of the messages that it has held back arrive now, and all of TCP."""
-        self._cut, self._cut_off = cut, ()
+        self._cut = cut
+        self._cut_off = ()
         late = self._rng.choice((0, 0, 1, 4, 20))
         self._ready += self._delayed[:late]
         self._held += self._delayed[late:]
@@ -496,7 +506,8 @@ class StepScheduler:
 
     def _release(self, node: NodeId) -> None:
         """Deliver one old message, or the last few of its link. Rare classes are as likely as common ones."""
-        rng, old = self._rng, [sent for sent in self._held if sent.step.node == node]
+        rng = self._rng
+        old = [sent for sent in self._held if sent.step.node == node]
         if not old:
             return
         kind = rng.choice(list(dict.fromkeys(sent.step.value for sent in old)))
@@ -561,7 +572,9 @@ class StepScheduler:
 
     def _require_recovery(self, *survivors: NodeId) -> None:
         """Require a leader, usually of the fewest nodes that must have one: others can hide a stuck node."""
-        rng, world, execution = self._rng, self._world, self._execution
+        rng = self._rng
+        world = self._world
+        execution = self._execution
         if self._recovery_events > RECOVERY_SHARE * execution.events:
             return
         self._restart_all("")
@@ -609,7 +622,8 @@ class StepScheduler:
 
     def _overtake(self, node: NodeId) -> None:
         """Delay the messages of a node while the lock is released, so that it acts on stale facts."""
-        rng, ready = self._rng, self._ready
+        rng = self._rng
+        ready = self._ready
         delayed = [work for work in ready if isinstance(work, SentMessage) and node in work.step.nodes]
         ready[:] = [work for work in ready if work not in delayed]
         self._hand_over(self._holder())
@@ -629,7 +643,8 @@ class StepScheduler:
         self._take(Step("transfer", node, self._rng.choice([n for n in roles if roles[n] is roles[node]])))
 
     def _change_members(self, node: NodeId) -> None:
-        rng, contenders = self._rng, self._world.group.contenders
+        rng = self._rng
+        contenders = self._world.group.contenders
         change: dict[str, tuple[NodeId, ...]] = defaultdict(tuple)
         for member in rng.subset(contenders, rng.choice((1, 1, 1 + rng.randrange(0, len(contenders))))):
             change[rng.choice(("voters", "voters", "voters", "removed", "learners"))] += (member,)

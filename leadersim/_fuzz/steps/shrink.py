@@ -30,7 +30,8 @@ from sim.steps.observation import observe
 
 EVENTS = 600_000
 """The budget, in the unit of `Execution.events`. It takes some 20 CPU seconds."""
-START_EVENTS, LOOP_EVENTS = 20, 5000
+START_EVENTS = 20
+LOOP_EVENTS = 5000
 """The cost of starting an execution, and of noticing that it is in a loop."""
 FURTHER_CASES = 150
 """How many test cases are tried at a time in the search for a shorter way to the same violation."""
@@ -52,7 +53,8 @@ def shrink_steps(
     execution: Execution, finding: CaseFinding, cases: StepCases, keep: Callable[[Execution], None]
 ) -> None:
     """Shrink an execution. `keep` receives the best one, even if the shrinking is interrupted."""
-    budget, numbers = _EventBudget(), count()
+    budget = _EventBudget()
+    numbers = count()
     best = _StepShrinker(execution, finding, cases, budget)
     try:
         best = _StepShrinker(_find_shorter(execution, finding, cases, budget), finding, cases, budget)
@@ -87,7 +89,8 @@ def _find_shorter(
 
     The cost of deleting steps grows with the square of their number, and most of a long list is a preamble.
     """
-    number, seeds = execution.setup.seed, count()
+    number = execution.setup.seed
+    seeds = count()
     while EVENTS - budget.left < min(3 * len(execution.steps) ** 2, EVENTS // 2):
         seed = next(seeds)
         # The weights of the scheduler that found the bug are the most likely to find it again.
@@ -151,7 +154,9 @@ class _StepShrinker:
 
     def _perturbed(self) -> list[_Item]:
         """Return the steps with one random change."""
-        rng, nodes, items = self._rng, list(self.execution.machines), self._items.copy()
+        rng = self._rng
+        nodes = list(self.execution.machines)
+        items = self._items.copy()
         first, second = sorted(rng.randrange(0, len(items)) for _ in range(2))
         if rng.chance(0.5):
             second = min(second, first + rng.randrange(1, 6))
@@ -167,7 +172,8 @@ class _StepShrinker:
             case 4:
                 items = items[:first] + items[first + 1 : second] + items[second + 1 :]
             case 5:  # a later leader may take the place of an earlier one
-                one, other = rng.choice(nodes), rng.choice(nodes)
+                one = rng.choice(nodes)
+                other = rng.choice(nodes)
                 items = items[:first] + _renamed(items[second:], {one: other, other: one})
             case 6:  # a step that is useful elsewhere may replace a detour
                 items[first : first + rng.randrange(1, 5)] = [_Item(rng.choice(items).step, -1)]
@@ -223,13 +229,15 @@ class _StepShrinker:
 
     def _merge_timers(self) -> None:
         """Replace consecutive timers with one wait, in which punctual timers fire by themselves."""
-        timed, merged = Execution(self.execution.setup), []
+        timed = Execution(self.execution.setup)
+        merged = []
 
         def measure() -> None:
             for passes_time, group in groupby(
                 self.execution.steps, lambda step: step.action in ("timer", "wait")
             ):
-                steps, began_ns = list(group), timed.now_ns
+                steps = list(group)
+                began_ns = timed.now_ns
                 _take_possible(steps, timed)
                 if passes_time and len(steps) > 1:
                     steps = [Step("wait", "", timed.now_ns - began_ns - STEP_NS)]
@@ -250,7 +258,8 @@ class _StepShrinker:
 
     def _delete_nodes(self, setting: str) -> None:
         """Remove one node or, to keep a majority a majority, two. Those after them move up."""
-        size, group = getattr(self.execution.setup.parameters, setting), self.execution.world.group
+        size = getattr(self.execution.setup.parameters, setting)
+        group = self.execution.world.group
         for nodes in dict.fromkeys((group.contenders, group.servers)):
             if len(nodes) != size or size <= 3:
                 continue
@@ -308,7 +317,8 @@ def _replay(execution: Execution, items: Iterable[_Item]) -> None:
     taken_as: dict[int | None, int] = {0: 0}  # the new position of each step, by its old one
     for step, position, sent_in, rank in items:
         if step.action == "receive":
-            alike, cause = execution.sent[step.source, step.node, step.value], taken_as.get(sent_in)
+            alike = execution.sent[step.source, step.node, step.value]
+            cause = taken_as.get(sent_in)
             if not alike:
                 continue
             same = [sent for sent in alike if sent.sent_in == cause][: rank + 1]

@@ -33,7 +33,8 @@ class Bootstrap(AwaitMembers):
 
     def __init__(self, server: Raft, parameters: BootstrapParameters) -> None:
         super().__init__(server, parameters)
-        self._host, self._state = server.host, parameters.initial_cluster_state
+        self._host = server.host
+        self._state = parameters.initial_cluster_state
         self._has_started = False
         self._awaited = set(server.peers)
         self._has_found_cluster = False

@@ -274,8 +274,10 @@ class EtcdClient:
 
     def _on_ping_timer(self) -> None:
         """Ping idle connections, and close those that do not reply (gRPC keepalive)."""
-        now, interval = self.host.now(), self._parameters.ping_interval
-        timeout, at = self._parameters.keep_alive_timeout, now + interval
+        now = self.host.now()
+        interval = self._parameters.ping_interval
+        timeout = self._parameters.keep_alive_timeout
+        at = now + interval
         for endpoint in self._endpoints:
             connection = endpoint.connection
             if connection is None:
@@ -323,7 +325,8 @@ class Session:
     def begin(self, lease: LeaseId, asked_at: int) -> None:
         """Start renewing a granted lease that was requested at `asked_at` on the local clock."""
         self._stop()
-        self.lease, self.over = lease, False
+        self.lease = lease
+        self.over = False
         now = self._next = self._host.now()
         if self._by_request:
             self._deadline = asked_at + self._validity
@@ -488,6 +491,7 @@ class EtcdScriptRunner:
         self._watch = self._client.watch(step.key, step.revision, on_change, prefix)
 
     def _end_watch(self) -> None:
-        watch, self._watch = self._watch, None
+        watch = self._watch
+        self._watch = None
         if watch is not None:
             self._client.unwatch(watch)

@@ -133,7 +133,8 @@ def timer_rules(heartbeat_ns: int, election_ns: int, environment: Environment) -
     """
     rtt_ns = environment.round_trip_ns
     timeout_ns = election_ticks(heartbeat_ns, election_ns) * heartbeat_ns
-    names, fix = ("election_timeout", "heartbeat_interval"), _fix(heartbeat_ns, election_ns, environment)
+    names = ("election_timeout", "heartbeat_interval")
+    fix = _fix(heartbeat_ns, election_ns, environment)
     if timeout_ns < ROUND_TRIPS_MIN * rtt_ns:
         fields = {"timeout": timeout_ns / SECOND, "rtt": rtt_ns / SECOND}
         yield BrokenRule("timeout-below-ten-round-trips", names, fix, _TUNING, fields)
@@ -150,7 +151,8 @@ def timer_rules(heartbeat_ns: int, election_ns: int, environment: Environment) -
 
 def _fix(heartbeat_ns: int, election_ns: int, environment: Environment) -> dict[str, int]:
     """Return the timers to change so that all rules hold, or nothing if etcd would refuse them."""
-    rtt_ns, fix = environment.round_trip_ns, {}
+    rtt_ns = environment.round_trip_ns
+    fix = {}
     if 2 * heartbeat_ns < rtt_ns:
         heartbeat_ns = fix["heartbeat_interval"] = round_up(rtt_ns, 10 * MS)
     slowest_ns = max((fsync_ns for fsync_ns, _ in environment.slow_fsyncs), default=0)

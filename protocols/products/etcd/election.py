@@ -117,7 +117,8 @@ class Election(QueueEntry):
     def resign(self) -> Script:
         """Delete the key if it is still the same one (`Resign`)."""
         if self.revision:
-            guard, self.revision = self._guard(), 0
+            guard = self._guard()
+            self.revision = 0
             yield from ask(Txn(guard, (Delete(self.key),)))
 
     def _guard(self) -> tuple[Compare, ...]:
@@ -253,7 +254,8 @@ class Contender:
         """Contend in a new session."""
         # Lease IDs are unique: they combine the contender's index with a number of its own.
         self._lease += 1
-        asked_at, lease = self.host.now(), (self._number + 1) << 52 | self._lease
+        asked_at = self.host.now()
+        lease = (self._number + 1) << 52 | self._lease
         response = yield Do(LeaseGrant(lease, self.parameters.ttl))
         if isinstance(response, LeaseGrantResponse):
             self._granted_at = self.host.now()

@@ -28,7 +28,8 @@ RETRY_INTERVAL = 50 * MS
 """How long a member waits before it forwards a renewal to the leader again."""
 STALLED_TICKS = 3
 """A member that has missed this many ticks doubts that it still leads (`isActive`)."""
-NOT_FOUND, NOT_PRIMARY = 0, -1
+NOT_FOUND = 0
+NOT_PRIMARY = -1
 
 Answer = Callable[[int], None]
 """Called with the TTL in ns, `NOT_FOUND` or `NOT_PRIMARY`."""
@@ -95,7 +96,8 @@ class Lessor:
             table.clear()
         self._scan.cancel()
         self._scan_at = 0
-        waiting, self._waiting = self._waiting, {}
+        waiting = self._waiting
+        self._waiting = {}
         for answers in waiting.values():
             for answer in answers:
                 answer(NOT_PRIMARY)
@@ -177,7 +179,8 @@ class Lessor:
 
     def _ensure_leadership(self, then: Callable[[bool], None], lease: LeaseId | None = None) -> None:
         """Call `then` with whether this member may act as the primary (`ensureLeadership`)."""
-        member, when = self._member, self._parameters.ensure_leadership
+        member = self._member
+        when = self._parameters.ensure_leadership
         if when == "never" or (when == "when_stalled" and member.missed_ticks < STALLED_TICKS):
             then(True)
         elif not member.is_leader:
@@ -212,7 +215,8 @@ class Lessor:
 
     def _plan_checkpoint(self, lease: LeaseId) -> None:
         """Schedule a checkpoint if the lease outlasts the checkpoint interval."""
-        known, interval = self._leases[lease], self._parameters.lease_checkpoint_interval
+        known = self._leases[lease]
+        interval = self._parameters.lease_checkpoint_interval
         if interval and (known.remaining_ns or known.ttl_ns) > interval:
             self._checkpoint_at[lease] = self._member.host.now() + interval
 
@@ -352,7 +356,8 @@ class Renewals:
             self._retry.set(delay)
 
     def _on_retry(self) -> None:
-        now, self._retry_at = self._member.host.now(), 0
+        now = self._member.host.now()
+        self._retry_at = 0
         for ticket, forwarded in list(self._forwarded.items()):
             if forwarded.deadline <= now:
                 del self._forwarded[ticket]

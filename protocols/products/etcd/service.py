@@ -200,7 +200,8 @@ class EtcdService(Service):
         self._proposed[self._member.propose(operation)] = pending
 
     def _on_leader_wait(self) -> None:
-        waiting, self._leaderless = self._leaderless, []
+        waiting = self._leaderless
+        self._leaderless = []
         for pending in waiting:
             self._propose(pending)
 
@@ -232,7 +233,8 @@ class EtcdService(Service):
     def _end_batch(self) -> None:
         for number in self._attempts:
             self._member.abandon(number)
-        self._batch, self._attempts = [], []
+        self._batch = []
+        self._attempts = []
         self._read_retry.cancel()
 
     def _on_other_write(self) -> None:

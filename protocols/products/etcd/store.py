@@ -126,7 +126,8 @@ class Store:
 
     def put(self, request: Put) -> PutResponse:
         """Set a key."""
-        old, revision = self.current.get(request.key), self.revision + 1
+        old = self.current.get(request.key)
+        revision = self.revision + 1
         created, version = (old.create_revision, old.version) if old else (revision, 0)
         kv = KeyValue(request.key, request.value, created, revision, version + 1, request.lease)
         self.current[request.key] = kv
@@ -178,7 +179,8 @@ class Store:
 
     def restore(self, state: StoreState) -> None:
         """Replace the whole state by a snapshot."""
-        self.revision, self.compact_revision = state.revision, state.compact_revision
+        self.revision = state.revision
+        self.compact_revision = state.compact_revision
         self._history = {key: list(versions) for key, versions in state.history}
         newest = ((key, versions[-1]) for key, versions in self._history.items())
         self.current = {key: kv for key, kv in newest if kv.version}
@@ -385,7 +387,8 @@ class Watches:
         self._timer.set(SYNC_INTERVAL - self._host.now() % SYNC_INTERVAL)
 
     def _sync(self) -> None:
-        behind, self._behind = self._behind, {}
+        behind = self._behind
+        self._behind = {}
         for key, watch in behind.items():
             compacted = self._store.compact_revision
             if watch.next_revision < compacted:

@@ -89,7 +89,8 @@ class StreamingRaft(Raft):
 
     def _keep_reading(self, peer: NodeId) -> None:
         """Dial `peer` if its stream has ended or timed out, and look again when it can next time out."""
-        reader, timer = self._readers.get(peer), self._read_timers[peer]
+        reader = self._readers.get(peer)
+        timer = self._read_timers[peer]
         if reader is not None and reader.is_open:
             limit_ns = READ_TIMEOUT if reader.opened else self._dial_timeout_ns
             left_ns = reader.heard_at + limit_ns - self.host.now()

@@ -47,7 +47,9 @@ class Autopilot(Observer):
     """The changes of membership that a leader makes. A subclass says who has failed, and starts the timer."""
 
     def __init__(self, server: Raft, settings: AutopilotSettings) -> None:
-        self._server, self._host, self._settings = server, server.host, settings
+        self._server = server
+        self._host = server.host
+        self._settings = settings
         self._healthy: dict[NodeId, tuple[int, int]] = {}  # the first and last of a learner's recent replies
         self._autopilot_timer = self._host.timer("autopilot", self._reconcile)
 
@@ -152,7 +154,8 @@ class GossipAutopilot(Autopilot):
         self, server: Raft, settings: AutopilotSettings, gossip: GossipSettings, servers: tuple[NodeId, ...]
     ) -> None:
         super().__init__(server, settings)
-        self._probe_interval, self._suspicion_timeout = gossip.probe_interval, gossip.suspicion_timeout
+        self._probe_interval = gossip.probe_interval
+        self._suspicion_timeout = gossip.suspicion_timeout
         self._others = tuple(node for node in servers if node != server.id)
         now = self._host.now()
         self._received_at: dict[NodeId, int] = {}  # the last gossip of each server
@@ -173,7 +176,8 @@ class GossipAutopilot(Autopilot):
     # Gossip -------------------------------------------------------------------------------------
 
     def _gossip(self) -> None:
-        interval, now = self._probe_interval, self._host.now()
+        interval = self._probe_interval
+        now = self._host.now()
         self._gossip_timer.set(interval)
         joins = now >= self._joins_at
         if joins:

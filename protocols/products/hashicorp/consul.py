@@ -312,7 +312,8 @@ class Store:
 
     def apply(self, asked: Write) -> Done | Failed:
         """Execute a command. For release, delete and destroy, `ok` tells whether it freed the lock."""
-        session, holder = asked.session, self.holder
+        session = asked.session
+        holder = self.holder
         if asked.operation == "create":
             self.sessions[session] = None
         elif asked.operation == "acquire":
@@ -346,7 +347,8 @@ class Endpoints(Service):
 
     def __init__(self, member: Member, parameters: ConsulLockParameters) -> None:
         self.member = member
-        self.host, self.parameters = self.member.host, parameters
+        self.host = self.member.host
+        self.parameters = parameters
         self.pool = Pool(self.host, self.serve)
         self.after = self.pool.alarms.after
         self._gossip = Connections(self.host, lambda *_: None, self._on_probe_ended, lambda service: False)
@@ -602,7 +604,9 @@ class Lock(Contender):
 
     def _acquire(self) -> Script:
         """Wait until the lock is free and take it, unless a request fails (Lock.Lock)."""
-        index, wait_ns, is_refused = None, min(self.parameters.lock_wait_time, QUERY_TIME_MAX), False
+        index = None
+        wait_ns = min(self.parameters.lock_wait_time, QUERY_TIME_MAX)
+        is_refused = False
         while type(key := (yield self._get(index, wait_ns))) is Key:
             index = None
             if key.holder == self.session:
@@ -625,20 +629,23 @@ class Lock(Contender):
 
     def _monitor(self) -> Script:
         """Watch the lock, and return why it was lost, or None when it is to be released (monitorLock)."""
-        index, retries = None, self.parameters.monitor_retries
+        index = None
+        retries = self.parameters.monitor_retries
         while not self.is_tenure_over():
             key = yield self._get(index, QUERY_TIME, consistent=True)
             if type(key) is Key:
                 if key.holder != self.session:
                     self.host.narrate("found that its session no longer held the lock")
                     return "lock lost"
-                index, retries = key.index, self.parameters.monitor_retries
+                index = key.index
+                retries = self.parameters.monitor_retries
             elif not self.is_tenure_over():
                 if not retries:
                     self.host.narrate("could not read the lock at its last attempt")
                     return "Consul unavailable"
                 yield Sleep(self.parameters.monitor_retry_time)
-                index, retries = None, retries - 1
+                index = None
+                retries = retries - 1
         return None
 
     def _finish_work(self) -> Script:
@@ -660,14 +667,16 @@ class Lock(Contender):
     def _renew_periodically(self) -> Script:
         """Renew the session (RenewPeriodic). It gives up after one TTL of failures, and tells nobody."""
         ttl = self.parameters.session_ttl
-        renewed_at, pause = self.clock(), ttl // 2
+        renewed_at = self.clock()
+        pause = ttl // 2
         while self.clock() - renewed_at <= ttl:
             yield Sleep(pause)
             reply = yield self.call(self.server, Renew(self.next_request(), self.session), CLIENT_TIMEOUT)
             if type(reply) is not Done:
                 pause = SECOND
             elif reply.ok:
-                renewed_at, pause = self.clock(), ttl // 2
+                renewed_at = self.clock()
+                pause = ttl // 2
             else:
                 return
 
@@ -693,7 +702,8 @@ class Lock(Contender):
             self.pool.call(to, message, deliver)
 
 
-_LOCK_COMMAND, _VAULT = "Consul command/lock/lock.go", "Vault physical/consul/consul.go"
+_LOCK_COMMAND = "Consul command/lock/lock.go"
+_VAULT = "Vault physical/consul/consul.go"
 _RETRY_TIME = Setting(2 * SECOND, "Consul api/lock.go: DefaultMonitorRetryTime")
 PRESETS = (
     Preset(

@@ -79,7 +79,10 @@ class Transport:
         answered: Callable[[Caller, object], None],
         failed: Callable[[Caller], None],
     ) -> None:
-        self._now, self._requested, self._answered, self._failed = host.now, requested, answered, failed
+        self._now = host.now
+        self._requested = requested
+        self._answered = answered
+        self._failed = failed
         self._connections = Connections(host, self._on_payload, self._on_closed)
         self._pools: dict[NodeId, list[Connection]] = {}
         self._waiting: dict[Caller, None] = {}  # in the order of their deadlines
@@ -117,7 +120,9 @@ class Transport:
         """Close a caller's connection, and give up its calls."""
         if caller.connection is not None:
             self._connections.close(caller.connection)
-        caller.connection, caller.in_flight, caller.is_pipelining = None, 0, False
+        caller.connection = None
+        caller.in_flight = 0
+        caller.is_pipelining = False
         self._waiting.pop(caller, None)
 
     def _wait(self, caller: Caller) -> None:
@@ -179,7 +184,9 @@ class CallingRaft(Raft):
         for caller in self._replicators.values():
             if caller.is_pipelining:
                 self._transport.close(caller)
-        self._heartbeaters, self._replicators, self._held = {}, {}, {}
+        self._heartbeaters = {}
+        self._replicators = {}
+        self._held = {}
         super()._stop_leading(reason)
 
     def _send(self, to: NodeId, message: object) -> None:

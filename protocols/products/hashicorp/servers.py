@@ -41,7 +41,8 @@ from protocols.raft.server import Raft
 TIMEOUT_MIN = 5 * MS
 MULTIPLIER_MAX = 10
 """The limit in Consul and Nomad. Vault has none."""
-DEAD_SERVER_THRESHOLD, DEAD_SERVER_THRESHOLD_MIN = 24 * 3600 * SECOND, 60 * SECOND
+DEAD_SERVER_THRESHOLD = 24 * 3600 * SECOND
+DEAD_SERVER_THRESHOLD_MIN = 60 * SECOND
 """The default of Vault's `dead_server_last_contact_threshold`, and the least that it accepts."""
 
 
@@ -341,13 +342,15 @@ def _least_multiplier(environment: Environment) -> int:
 def _agent_rules(
     parameters: ConsulParameters | NomadParameters, environment: Environment
 ) -> Iterator[BrokenRule]:
-    name, least = "raft_multiplier", _least_multiplier(environment)
+    name = "raft_multiplier"
+    least = _least_multiplier(environment)
     fix = {name: least} if least <= MULTIPLIER_MAX else {}
     return _round_trips(parameters.raft, environment.round_trip_ns, name, fix)
 
 
 def _vault_rules(parameters: VaultParameters, environment: Environment) -> Iterator[BrokenRule]:
-    name, least = "performance_multiplier", _least_multiplier(environment)
+    name = "performance_multiplier"
+    least = _least_multiplier(environment)
     return _round_trips(parameters.raft, environment.round_trip_ns, name, {name: least})
 
 

@@ -42,7 +42,8 @@ class Vault(Autopilot):
     def __init__(self, server: Raft, settings: AutopilotSettings, dead_after: int, setup_time: int) -> None:
         super().__init__(server, settings)
         server.is_in_service = server.serves_when_elected = False
-        self._dead_after, self._setup_time = dead_after, setup_time
+        self._dead_after = dead_after
+        self._setup_time = setup_time
         self._phase: Phase = "standby"
         self._written_index = 0  # of the entry that takes the lock, or clears the leader's address
         self._stop: Stop | None = None
@@ -61,7 +62,8 @@ class Vault(Autopilot):
         }
 
     def _enter(self, phase: Phase, duration_ns: int, then: Callable[[], None]) -> None:
-        self._phase, self._next_step = phase, then
+        self._phase = phase
+        self._next_step = then
         self._step_timer.set(duration_ns)
 
     def _write(self, phase: Phase) -> None:

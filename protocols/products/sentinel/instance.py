@@ -73,13 +73,18 @@ class Instance:
         """Open the missing connections, at most once a second (sentinelReconnectInstance)."""
         if now - self.last_reconnect < PING_PERIOD:
             return
-        self.last_reconnect, self.is_disconnected = now, False
+        self.last_reconnect = now
+        self.is_disconnected = False
         if self.commands is None:
-            self.commands, self.commands_opened, self.pending_commands = tcp.open(self.name), now, 0
-            self.commands.owner, self.last_publish = self, NEVER
+            self.commands = tcp.open(self.name)
+            self.commands_opened = now
+            self.pending_commands = 0
+            self.commands.owner = self
+            self.last_publish = NEVER
             self.ping(now)
         if self.subscription is None and self.kind != "sentinel":
-            self.subscription, self.subscription_opened = tcp.open(self.name), now
+            self.subscription = tcp.open(self.name)
+            self.subscription_opened = now
             self.subscription.owner = self
             self.subscription.send(Subscribe())
 
@@ -92,7 +97,8 @@ class Instance:
             self.commands = None
         else:
             self.subscription = None
-        self.is_disconnected, self.idle_until = True, NEVER
+        self.is_disconnected = True
+        self.idle_until = NEVER
 
     def close_silent_connections(self, now: int, down_after: int) -> None:
         """Replace old connections that seem dead, which also ends the back-off of their retransmissions."""
@@ -123,7 +129,8 @@ class Instance:
             if info.master != self.replica_info.master:
                 self.master_changed_at = now
             self.replica_info = info
-        self.info, self.info_refresh = info, now
+        self.info = info
+        self.info_refresh = now
 
     @property
     def master_link_down_time(self) -> int:

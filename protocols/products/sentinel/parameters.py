@@ -182,7 +182,8 @@ def rules(parameters: SentinelParameters, environment: Environment) -> Iterator[
             "Redis 7.0, sentinel.c: sentinelReconnectInstance and sentinelCheckSubjectivelyDown",
             {},
         )
-    needed, left = parameters.min_replicas_to_write, parameters.replicas - 1
+    needed = parameters.min_replicas_to_write
+    left = parameters.replicas - 1
     if parameters.min_replicas_max_lag >= SECOND and needed > left >= 0:
         yield BrokenRule(
             "min-replicas-too-high",

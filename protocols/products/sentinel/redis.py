@@ -79,7 +79,8 @@ class Redis:
         self._is_loading = False
         self._is_restart = image.last(ReplicaOf) is not None
         self._is_stopping = False
-        self._saved, self._saved_at = self.position, 0
+        self._saved = self.position
+        self._saved_at = 0
         self._cron_loops = 0
 
         # As a master, or as a replica that has replicas itself.
@@ -159,7 +160,8 @@ class Redis:
     def _on_cron(self) -> None:
         """Do what is due once a second (replicationCron, and the save points of serverCron)."""
         self._cron.set(SECOND)
-        now, timeout = self._seconds(), self.parameters.repl_timeout // SECOND
+        now = self._seconds()
+        timeout = self.parameters.repl_timeout // SECOND
         if self._link is not None and self._link_state == "loading":
             self._link.send(ReplicaAck(0))  # stands for the newlines that keep the connection alive
         if self._is_loading:
@@ -208,7 +210,8 @@ class Redis:
                 self._commits.confirm(self.position.offset)
 
     def _on_info(self, connection: Connection, _: Info) -> None:
-        since, is_up = self._link_down_since, self._link_is_up
+        since = self._link_down_since
+        is_up = self._link_is_up
         if is_up or self.master is None:
             down_seconds = 0
         elif since is None:
@@ -232,7 +235,8 @@ class Redis:
             return
         self.host.save(command)
         self._commits.abandon()
-        was, self.master = self.master, command.master
+        was = self.master
+        self.master = command.master
         if was is None and (command.master is not None or command.epoch != self.term):
             self.host.follow(f"made a replica of {command.master}" if command.master else "promoted again")
         if was != command.master:
@@ -293,7 +297,8 @@ class Redis:
 
     def _on_ack(self, connection: Connection, ack: ReplicaAck) -> None:
         replica = self._replicas[connection]
-        replica.heard_at, replica.offset = self._seconds(), ack.offset
+        replica.heard_at = self._seconds()
+        replica.offset = ack.offset
         wanted = self.parameters.wait_replicas
         if 0 < wanted <= len(self._replicas):
             offsets = sorted(other.offset for other in self._replicas.values())
@@ -302,7 +307,8 @@ class Redis:
 
     def _count_good_replicas(self) -> None:
         """Apply min-replicas-to-write (refreshGoodSlavesCount)."""
-        max_lag, now = self.parameters.min_replicas_max_lag // SECOND, self._seconds()
+        max_lag = self.parameters.min_replicas_max_lag // SECOND
+        now = self._seconds()
         good = sum(
             replica.is_online and now - replica.heard_at <= max_lag for replica in self._replicas.values()
         )
@@ -324,7 +330,8 @@ class Redis:
             self._tcp.close(self._link)
         if self._link_is_up:
             self._link_down_since = self._seconds()
-        self._link, self._link_state = None, "connecting"
+        self._link = None
+        self._link_state = "connecting"
 
     def _on_synchronised(self, connection: Connection, reply: Synchronised) -> None:
         """Continue from the backlog, or replace all data by the snapshot (readSyncBulkPayload)."""
@@ -335,7 +342,8 @@ class Redis:
         self._has_replication_id, self._link_heard_at = True, self._seconds()
         self._advance(Changes(reply.position))
         if reply.is_full:
-            self._backlog_from, self._link_state = self.position.offset, "loading"
+            self._backlog_from = self.position.offset
+            self._link_state = "loading"
             self._save()  # the snapshot arrives as a file, even without persistence
             self._load()
         else:

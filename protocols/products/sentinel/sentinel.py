@@ -63,7 +63,8 @@ class Sentinel:
         self._servers = group.contenders
         self._is_restart = image.last(Config) is not None
         config = image.last(Config) or Config(group.contenders[0], 0, 0, 0)
-        self.config_epoch, self.current_epoch = config.config_epoch, config.current_epoch
+        self.config_epoch = config.config_epoch
+        self.current_epoch = config.current_epoch
         self.leader: NodeId | None = None
         self.leader_epoch = config.leader_epoch
         self._previous_tick = now = host.wall()
@@ -106,7 +107,8 @@ class Sentinel:
         self._monitor(master, now)
         # Redis reuses the instance and its link, and does not reset these. The first connection to the new
         # master can thus be a second away, which a shorter down-after-milliseconds takes for a failure.
-        self.master.last_reconnect, self.master.info_refresh = old.last_reconnect, old.info_refresh
+        self.master.last_reconnect = old.last_reconnect
+        self.master.info_refresh = old.info_refresh
         self.leader = None
         self._flush_config()
 
@@ -126,7 +128,8 @@ class Sentinel:
 
     def _on_tick(self) -> None:
         """Look after every instance (sentinelTimer, sentinelHandleRedisInstance)."""
-        host, master = self.host, self.master
+        host = self.host
+        master = self.master
         now = host.wall()
         self._timer.set(host.random.choice(TICKS))
         if not 0 <= now - self._previous_tick <= TILT_TRIGGER:
@@ -207,7 +210,8 @@ class Sentinel:
         """Decide on ODOWN, and start or continue a failover (sentinelStartFailoverIfNeeded)."""
         for sentinel in self.sentinels:
             if now - sentinel.last_master_down_reply > 5 * ASK_PERIOD:
-                sentinel.says_master_down, sentinel.leader = False, None
+                sentinel.says_master_down = False
+                sentinel.leader = None
         agreeing = 1 + sum(sentinel.says_master_down for sentinel in self.sentinels)
         was_objectively_down = self.is_objectively_down
         self.is_objectively_down = self.master.is_down and agreeing >= self.parameters.quorum
@@ -229,7 +233,8 @@ class Sentinel:
 
     def _narrate_agreement(self, was_objectively_down: bool, agreeing: int, now: int) -> None:
         """Tell when ODOWN begins, or why it does not although the others have had time to answer."""
-        master, narrate = self.master, self.host.narrate
+        master = self.master
+        narrate = self.host.narrate
         if self.is_objectively_down and not was_objectively_down:
             narrate("found that a quorum considered {master} down (ODOWN)", master=master.name)
             if not self.state and self._back_off(now) > 0:
@@ -273,7 +278,8 @@ class Sentinel:
         """Vote for the first candidate of an epoch (sentinelVoteLeader)."""
         self._see_epoch(epoch)
         if self.leader_epoch < epoch == self.current_epoch:
-            self.leader, self.leader_epoch = candidate, epoch
+            self.leader = candidate
+            self.leader_epoch = epoch
             self._flush_config()
             if candidate != self.host.id:
                 self._postpone_failover(now)
@@ -298,7 +304,8 @@ class Sentinel:
     def _enter(self, state: FailoverState, now: int) -> None:
         if self.state == "wait start":
             self.host.note("votes_counted", 0, self.parameters.sentinels)
-        self.state, self._state_changed = state, now
+        self.state = state
+        self._state_changed = now
         if not state:
             self.promoted = None
 
@@ -380,7 +387,8 @@ class Sentinel:
             if not replica.reconfiguration and not replica.is_disconnected:
                 self._send_replica_of(replica, promoted.name)
                 was_sent = replica.reconfiguration_sent != NEVER
-                replica.reconfiguration, replica.reconfiguration_sent = "done" if was_sent else "sent", now
+                replica.reconfiguration = "done" if was_sent else "sent"
+                replica.reconfiguration_sent = now
                 in_progress += 1
         if promoted.is_down:
             return
@@ -435,14 +443,17 @@ class Sentinel:
                 self._switch_master(hello.master, now)
 
     def _on_pong(self, instance: Instance, pong: Pong, now: int) -> None:
-        instance.last_pong, instance.unanswered_since = now, None
+        instance.last_pong = now
+        instance.unanswered_since = None
         if not pong.loading:
             instance.rebooted_at = None
 
     def _on_master_down_reply(self, instance: Instance, reply: MasterDownReply, now: int) -> None:
-        instance.last_master_down_reply, instance.says_master_down = now, reply.is_down
+        instance.last_master_down_reply = now
+        instance.says_master_down = reply.is_down
         if reply.leader is not None:
-            instance.leader, instance.leader_epoch = reply.leader, reply.leader_epoch
+            instance.leader = reply.leader
+            instance.leader_epoch = reply.leader_epoch
 
     def _on_info(self, instance: Instance, info: InfoReply, now: int) -> None:
         """Act on the role that a server reports (sentinelRefreshInstanceInfo)."""

@@ -26,7 +26,8 @@ class Ticks:
     """A clock that advances in whole ticks, as in etcd. Its phase is drawn once, when the process starts."""
 
     def __init__(self, host: Host, tick_ns: int) -> None:
-        self._now, self.tick_ns = host.now, tick_ns
+        self._now = host.now
+        self.tick_ns = tick_ns
         self.phase_ns = (host.now() + host.random.randrange(0, tick_ns)) % tick_ns
         self.stopped_at: int | None = None  # on the local clock
         self.lost_ns = 0  # the ticks that were dropped while the clock was stopped
@@ -71,7 +72,9 @@ class ReadyLoop:
 
     def __init__(self, host: Host, tick_ns: int, get_leader: Callable[[], NodeId | None]) -> None:
         self.ticks = Ticks(host, tick_ns)
-        self._host, self._machine, self._get_leader = host, host.tcp.machine, get_leader
+        self._host = host
+        self._machine = host.tcp.machine
+        self._get_leader = get_leader
         self.send_now: Callable[[NodeId, object], None] = self._machine.transmit
         self._unsynced = 0  # the number of records that are not durable yet
         self._last_leader: NodeId | None = None  # the leader when the current fsync began
@@ -132,7 +135,9 @@ class TickTimer:
 
     def __init__(self, host: Host, name: str, callback: Callable[[], None], loop: ReadyLoop) -> None:
         self._timer = host.timer(name, self._expire)
-        self._callback, self._loop, self.ticks = callback, loop, loop.ticks
+        self._callback = callback
+        self._loop = loop
+        self.ticks = loop.ticks
         self._due_ns: int | None = None  # on the clock of the ticks
         self._lost_ns = 0  # `Ticks.lost_ns` when the timer was last started
 
@@ -171,7 +176,8 @@ class TickingTimer(ElectionTimer):
         rank: int,
         on_timeout: Callable[[], None],
     ) -> None:
-        self._loop, self.ticks = loop, loop.ticks
+        self._loop = loop
+        self.ticks = loop.ticks
         super().__init__(host, parameters, rank, on_timeout)
         self._now, self.draw = self.ticks.now, self._draw
         self._refusals: set[NodeId] = set()  # the servers that refused the current campaign
@@ -218,7 +224,8 @@ class CommitAnnouncements:
     """Sends a new commit index to the followers at once (`bcastAppend` after `maybeCommit`)."""
 
     def __init__(self, progress: Progress, send_entries: Callable[[Iterable[NodeId]], None]) -> None:
-        self._progress, self._send_entries = progress, send_entries
+        self._progress = progress
+        self._send_entries = send_entries
         self._announced: dict[NodeId, int] = {}  # the last commit index announced to each follower
 
     def announce(self, commit_index: int, peers: Iterable[NodeId]) -> None:

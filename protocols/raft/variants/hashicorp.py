@@ -61,7 +61,8 @@ class LeaderLease(CheckQuorum):
         self.note_reply(peer)
 
     def _check(self) -> None:
-        lease_ns, now = self._interval_ns, self._now()
+        lease_ns = self._interval_ns
+        now = self._now()
         ages = {node: now - at for node, at in self._heard_at.items() if now - at <= lease_ns}
         if self._is_quorum({self._host.id, *ages}):
             # Check again when the oldest valid reply expires.
@@ -91,7 +92,9 @@ class AsyncHeartbeats:
         is_member: Callable[[NodeId], bool],
         send_entries: Callable[[Iterable[NodeId]], None],
     ) -> None:
-        self._host, self._is_member, self._send_entries = host, is_member, send_entries
+        self._host = host
+        self._is_member = is_member
+        self._send_entries = send_entries
         self._beat_interval_ns = parameters.async_heartbeat_interval
         # The setting is the mean of a draw from one to two times this.
         self._append_interval_ns = (2 * heartbeat(parameters) + 1) // 3

@@ -25,7 +25,8 @@ class IdleConnections:
     """Tracks when each peer was last heard from, only as precisely as vote requests require."""
 
     def __init__(self, host: Host, timeout_ns: int) -> None:
-        self._host, self._timeout_ns = host, timeout_ns
+        self._host = host
+        self._timeout_ns = timeout_ns
         self._heard_at: dict[NodeId, int] = {}
 
     def start(self, peers: Iterable[NodeId]) -> None:

@@ -36,9 +36,15 @@ from tests.support.handmade_runs import (
 def test_leaderships_end_by_reason_crash_new_term_or_end() -> None:
     """In order of their beginning; a crash is named as one whatever was written before it."""
     records = recorded(
-        BecameLeader(1, "a", 1), LostLeadership(3, "a", 1, "higher term"), BecameLeader(4, "b", 2), BecameLeader(5, "b", 3),
-        *crash(7, "b", 3), BecameLeader(8, "c", 4), *crash(9, "c"), BecameLeader(10, "a", 5),
-    )  # fmt: skip
+        BecameLeader(1, "a", 1),
+        LostLeadership(3, "a", 1, "higher term"),
+        BecameLeader(4, "b", 2),
+        BecameLeader(5, "b", 3),
+        *crash(7, "b", 3),
+        BecameLeader(8, "c", 4),
+        *crash(9, "c"),
+        BecameLeader(10, "a", 5),
+    )
 
     assert find_leaderships(records) == [
         Leadership("a", 1, 1, 3, "higher term"),
@@ -78,7 +84,7 @@ def test_a_leadership_of_one_instant_has_length_zero() -> None:
 
 
 def test_a_leadership_that_ended_before_a_crash_keeps_its_own_reason() -> None:
-    """Only a Followed of the very instant of the crash belongs to it."""
+    """Only a LostLeadership of the very instant of the crash belongs to it."""
     records = recorded(BecameLeader(1, "a", 1), LostLeadership(3, "a", 1, "x"), *crash(4, "a"))
 
     assert find_leaderships(records) == [Leadership("a", 1, 1, 3, "x")]
@@ -114,7 +120,9 @@ SUCCESSOR = BecameLeader(20, "b", 2)
         pytest.param([SUCCESSOR], "none", id="no fault"),
         pytest.param([SUCCESSOR, fault(21, 0, "disk", "a")], "none", id="a later fault"),
         pytest.param([fault(10, 0, "clock", "a"), SUCCESSOR], "clock", id="the only fault"),
-        pytest.param([fault(10, 0, "clock", "b"), BecameLeader(20, "b", 1)], "clock", id="the only fault, no change"),
+        pytest.param(
+            [fault(10, 0, "clock", "b"), BecameLeader(20, "b", 1)], "clock", id="the only fault, no change"
+        ),
         pytest.param([UNRELATED, fault(10, 0, "clock", "a"), SUCCESSOR], "unknown", id="two faults"),
         pytest.param([UNRELATED, *isolate_fault(10, "b"), SUCCESSOR], "isolate", id="an impaired rival"),
         pytest.param(
@@ -138,13 +146,20 @@ SUCCESSOR = BecameLeader(20, "b", 2)
             id="the fault of the change",
         ),
         pytest.param(
-            [UNRELATED, *crash_fault(5, "a", 1), Started(6, "a", 1), BecameLeader(8, "c", 2),
-             LostLeadership(9, "c", 2, "released", released=True), BecameLeader(10, "a", 3), BecameLeader(20, "b", 3)],
+            [
+                UNRELATED,
+                *crash_fault(5, "a", 1),
+                Started(6, "a", 1),
+                BecameLeader(8, "c", 2),
+                LostLeadership(9, "c", 2, "released", released=True),
+                BecameLeader(10, "a", 3),
+                BecameLeader(20, "b", 3),
+            ],
             "unknown",
             id="an earlier change to another leader",
         ),
     ],
-)  # fmt: skip
+)
 def test_the_cause_of_an_incident_is_named_only_if_it_is_known(events: list[Record], cause: str) -> None:
     """a leads from 1 on, and b joins it at 20."""
     (incident,) = incidents(BecameLeader(1, "a", 1), *events)
@@ -175,9 +190,14 @@ def test_an_incident_has_the_fault_of_the_last_change_between_its_leaders() -> N
 def test_changing_leaders_are_one_incident() -> None:
     """There are two leaders from 2 to 9, though not the same ones."""
     (incident,) = incidents(
-        BecameLeader(1, "a", 1), BecameLeader(2, "b", 2), BecameLeader(4, "c", 3), LostLeadership(5, "a", 1, "x"), LostLeadership(6, "b", 2, "x"),
-        BecameLeader(6, "a", 4), LostLeadership(9, "c", 3, "x"),
-    )  # fmt: skip
+        BecameLeader(1, "a", 1),
+        BecameLeader(2, "b", 2),
+        BecameLeader(4, "c", 3),
+        LostLeadership(5, "a", 1, "x"),
+        LostLeadership(6, "b", 2, "x"),
+        BecameLeader(6, "a", 4),
+        LostLeadership(9, "c", 3, "x"),
+    )
 
     assert (incident.from_ns, incident.to_ns, incident.nodes) == (2, 9, ("a", "b", "c", "a"))
 
@@ -185,10 +205,17 @@ def test_changing_leaders_are_one_incident() -> None:
 def test_leaders_that_take_turns_are_no_incident() -> None:
     """The old leader steps down before the election, or just before it, or fails its check on waking."""
     assert not incidents(
-        BecameLeader(1, "a", 1), LostLeadership(2, "a", 1, "x"), BecameLeader(3, "b", 2), LostLeadership(5, "b", 2, "x"), BecameLeader(5, "c", 3),
-        Paused(8, "c"), BecameLeader(9, "a", 4), LeadershipChecked(20, "c", False), Resumed(20, "c"),
+        BecameLeader(1, "a", 1),
+        LostLeadership(2, "a", 1, "x"),
+        BecameLeader(3, "b", 2),
+        LostLeadership(5, "b", 2, "x"),
+        BecameLeader(5, "c", 3),
+        Paused(8, "c"),
+        BecameLeader(9, "a", 4),
+        LeadershipChecked(20, "c", False),
+        Resumed(20, "c"),
         LostLeadership(25, "c", 3, "x"),
-    )  # fmt: skip
+    )
 
 
 def test_a_leader_that_steps_down_as_soon_as_it_wakes_is_an_incident() -> None:

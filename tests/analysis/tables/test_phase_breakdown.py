@@ -36,9 +36,14 @@ def failover(*events: Record, details: list[Record]) -> pd.Series:
 
 
 ELECTED: list[Record] = [
-    Campaigned(12 * S, "b", 2), Campaigned(13 * S, "c", 2), Campaigned(16 * S, "c", 3),
-    Campaigned(17 * S, "b", 3), BecameLeader(20 * S, "b", 3), ReadyToServe(24 * S, "b", 3), FirstAnswerReceived(29 * S, "k", "b", 3),
-]  # fmt: skip
+    Campaigned(12 * S, "b", 2),
+    Campaigned(13 * S, "c", 2),
+    Campaigned(16 * S, "c", 3),
+    Campaigned(17 * S, "b", 3),
+    BecameLeader(20 * S, "b", 3),
+    ReadyToServe(24 * S, "b", 3),
+    FirstAnswerReceived(29 * S, "k", "b", 3),
+]
 
 
 def test_every_second_is_in_one_phase() -> None:
@@ -60,12 +65,17 @@ def test_blocked_time_is_a_phase_of_its_own() -> None:
 def test_disks_on_the_path_are_split_off() -> None:
     """b writes its vote from 17 to 18; c, whose vote arrives last, from 18.5 to 19; x does not matter."""
     details: list[Record] = [
-        SaveStarted(17 * S, "b", "Vote", {}), FsyncCompleted(18 * S, "b", 1),
-        SaveStarted(18 * S + S // 2, "c", "Vote", {}), FsyncCompleted(19 * S, "c", 1),
-        SaveStarted(17 * S, "x", "Vote", {}), FsyncCompleted(20 * S, "x", 1),
+        SaveStarted(17 * S, "b", "Vote", {}),
+        FsyncCompleted(18 * S, "b", 1),
+        SaveStarted(18 * S + S // 2, "c", "Vote", {}),
+        FsyncCompleted(19 * S, "c", 1),
+        SaveStarted(17 * S, "x", "Vote", {}),
+        FsyncCompleted(20 * S, "x", 1),
         Message(20 * S, 19 * S, "c", "b", "Reply", "delivered", {}, "ok"),
-        SaveStarted(20 * S, "b", "Entry", {}), SaveStarted(21 * S, "b", "Entry", {}), FsyncCompleted(22 * S, "b", 2),
-    ]  # fmt: skip
+        SaveStarted(20 * S, "b", "Entry", {}),
+        SaveStarted(21 * S, "b", "Entry", {}),
+        FsyncCompleted(22 * S, "b", 2),
+    ]
     row = failover(*ELECTED, details=details)
 
     assert row["disk_time"] == pytest.approx(1.5 + 2)

@@ -101,7 +101,8 @@ def complete(members: list[Draft], options: Options) -> ConfiguredElection:
         report_shared_by_replicas(member)
         if member.verify and not member.refusals and member.has_all_settings:
             member.verify(member)
-    draft, first = _choose_representative(members), members[0]
+    draft = _choose_representative(members)
+    first = members[0]
     findings = [*(_choose_refusal(draft) or _ask_for_missing(members)), *draft.findings]
     # Beside the file of one member, the path of another would seem to blame that one.
     shows_election = len(members) == 1 or first.name != first.document.path

@@ -27,7 +27,8 @@ IS_TEMPLATE = (
     "this is a template; pass the output of `helm template` or `envsubst`, or the file that is deployed"
 )
 TOO_LARGE = "this is too large to read; pass only the part with the election"
-ASSIGNED, KEYED = "{name}={value}", "{name}: {value}"
+ASSIGNED = "{name}={value}"
+KEYED = "{name}: {value}"
 
 # Consul evaluates `{{ GetPrivateIP }}` itself.
 _TEMPLATE = re.compile(r"(?m)^\$|^[^#\n]*(\{\{(?! *Get)|\{%|<%|%\{~? *(if|for) )")
@@ -289,7 +290,8 @@ def _read_scalar(event: yaml.ScalarEvent) -> str:
 
 def _pair_up(node: ConfigNode) -> None:
     """Turn alternating keys and values into a mapping."""
-    items, node.items = node.items, []
+    items = node.items
+    node.items = []
     for key, value in zip(items[::2], items[1::2], strict=True):
         if key.keys:  # YAML's reading of {{ name }}
             raise Unreadable(key.location, "a key is not text; correct this line")

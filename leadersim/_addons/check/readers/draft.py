@@ -162,7 +162,8 @@ class Draft(ConfiguredElection):
 
     def reject(self, entry: ConfigEntry, unit: Unit, keys: Iterable[str]) -> None:
         """Record why a written value cannot be used. `keys` can replace one that is merely unknown."""
-        name, node = printable(entry.name), (entry.node.as_list or [entry.node])[-1]
+        name = printable(entry.name)
+        node = (entry.node.as_list or [entry.node])[-1]
         if is_placeholder(node) or node.keys:
             self.require(keys, f"the value of {name} is not literal", entry.location)
         elif re.fullmatch(r"(\+|0[xob]?|[0-9]+[_e])[0-9a-f_]+", node.text):  # to Go, 0100 is 64
@@ -191,7 +192,8 @@ class Draft(ConfiguredElection):
 
     def ignore_misspelled(self, entries: Iterable[ConfigEntry], names: Iterable[str]) -> list[ConfigEntry]:
         """Report and return the entries that have almost one of these names."""
-        known, found = {letters(name): name for name in names}, []
+        known = {letters(name): name for name in names}
+        found = []
         for entry in entries:
             close = difflib.get_close_matches(letters(entry.name), known, cutoff=0.9)
             if close and entry.name not in known.values():

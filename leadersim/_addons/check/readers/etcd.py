@@ -50,7 +50,8 @@ def read_member(draft: Draft) -> Draft:
         draft.refuse(
             "unsupported", "with force-new-cluster, each start removes all other members", forced.location
         )
-    draft.variant, draft.verify = _RELEASE.name, _verify
+    draft.variant = _RELEASE.name
+    draft.verify = _verify
     return draft
 
 
@@ -79,7 +80,8 @@ def metrics(text: str, file: str) -> EtcdMetrics | None:
     """Return the latencies in a scrape of `/metrics`, which may be pasted into other text."""
     if histograms.ETCD_FSYNC not in text and histograms.ETCD_ROUND_TRIP not in text:
         return None
-    lines, notes = histograms.find_bucket_lines(text), list[str]()
+    lines = histograms.find_bucket_lines(text)
+    notes = list[str]()
     peers: dict[str, list[str]] = {}
     for line in lines.get(histograms.ETCD_ROUND_TRIP, ()):
         if peer := re.search(r'To="([0-9a-f]{1,16})"', line):
@@ -112,7 +114,8 @@ def metrics(text: str, file: str) -> EtcdMetrics | None:
 
 
 def _lower_quartile(histogram: Histogram) -> int:
-    edges, counts = histogram.edges, histogram.counts
+    edges = histogram.edges
+    counts = histogram.counts
     upper = bisect_left(counts, rank := counts[-1] / 4)
     share = (rank - counts[upper - 1]) / (counts[upper] - counts[upper - 1])
     return round(edges[upper - 1] + share * (edges[upper] - edges[upper - 1]))

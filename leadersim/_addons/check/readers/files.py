@@ -101,7 +101,8 @@ def _explain_folder(folder: Path) -> str:
 
 def _explain_rendering(file: InputFile) -> str:
     """Return how to render a file, or "" if a program reads it as it is."""
-    path, root = Path(file.name), file.root
+    path = Path(file.name)
+    root = file.root
     if path.name in _KUSTOMIZATIONS or root["apiVersion"].text.startswith("kustomize.config."):
         return f"this is a kustomization; {_suggest('kubectl', 'kustomize', path.parent)}"
     chart = next((folder for folder in path.parents if os.path.lexists(folder / "Chart.yaml")), None)
@@ -117,7 +118,8 @@ def _refuse_patches(files: list[InputFile]) -> None:
     seen: dict[tuple[str, str, str], ConfigDocument] = {}
     for file in files:
         for document in file.documents:
-            kind, name = document.root["kind"].text, document.root["metadata"]["name"].text
+            kind = document.root["kind"].text
+            name = document.root["metadata"]["name"].text
             first = seen.setdefault((kind, document.root["metadata"]["namespace"].text, name), document)
             if first is not document and kind in ("Deployment", "StatefulSet", "DaemonSet", "ConfigMap"):
                 file.refuse(

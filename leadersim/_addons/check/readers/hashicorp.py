@@ -183,10 +183,12 @@ def _read_vault(document: ConfigDocument) -> Iterator[Draft]:
 
 def _read_vault_on_consul(draft: Draft, document: ConfigDocument, key: str) -> Draft:
     """Read the options of the lock. The optional settings are those of Consul's servers."""
-    draft.variant, draft.cluster = "vault", key
+    draft.variant = "vault"
+    draft.cluster = key
     draft.count("members", "Vault servers")
     draft.count("servers", "Consul servers")
-    usual, template = lock.ConsulLockParameters(), _choose_template(document)
+    usual = lock.ConsulLockParameters()
+    template = _choose_template(document)
     for name in ("session_ttl", "lock_wait_time"):
         entry = _find_last([document], key, "consul", name)
         # Vault reads a bare number as seconds, but passes session_ttl on as text, and the lock refuses it.
@@ -224,7 +226,8 @@ def _read_nomad(files: list[ConfigDocument]) -> Iterator[Draft]:
         )
     ]
     for main in mains:
-        documents, draft = _merge(main, mains, files), Draft.of("nomad", main)
+        documents = _merge(main, mains, files)
+        draft = Draft.of("nomad", main)
         expected, enabled = (_find_last(documents, "server", key) for key in ("bootstrap_expect", "enabled"))
         _count(draft, expected)
         if enabled and enabled.node.text == "false":

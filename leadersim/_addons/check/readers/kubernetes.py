@@ -25,7 +25,8 @@ TIMERS = ("lease_duration", "renew_deadline", "retry_period")
 
 # Authors name these freely, so the patterns apply to names in lower case and without separators.
 _START = r"(.*(leader|elect|election)|vip)?"
-_MS, _S = "ms|msecs?|millis|milliseconds", "s|secs?|seconds"
+_MS = "ms|msecs?|millis|milliseconds"
+_S = "s|secs?|seconds"
 _END = rf"(duration)?((in)?({_MS}|{_S}))?"
 _NAMES = {
     "lease_duration": rf"({_START}leaseduration|.*leaderelect(ion)?(duration|lease)|electionttl){_END}",
@@ -234,7 +235,8 @@ def _read_entries(
     draft: Draft, program: KnownProgram, entries: list[ConfigEntry], is_file: bool = False
 ) -> Draft:
     """Add the settings, with the program's defaults for those that no entry has."""
-    draft.variant, draft.only_timer = program.preset, program.scales_with
+    draft.variant = program.preset
+    draft.only_timer = program.scales_with
     if program.name:
         draft.is_lease_fixed = not ("lease_duration" in program.names or program.has_config_file or is_file)
     switch = _find_switch(entries)
@@ -304,12 +306,14 @@ def _turn_off(draft: Draft, switch: ConfigEntry) -> None:
 
 def _get_default(program: KnownProgram, key: str, is_file: bool) -> FileSetting:
     """Return the default of a setting. It is named like client-go's field, unless its real name is known."""
-    name, template = key.title().replace("_", ""), KEYED
+    name = key.title().replace("_", "")
+    template = KEYED
     unit: Unit = "duration"
     if is_file:
         name = _FIELDS.get(key, name)
     elif key in program.names:
-        name, unit = program.names[key][-1], program.unit
+        name = program.names[key][-1]
+        unit = program.unit
         template = ASSIGNED if name.startswith("--") else VARIABLE
     return FileSetting(name, program.values[key], unit if key in TIMERS else "flag", template)
 

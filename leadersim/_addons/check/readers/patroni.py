@@ -229,7 +229,8 @@ def _verify(draft: Draft, parameters: ConfigNode) -> None:
     for key, seconds in SPEC.parameters(**{key: draft.values[key] for key in _TIMERS}).timers.items():
         draft.adjust(key, seconds * SECOND)
     # PostgreSQL switches to a new segment when it shuts down, in order to archive the last one.
-    mode, lag = parameters["archive_mode"], draft.settings["maximum_lag_on_failover"]
+    mode = parameters["archive_mode"]
+    lag = draft.settings["maximum_lag_on_failover"]
     if (_WORDS.get(mode.text.lower()) or mode.text == "always") and lag.value <= _WAL_SEGMENT:
         draft.report("wal-archiving", mode.location, setting=lag.spelled(2 * _WAL_SEGMENT))
 

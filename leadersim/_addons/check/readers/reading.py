@@ -63,7 +63,8 @@ def read(
     try:
         drafts, errors = _read_drafts(files)
     except Unreadable as error:  # without this file, the others would be misread
-        drafts, errors = [], [error]
+        drafts = []
+        errors = [error]
     for name in systems:
         empty = ConfigDocument(name, Location(name), [], Budget(name), path=name)
         drafts.append(SYSTEMS[name](Draft.of(name, empty)))

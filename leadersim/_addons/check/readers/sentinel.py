@@ -96,7 +96,8 @@ def read(documents: list[ConfigDocument]) -> Iterator[Draft]:
     for document, lines in texts.items():
         directives = _parse_directives(lines)
         if document not in sentinels and any(map(_SERVER.fullmatch, directives)):
-            servers[document], document.used = directives, True
+            servers[document] = directives
+            document.used = True
     for document in sentinels:
         own = [directives for file, directives in servers.items() if document in file.nearest(sentinels)]
         # A sentinel on a machine of its own watches the same servers as the others.
@@ -239,7 +240,9 @@ def _explain_rejection(line: ConfigNode, masters: Container[str] | None) -> str:
     words = [word.text for word in _split(line)]
     if len(words) < 2 or is_placeholder(line.with_text(" ".join(words[1:]))):
         return ""
-    directive, option, arguments = words[0].lower(), _normalise(words[1]), words[2:]
+    directive = words[0].lower()
+    option = _normalise(words[1])
+    arguments = words[2:]
     if directive in _NAMES.values():
         return 'Sentinel rejects this line ("Bad directive"); its options begin with the word `sentinel`'
     if directive != "sentinel":
@@ -342,7 +345,8 @@ def _compare_servers(draft: Draft, servers: list[Directives], key: str, name: st
     used = next((server[name].node.text.lower() for server in servers if name in server), stock)
     others = {}
     for server in servers:
-        entry, include = server.get(name), server.get("include")
+        entry = server.get(name)
+        include = server.get("include")
         if include:
             _require_if_overridden(draft, key, entry, include)
         if include and (name, used) == ("appendonly", "no"):  # the persistence then depends on `save`

@@ -42,7 +42,8 @@ _CLUSTERS = (
 
 def explain_installer(resource: Resource) -> str:
     """Return why an object is not read if another program installs what it describes, or else ""."""
-    kind, node = resource.kind, resource.node
+    kind = resource.kind
+    node = resource.node
     if kind in _CHARTS:
         return f"this {kind} was not checked; pass what it installs, as `helm template` prints it"
     is_postgres = (node["apiVersion"].text, kind) == ("postgresql.cnpg.io/v1", "Cluster")

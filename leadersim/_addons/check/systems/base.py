@@ -257,7 +257,8 @@ class System(ABC):
     def environment(self) -> dict[str, Any]:
         """Return the keys of a scenario that describe the cluster, its network and its disks."""
         if isinstance(self.fsync, int):
-            median, p99 = write_duration(max(1, self.fsync // 8)), write_duration(self.fsync)
+            median = write_duration(max(1, self.fsync // 8))
+            p99 = write_duration(self.fsync)
             fsync: dict[str, Any] = {"lognormal": {"median": median, "p99": p99}}
         else:
             fsync = histograms.write(self.fsync)

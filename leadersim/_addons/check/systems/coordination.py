@@ -94,7 +94,8 @@ class CoordinationSystem(System):
         first_ns, last_ns = (
             at_ns + 10 * self.rtt_ns + 4 * slow_ns + self.setup_ns for at_ns in self.window_ns
         )
-        fault, values = FAULTS[case.fault].sized(case.size), self.environment()
+        fault = FAULTS[case.fault].sized(case.size)
+        values = self.environment()
         if "degrade" in fault:
             fault["degrade"] = fault["degrade"] | {"latency": write_duration(case.size)}
         if "degrade" in fault or is_drift:

@@ -16,7 +16,8 @@ from sim.interface import Argument
 from sim.syntax.quantities import write_duration
 from sim.workloads.replicated_database import MISSED_CHECKS
 
-CLIENTS, WRITES_PER_SECOND = 2, 10
+CLIENTS = 2
+WRITES_PER_SECOND = 10
 FAULTS = {
     "machine_dead": FaultRow("{leader}'s machine dead", {"power_off": "leader"}),
     "replication_lag": FaultRow("machine dead, replicas {size} behind", {"power_off": "leader"}),

@@ -11,7 +11,8 @@ from protocols.common.validation import round_up
 class Etcd(ConsensusSystem):
     """An etcd cluster."""
 
-    title, protocol = "etcd", "etcd-cluster"
+    title = "etcd"
+    protocol = "etcd-cluster"
     timers = ("election_timeout", "heartbeat_interval")
     concerns = (FigureName("survives", "disk_stall"), FigureName("survives", "peer_latency"))
 

@@ -22,7 +22,9 @@ from protocols.products.hashicorp.consul_rpc import KEEP_ALIVE_INTERVAL
 class Consul(ConsensusSystem):
     """The servers of a Consul datacenter."""
 
-    title, protocol, member_noun = "Consul", "consul-cluster", "server"
+    title = "Consul"
+    protocol = "consul-cluster"
+    member_noun = "server"
     timers = ("raft_multiplier",)
     concerns = (FigureName("survives", "pause"), FigureName("survives", "peer_latency"))
     releases = "a release with pre-vote"
@@ -56,14 +58,16 @@ class Consul(ConsensusSystem):
 class Nomad(Consul):
     """The servers of a Nomad region."""
 
-    title, protocol = "Nomad", "nomad-cluster"
+    title = "Nomad"
+    protocol = "nomad-cluster"
     releases = "release 1.9 or later"
 
 
 class Vault(Consul):
     """The servers of Vault with integrated storage."""
 
-    title, protocol = "Vault", "vault-cluster"
+    title = "Vault"
+    protocol = "vault-cluster"
     timers = ("performance_multiplier",)
     releases = "release 1.18 or later"
 
@@ -83,7 +87,10 @@ class Vault(Consul):
 class VaultOnConsul(LeaseSystem):
     """The servers of Vault with Consul storage. The active one holds a lock in the servers of Consul."""
 
-    title, protocol, coordinator, member_noun = "Vault on Consul", "consul-lock", "Consul", "member"
+    title = "Vault on Consul"
+    protocol = "consul-lock"
+    coordinator = "Consul"
+    member_noun = "member"
     timers = ("session_ttl",)
     concerns = (FigureName("survives", "pause"), FigureName("survives", "partition"))
 
@@ -122,7 +129,8 @@ class VaultOnConsul(LeaseSystem):
     @property
     def window_ns(self) -> tuple[int, int]:
         """A whole number of renewal intervals that is at least as long as an agent's keep-alive interval."""
-        first_ns, renewal_ns = 2 * SECOND, self.values["session_ttl"] // 2
+        first_ns = 2 * SECOND
+        renewal_ns = self.values["session_ttl"] // 2
         return first_ns, first_ns + -(-KEEP_ALIVE_INTERVAL // renewal_ns) * renewal_ns
 
     def block(self) -> dict[str, Any]:

@@ -24,7 +24,9 @@ class Kubernetes(LeaseSystem):
 
     only_timer: str = ""
 
-    title, protocol, coordinator = "Kubernetes Lease", "kubernetes", "API server"
+    title = "Kubernetes Lease"
+    protocol = "kubernetes"
+    coordinator = "API server"
     member_noun = "replica"
     timers = ("lease_duration", "renew_deadline", "retry_period")
     concerns = (

@@ -35,7 +35,9 @@ ALL_FAULTS = FAULTS | {
 class Patroni(DatabaseSystem):
     """A Patroni cluster. The members are the database machines, and the variant is the section of the DCS."""
 
-    title, protocol, leader_noun = "Patroni", "patroni", "primary"
+    title = "Patroni"
+    protocol = "patroni"
+    leader_noun = "primary"
     faults = ALL_FAULTS
     timers = ("ttl", "loop_wait", "retry_timeout")
     concerns = (
@@ -210,7 +212,8 @@ class Patroni(DatabaseSystem):
 
     def block(self) -> dict[str, Any]:
         """Return the protocol. `settings` overrides the other values, which are in `config`."""
-        values, config = self.values, json.loads(self.config or "{}")
+        values = self.values
+        config = json.loads(self.config or "{}")
         has_watchdog = values.get("watchdog") == _REQUIRED
         config["watchdog"] = config.get("watchdog", {}) | {"mode": "required" if has_watchdog else "off"}
         if self.variant in _OTHER_STORES:  # so that the runs, and their replays, warn of the substitute

@@ -28,8 +28,11 @@ ALL_FAULTS = FAULTS | {
 class RedisSentinel(DatabaseSystem):
     """Redis with Sentinel. The members are the sentinels."""
 
-    title, protocol, coordinator = "Redis Sentinel", "redis-sentinel", "sentinel"
-    member_noun, leader_noun = "sentinel", "master"
+    title = "Redis Sentinel"
+    protocol = "redis-sentinel"
+    coordinator = "sentinel"
+    member_noun = "sentinel"
+    leader_noun = "master"
     faults = ALL_FAULTS
     timers = ("down_after_milliseconds", "failover_timeout")
     concerns = (
@@ -79,7 +82,8 @@ class RedisSentinel(DatabaseSystem):
 
     def cases(self) -> list[FaultCase]:
         """Return pauses on either side of the timeout, and one partition that the master survives."""
-        short_ns, beyond_ns = round(self.timeout_ns // 2, -6), self.timeout_ns + 3 * SECOND
+        short_ns = round(self.timeout_ns // 2, -6)
+        beyond_ns = self.timeout_ns + 3 * SECOND
         return [
             FaultCase("machine_dead"),
             LAGGING,
@@ -103,7 +107,8 @@ class RedisSentinel(DatabaseSystem):
 
     def safeguards(self) -> list[Alternative]:
         """Return the configurations with min-replicas-to-write, and with the append-only file."""
-        values, found = self.values, []
+        values = self.values
+        found = []
         # With one replica, the guard would block the new master after any failover.
         if values["replicas"] > 1 and not self.replicas_to_write:
             lag_ns = values["min_replicas_max_lag"] or 10 * SECOND

@@ -31,7 +31,9 @@ def _staggered(system: System) -> dict[str, Any]:
 class ZooKeeper(ConsensusSystem):
     """The election among the servers. It is all that their files describe."""
 
-    title, protocol, member_noun = "ZooKeeper", "zookeeper-ensemble", "server"
+    title = "ZooKeeper"
+    protocol = "zookeeper-ensemble"
+    member_noun = "server"
     timers = ("tick_time", "sync_limit")
     concerns = (FigureName("survives", "pause"), FigureName("survives", "partition"))
     can_campaign = False
@@ -79,7 +81,9 @@ class ZooKeeper(ConsensusSystem):
 class ZooKeeperClients(LeaseSystem):
     """An ensemble, and clients that use Curator's LeaderLatch. The members are the servers."""
 
-    title, protocol, coordinator = "ZooKeeper client", "zookeeper", "ZooKeeper"
+    title = "ZooKeeper client"
+    protocol = "zookeeper"
+    coordinator = "ZooKeeper"
     member_noun = "server"
     timers = ("session_timeout", "max_session_timeout", "tick_time")
     concerns = (FigureName("survives", "pause"), FigureName("survives", "coordinator_outage"))

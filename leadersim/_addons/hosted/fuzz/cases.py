@@ -156,7 +156,8 @@ class ServiceCases:
             # Libraries poll so often that few cases can have their full length. These two find the most.
             allowance = 4 if fault in (CALM, TOTAL_OUTAGE) else 1
             long_ns = whole_seconds(choose_length(self.lease_ns, events_per_ns / allowance))
-            start, end_ns = write_duration(self.crash_ns), self.crash_ns + long_ns
+            start = write_duration(self.crash_ns)
+            end_ns = self.crash_ns + long_ns
             faults = [{"at": start, **fault, "for": write_duration(long_ns)}]
             if fault is CALM:  # an old lease shows its flaw only when it cannot be renewed
                 faults = [{"at": write_duration(end_ns), "isolate": "leader"}]
@@ -193,7 +194,8 @@ class ServiceCases:
 
     def random(self, number: int, at_requests: Sequence[Case]) -> Case:
         """Return the random case with this number."""
-        rng, peers = Seed(number).stream("service"), self._spec.peers
+        rng = Seed(number).stream("service")
+        peers = self._spec.peers
         if peers is not None and rng.chance(CONTESTED):
             return self._with_contests(rng, peers) | {"seed": number}
         return self._with_any_faults(rng, at_requests) | {"seed": number}

@@ -64,15 +64,18 @@ from sim.trace.records import (
     Violated,
 )
 
-SHOWN_BEFORE, SHOWN_AFTER = 2, 3
+SHOWN_BEFORE = 2
+SHOWN_AFTER = 3
 """How many requests of the same node are kept on either side of the one that a fault has struck."""
-VOTES_MAX, VOTES_SPAN_NS = 4, 20 * MS
+VOTES_MAX = 4
+VOTES_SPAN_NS = 20 * MS
 """How many messages are shown before an election, and how much earlier than the last they may arrive."""
 LONG_AFTER = WORK // 10
 """The work after which the long faults are tried. A shorter search cannot afford them."""
 START_WORK = 1000
 """The work of starting a peer, which imports its modules. Their test cases are short, with many restarts."""
-SHRINK_S, SHRINK_SEEDS = 2.0, 12
+SHRINK_S = 2.0
+SHRINK_SEEDS = 12
 """The budget for shrinking a failure of peers, in seconds of `work_s`, and the seeds for a larger edit."""
 _OF_ELECTIONS = (*OF_TERMS, "exclusive_leadership", "token_order")
 """The properties whose violation is shown with the elections that precede it."""
@@ -167,11 +170,14 @@ def request_of(fault: dict[str, Any]) -> str:
 
 def run_case(case: Case, with_requests: bool = False) -> CaseRun:
     """Run a test case, and judge it as `leadersim run` does."""
-    scenario, started_s, counted = from_dict(case), cpu_s(), events()
+    scenario = from_dict(case)
+    started_s = cpu_s()
+    counted = events()
     if with_requests:
         run, requests = record_requests(scenario, case["seed"])
     else:
-        run, requests = simulate(scenario, case["seed"], digest=False), []
+        run = simulate(scenario, case["seed"], digest=False)
+        requests = []
     result = Result(**vars(run), preconditions=scenario.preconditions, expect=scenario.expect)
     return CaseRun(
         case,
@@ -288,7 +294,8 @@ class ServiceSearch:
 
     def run(self) -> None:
         """Run the user's files, the faults at requests and random scenarios, until a limit is reached."""
-        finished, expect = set(), only_guarantees(self.target.ignore)
+        finished = set()
+        expect = only_guarantees(self.target.ignore)
         self.coverage.peers = registry.get(self.target.protocol).peers
         for trial in self.corpus.own():
             case = trial.case | {"expect": expect}
@@ -307,14 +314,16 @@ class ServiceSearch:
     def _search(self) -> None:
         if self._is_over:
             return
-        coverage, spec = self.coverage, registry.get(self.target.protocol)
+        coverage = self.coverage
+        spec = registry.get(self.target.protocol)
         cases = ServiceCases(self.target, self.first, max(spec.times_ns))
         # If this case fails or is refused, so would be every other.
         with time_limit(self._allowed_s):
             plain = run_case(cases.without_faults(), with_requests=True)
         if not self._take(plain) or plain.causes():
             return
-        undisturbed_ns, takeover_ns = cases.crash_ns, _longest_takeover_ns(plain)
+        undisturbed_ns = cases.crash_ns
+        takeover_ns = _longest_takeover_ns(plain)
         # Peers whose leaders may overlap have no lease, and their timers are often far below the default.
         has_lease = spec.peers is None or "exclusive_leadership" in plain.checked
         coverage.is_lease_measured = takeover_ns > cases.lease_ns or not has_lease
@@ -412,7 +421,9 @@ class ServiceSearch:
 
     def _take(self, ran: CaseRun, source: Path | None = None) -> bool:
         """Count a test case and its failures, and return whether it has passed or failed."""
-        number, stats, verdict = self.first + self.stats.cases, self.stats, ran.verdict
+        number = self.first + self.stats.cases
+        stats = self.stats
+        verdict = ran.verdict
         if source is None or source not in self.corpus.counterexamples():
             stats.cpu_s += ran.cpu_s
         if source is None:
@@ -537,7 +548,8 @@ def _shrunk(ran: CaseRun, cause: Cause) -> tuple[CaseRun, Cause]:
 
 def _failure(ran: CaseRun, cause: Cause, number: int, source: Path | None) -> Failure:
     assert ran.verdict is not None
-    violation, metric = ran.causes()[cause], VIOLATION_PREFIX + cause.property
+    violation = ran.causes()[cause]
+    metric = VIOLATION_PREFIX + cause.property
     findings = [each for each in ran.verdict.findings if each.metric == metric]
     if cause.property == "uncaught_exception":
         tracebacks = {r.traceback for r in ran.of(ProcessRaised) if (r.exception, r.place) == cause.places}
@@ -548,7 +560,8 @@ def _failure(ran: CaseRun, cause: Cause, number: int, source: Path | None) -> Fa
     description = f"A regression test for a bug in which {cause.property} is violated: {violation.evidence}"
     scenario = ran.case | {"description": description}
     scenario.pop("preconditions", None)  # a fix may remove the request that the fault is aimed at
-    struck, around = ran.struck(), []
+    struck = ran.struck()
+    around = []
     if struck is not None:
         own = [each for each in ran.requests if each.node == struck.node]
         around = own[max(0, own.index(struck) - SHOWN_BEFORE) : own.index(struck) + 1 + SHOWN_AFTER]

@@ -24,7 +24,9 @@ from protocols.api import SECOND, Group
 
 HOME = "/simulated"
 """The folder of a member's files, which exist only in its overlay."""
-DATA, CONFIG_FILE, WATCHDOG = f"{HOME}/data", f"{HOME}/patroni.yml", f"{HOME}/watchdog"
+DATA = f"{HOME}/data"
+CONFIG_FILE = f"{HOME}/patroni.yml"
+WATCHDOG = f"{HOME}/watchdog"
 API_PORT = 8008
 _STORES = {"etcd3": "etcd", "etcd": "etcd", "zookeeper": "zookeeper"}
 SCOPE = "simulated"

@@ -53,9 +53,15 @@ class ProcessHost:
     """The `Host` of one of several processes on a node. Its timers and connections end with that process."""
 
     def __init__(self, host: NodeHost, exited: Callable[[str], None]) -> None:
-        self._host, self._node, self.exit = host, host._node, exited
-        self.id, self.random, self.now, self.wall = host.id, host.random, host.now, host.wall
-        self.send, self.tcp = host.send, host.tcp
+        self._host = host
+        self._node = host._node
+        self.exit = exited
+        self.id = host.id
+        self.random = host.random
+        self.now = host.now
+        self.wall = host.wall
+        self.send = host.send
+        self.tcp = host.tcp
         self._timers: dict[str, Timer] = {}
 
     def timer(self, name: str, callback: Callable[[], None]) -> Timer:
@@ -102,7 +108,8 @@ class _Log(logging.Handler):
         if message == _NO_STANDBYS:
             self._lasting.add(message)
         if message.startswith(_ROUTINE):
-            self._said, self._lasting = self._lasting, set()
+            self._said = self._lasting
+            self._lasting = set()
         elif _REASONS.search(message) and (key := message.replace("demoted", "demoting")) not in self._said:
             self._said.add(key)
             self._daemon.record("Patroni", message)
@@ -125,8 +132,10 @@ class PatroniProcess(HostedProcess):
         record: Callable[[str, str], None],
         exited: Callable[[str], None],
     ) -> None:
-        self.postgres, self.watchdog = postgres, watchdog
-        self.record, self.narrate = record, host.narrate
+        self.postgres = postgres
+        self.watchdog = watchdog
+        self.record = record
+        self.narrate = host.narrate
         self.watchdog_fd: int | None = None
         self._requests: list[tuple[SocketEndpoint, Callable[[int, str], None]]] = []
         self._host = ProcessHost(host, exited)
@@ -181,7 +190,8 @@ class PatroniProcess(HostedProcess):
         if listener is None or not listener.listening:
             answer(0, "")
             return
-        ours, theirs = SocketEndpoint(stack), SocketEndpoint(stack)
+        ours = SocketEndpoint(stack)
+        theirs = SocketEndpoint(stack)
         ours.other, theirs.other = theirs, ours
         content = "" if body is None else json.dumps(body)
         theirs.inbox += (
@@ -212,7 +222,8 @@ def prepare() -> None:
         with suppress(ModuleNotFoundError):  # only older releases of those need it
             import_module("six")
     programs.install()
-    load, known = yaml.safe_load, dict[str, bytes]()
+    load = yaml.safe_load
+    known = dict[str, bytes]()
 
     def load_once(source: Any) -> Any:  # each process reads Patroni's long table of PostgreSQL's settings
         text = source if isinstance(source, str) else source.read()

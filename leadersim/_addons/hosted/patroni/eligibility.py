@@ -65,7 +65,8 @@ class Eligibility:
             host.note("promotion_obstacle", member, obstacle)
 
     def _find_obstacle(self, member: NodeId) -> Obstacle | Literal[""]:
-        position, parameters = self._positions[member], self._parameters
+        position = self._positions[member]
+        parameters = self._parameters
         if position is None:
             return "no data"
         status, history, members = (self._values[key] for key in ("status", "history", "failsafe"))

@@ -95,7 +95,9 @@ class DatabaseMachine:
     _terms: ClassVar[dict[Branch, int]] = {FIRST_POSITION.history[0]: 1}  # each run has its own process
 
     def __init__(self, host: NodeHost, group: Group, parameters: PatroniParameters) -> None:
-        self.host, self._node, self._parameters = host, host._node, parameters
+        self.host = host
+        self._node = host._node
+        self._parameters = parameters
         self._names = Addresses((*group.contenders, *group.servers), {})
         volume = Volume.mount(self._node, json.dumps(member_config(parameters, host.id, group)))
         self.postgres = Postgres(host, parameters, volume.database, volume, self._terms, self._wake_patroni)
@@ -163,7 +165,8 @@ class DatabaseMachine:
                 self._restart.set(RESTART_NS)
 
     def _kill_patroni(self) -> None:
-        patroni, self._patroni = self._patroni, None
+        patroni = self._patroni
+        self._patroni = None
         self._restart.cancel()
         if patroni is not None:
             patroni.kill()
@@ -231,7 +234,8 @@ class DatabaseMachine:
             self._request("GET", "/primary", None, self._on_health)
 
     def _on_health(self, status: int, text: str) -> None:
-        checkers, self._checkers = self._checkers, []
+        checkers = self._checkers
+        self._checkers = []
         for client in dict.fromkeys(checkers):
             self.host.send(client, PrimaryIs(self.host.id if status == 200 else None))
 

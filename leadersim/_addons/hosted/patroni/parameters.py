@@ -144,7 +144,8 @@ class PatroniParameters:
         """
         ttl, loop_wait, retry_timeout = (getattr(self, name) // SECOND for name in TIMERS)
         if _adjusts_timers():
-            ttl, retry_timeout = max(ttl, 20), max(retry_timeout, 3)
+            ttl = max(ttl, 20)
+            retry_timeout = max(retry_timeout, 3)
             retry_timeout = min(retry_timeout, (ttl - 1) // 2)
             is_short = retry_timeout < self.retry_timeout // SECOND
             loop_wait = 1 if is_short else min(max(loop_wait, 1), ttl - 2 * retry_timeout)
@@ -171,7 +172,8 @@ def rules(parameters: PatroniParameters, environment: Environment) -> Iterator[B
 
     The timers of the DCS are not among these settings, so they are named only if etcd cannot keep a leader.
     """
-    timeout_ns, rtt_ns = EtcdParameters().election_timeout, environment.round_trip_ns
+    timeout_ns = EtcdParameters().election_timeout
+    rtt_ns = environment.round_trip_ns
     if parameters.store == "etcd" and timeout_ns <= rtt_ns:
         fields = {
             "name": "simulated etcd's election timeout",
@@ -190,7 +192,8 @@ def rules(parameters: PatroniParameters, environment: Environment) -> Iterator[B
         used = [f"{name} {seconds} s" for name, seconds in adjusted.items()]
         names = tuple(dict.fromkeys((*fix, *TIMERS)))
         yield BrokenRule("timers-adjusted", names, fix, source, {"used": used})
-    name, lag = "maximum_lag_on_failover", parameters.maximum_lag_on_failover
+    name = "maximum_lag_on_failover"
+    lag = parameters.maximum_lag_on_failover
     if lag < _LAG_LIMIT_MIN and parameters.nodes > 1:
         fix = {name: PatroniParameters().maximum_lag_on_failover}
         yield BrokenRule("lag-limit-too-small", (name,), fix, source, {"lag": lag})

@@ -81,8 +81,12 @@ class Postgres:
         `terms` numbers the timelines of the whole cluster, because two servers can choose the same timeline
         ID. `changed` is called when something has happened that a local program may be waiting for.
         """
-        self.host, self.parameters, self.database, self.files = host, parameters, database, files
-        self.terms, self._changed = terms, changed
+        self.host = host
+        self.parameters = parameters
+        self.database = database
+        self.files = files
+        self.terms = terms
+        self._changed = changed
         self.on_position: Callable[[Position], None] = lambda position: None
         self.phase: Literal["down", "starting", "running", "stopping"] = "down"
         self.is_standby = self._is_promoting = False
@@ -141,7 +145,8 @@ class Postgres:
         """Start the postmaster with these settings on its command line."""
         self.phase, self._options, self.started_at_ns = "starting", options, self.host.wall()
         self.pid = self.host.random.randrange(100_000, 1 << 22)
-        self.is_standby, self._is_promoting = self.files.read("standby.signal") is not None, False
+        self.is_standby = self.files.read("standby.signal") is not None
+        self._is_promoting = False
         self.files.write("postmaster.pid", f"{self.pid}\n\n{self.started_at_ns // SECOND}\n5432\n")
         self.files.write("postmaster.opts", "postgres")
         self.senders.reset()
@@ -153,7 +158,8 @@ class Postgres:
         return 0 if self.database.state.startswith("shut down") else self.parameters.recovery_time
 
     def _on_started(self) -> None:
-        self.phase, self.database.state = "running", "in archive recovery"
+        self.phase = "running"
+        self.database.state = "in archive recovery"
         self.settings.load(self.read_settings())
         self._tick.set(TICK_NS)
         if self.is_standby:
@@ -211,7 +217,8 @@ class Postgres:
     def _stop(self, mode: str) -> None:
         if self.phase == "down" or (self.phase == "stopping" and mode == "fast"):
             return
-        was_running, self.phase = self.phase == "running", "stopping"
+        was_running = self.phase == "running"
+        self.phase = "stopping"
         self.senders.is_stopping = True
         self._refuse_writes("PostgreSQL was stopped")
         self.receiver.disconnect()
@@ -275,7 +282,8 @@ class Postgres:
 
     def resume(self) -> None:
         """Handle SIGCONT."""
-        backlog, self._backlog = self._backlog, None
+        backlog = self._backlog
+        self._backlog = None
         if backlog is not None:
             if self._term:
                 self.host.lead(self._term)

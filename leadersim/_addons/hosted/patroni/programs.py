@@ -57,15 +57,18 @@ class Popen:
     """A program. It runs in the thread that waits for it, except for the postmaster, which starts at once."""
 
     def __init__(self, command: list[str], **_: Any) -> None:
-        self._name, self._arguments = os.path.basename(command[0]), command[1:]
-        self._output, self._errors = "", ""
+        self._name = os.path.basename(command[0])
+        self._arguments = command[1:]
+        self._output = ""
+        self._errors = ""
         self._status: int | None = None
         self._is_killed = False
         self._server = server = local_server()
         if self._name == "postgres" and self._arguments[0] == "-D" and "-C" not in self._arguments:
             if server.phase == "down":
                 server.start(dict(option[2:].split("=", 1) for option in self._arguments[3:]))
-            self.pid, self._status = server.pid, 0
+            self.pid = server.pid
+            self._status = 0
 
     def wait(self) -> int:
         """Run the program unless it has ended, and return its exit status."""
@@ -175,10 +178,13 @@ class Popen:
         copied = sql.inspect(source) and self._work(server.parameters.rewind_time) and sql.inspect(source)
         if not copied:
             return 1
-        database, position = server.database, copied.database.position
-        database.position, database.checkpoint = position, copied.database.checkpoint
+        database = server.database
+        position = copied.database.position
+        database.position = position
+        database.checkpoint = copied.database.checkpoint
         server.on_position(position)
-        database.state, database.slots = "in archive recovery", {}
+        database.state = "in archive recovery"
+        database.slots = {}
         for name, text in (
             files | {f"pg_wal/{len(position.history):08X}.history": history_file(position)}
         ).items():
@@ -290,8 +296,10 @@ def _spawn_context(method: str) -> SimpleNamespace:
 
 def _ioctl(fd: int, request: int, argument: Any, *_: Any) -> None:
     """Implement the requests of linux/watchdog.h as softdog does."""
-    daemon, number = program().service, request & 0xFF
-    watchdog, daemon.watchdog_fd = daemon.watchdog, fd
+    daemon = program().service
+    number = request & 0xFF
+    watchdog = daemon.watchdog
+    daemon.watchdog_fd = fd
     if number == 0:  # WDIOC_GETSUPPORT
         argument.options = 0x8180  # SETTIMEOUT, MAGICCLOSE and KEEPALIVEPING
     elif number == 6:  # WDIOC_SETTIMEOUT
@@ -324,7 +332,8 @@ def install() -> None:
     patch(subprocess, "call", lambda command, **_: Popen(command).wait())
     patch(subprocess, "check_output", lambda command, **_: Popen(command).communicate()[0])
     patch(multiprocessing, "get_context", _spawn_context)
-    vars(subprocess)["Popen"], vars(multiprocessing.pool)["ThreadPool"] = Popen, _ThreadPool
+    vars(subprocess)["Popen"] = Popen
+    vars(multiprocessing.pool)["ThreadPool"] = _ThreadPool
     # The simulator itself still needs the real psutil, to measure its memory.
     simulated = {"Process": Process, "Popen": Popen, "wait_procs": lambda *_, **__: ([], [])}
     facade = sys.modules["psutil"] = ModuleType("psutil")

@@ -60,7 +60,8 @@ class PatroniRules(QuorumRules):
 
     def explain_ineligibility(self, view: ClusterView, node: str) -> str:
         """Return why Patroni does not promote a member, or ""."""
-        sync, mode = view.synchronous, self.parameters.synchronous_mode
+        sync = view.synchronous
+        mode = self.parameters.synchronous_mode
         if sync and node != sync.primary and view.obstacles.get(node) != "no data":
             if mode == "true" and node not in sync.standbys:
                 return self._explain_asynchronous(view, sync)
@@ -85,7 +86,8 @@ class PatroniRules(QuorumRules):
     def _explain_asynchronous(self, view: ClusterView, sync: SynchronousStandbys) -> str:
         if not sync.standbys:
             return self._explain_no_standby(sync)
-        names, primary = join_words(sync.standbys), sync.primary
+        names = join_words(sync.standbys)
+        primary = sync.primary
         working = view.running - set(view.without_daemon)
         if any(standby in working and self.has_quorum(view, standby) for standby in sync.standbys):
             return f"Only a synchronous standby ({names}) may succeed {primary}."
@@ -106,7 +108,8 @@ class PatroniRules(QuorumRules):
 
     def _explain_no_standby(self, sync: SynchronousStandbys) -> str:
         sentences = [f"The primary {sync.primary} had no synchronous standby when it failed."]
-        tag, tagged = _find_tag(self.parameters, "nosync", "sync_priority"), f"n{self.parameters.nodes}"
+        tag = _find_tag(self.parameters, "nosync", "sync_priority")
+        tagged = f"n{self.parameters.nodes}"
         if tag and tagged != sync.primary:
             sentences.append(f"The tag {tag} keeps {tagged} from becoming one.")
         sentences.append(
@@ -152,6 +155,7 @@ def _lacks_watchdog(parameters: PatroniParameters) -> bool:
     watchdog = parameters.config.written.get("watchdog", {}) if parameters.config else {}
     if not parameters.watchdog or watchdog.get("mode") != "required":
         return False
-    timers, margin = parameters.timers, watchdog.get("safety_margin", _SAFETY_MARGIN)
+    timers = parameters.timers
+    margin = watchdog.get("safety_margin", _SAFETY_MARGIN)
     timeout_s = timers["ttl"] // 2 if margin == -1 else timers["ttl"] - margin
     return bool(timeout_s < timers["loop_wait"])

@@ -70,7 +70,8 @@ def inspect(node: str, timeout_s: float | None = None) -> Snapshot | None:
 @cache
 def _columns(select: str) -> tuple[str, ...]:
     """Return the expressions between the first SELECT and its FROM."""
-    found, depth = [""], 0
+    found = [""]
+    depth = 0
     for token in re.findall(r"'[^']*'|\w+|.", select.partition("SELECT ")[2].replace("pg_catalog.", "")):
         if token == "(":
             depth += 1
@@ -173,7 +174,8 @@ def _settings(server: Postgres, statement: str, values: Any) -> Rows:
 
 
 def _change_slot(server: Postgres, statement: str, values: Any) -> Rows:
-    slots, name = server.database.slots, values[0]
+    slots = server.database.slots
+    name = values[0]
     if "pg_create_physical_replication_slot" in statement:
         slots.setdefault(name, server.position.offset)
     elif "pg_replication_slot_advance" in statement:
@@ -210,7 +212,9 @@ def _execute(server: Any, statement: str, values: Any) -> Rows:
 class Connection:
     """A connection, which is also its own cursor."""
 
-    server_version, closed, rowcount = 150_010, 0, 0
+    server_version = 150_010
+    closed = 0
+    rowcount = 0
 
     def __init__(self, host: str = "", connect_timeout: float | None = None, **_: Any) -> None:
         self.connection, self._rows = self, Rows()

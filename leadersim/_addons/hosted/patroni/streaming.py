@@ -66,7 +66,9 @@ class Delay:
     def __init__(
         self, host: Host, new_timer: NewTimer, name: str, delay_ns: int, deliver: Callable[[Position], None]
     ) -> None:
-        self._now, self._delay_ns, self._deliver = host.now, delay_ns, deliver
+        self._now = host.now
+        self._delay_ns = delay_ns
+        self._deliver = deliver
         self._timer = new_timer(name, self._on_due)
         self.pending: deque[tuple[int, Position]] = deque()
 
@@ -108,8 +110,10 @@ class WalSenders:
         new_timer: NewTimer,
         lag_ns: int,
     ) -> None:
-        self._host, self._connections = host, connections
-        self._database, self._settings = database, settings
+        self._host = host
+        self._connections = connections
+        self._database = database
+        self._settings = settings
         self.is_stopping = False  # a shutdown waits until the standbys have flushed everything
         self.by_name: dict[NodeId, WalSender] = {}
         self._sent = self._database.position
@@ -151,7 +155,8 @@ class WalSenders:
         """Note how far a standby has got."""
         sender = self.by_name.get(connection.peer)
         if sender is not None and sender.connection is connection:
-            sender.flushed, sender.replayed = status.flushed, status.replayed
+            sender.flushed = status.flushed
+            sender.replayed = status.replayed
             if sender.slot:
                 self._database.slots[sender.slot] = status.flushed
             if status.wants_reply:
@@ -201,9 +206,12 @@ class WalReceiver:
         terms: Mapping[Branch, int],
         flush: Callable[[Position], None],
     ) -> None:
-        self._host, self._connections = host, connections
-        self._database, self._settings = database, settings
-        self._terms, self._flush = terms, flush
+        self._host = host
+        self._connections = connections
+        self._database = database
+        self._settings = settings
+        self._terms = terms
+        self._flush = flush
         self.connection: Connection | None = None
         self._is_accepted = self._is_awaited = False
         self._reported = (0, 0)
@@ -232,7 +240,8 @@ class WalReceiver:
         """End the walreceiver. The replay goes on."""
         if self.connection is not None:
             self._connections.close(self.connection)
-        self.connection, self._is_accepted = None, False
+        self.connection = None
+        self._is_accepted = False
         self._retry.cancel()
 
     def connect(self) -> None:
@@ -256,12 +265,15 @@ class WalReceiver:
 
     def on_wal(self, wal: Wal) -> None:
         """Flush new WAL, and report that."""
-        was_accepted, self._is_accepted = self._is_accepted, True
-        new, old = wal.position, self._database.position
+        was_accepted = self._is_accepted
+        self._is_accepted = True
+        new = wal.position
+        old = self._database.position
         if self.connection is not None and (not was_accepted or new.history[-1] != old.history[-1]):
             self._host.note("leader_known", self.connection.peer, self._terms[new.history[-1]])
         if new.offset > old.offset and (new.history == old.history or new.includes(old)):
-            self._replayed, self._is_awaited = self.replayed, wal.waits
+            self._replayed = self.replayed
+            self._is_awaited = wal.waits
             self._flush(new)
             self._replay.add(new)
             if self._replay.pending and wal.waits:
@@ -283,7 +295,8 @@ class WalReceiver:
         if self.connection is None:
             return
         timeouts = ("wal_receiver_timeout", "wal_sender_timeout")
-        now_ns, limits = self._host.now(), [self._settings.duration(name) for name in timeouts]
+        now_ns = self._host.now()
+        limits = [self._settings.duration(name) for name in timeouts]
         # Either side asks for a reply after half of its timeout. Here the standby does so for both.
         interval_ns = min(STATUS_INTERVAL_NS, *(limit // 2 or STATUS_INTERVAL_NS for limit in limits))
         if 0 < limits[0] <= now_ns - self.connection.heard_at:

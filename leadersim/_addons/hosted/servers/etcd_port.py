@@ -97,7 +97,8 @@ class Fields:
 
     def keys(self) -> tuple[str, bool]:
         """Return the key, and whether it stands for all keys with that prefix."""
-        key, end = self.text("key"), self.text("range_end")
+        key = self.text("key")
+        end = self.text("range_end")
         if not key:
             raise EtcdError("no_key")
         if key == end == "\0":
@@ -136,11 +137,9 @@ def _previous(found: Any) -> Json:
 def _range(fields: Fields) -> tuple[Any, Render]:
     order = fields.choice("sort_order", "NONE", "ASCEND", "DESCEND")
     target = _TARGETS.get(fields.choice("sort_target", "KEY", *list(_TARGETS)[:4]), "key")
-    limit, keys_only, count_only = (
-        fields.number("limit"),
-        fields.get("keys_only", bool),
-        fields.get("count_only", bool),
-    )
+    limit = fields.number("limit")
+    keys_only = fields.get("keys_only", bool)
+    count_only = fields.get("count_only", bool)
     bounds = {
         name: (fields.number(f"min_{name}"), fields.number(f"max_{name}"))
         for name in ("create_revision", "mod_revision")
@@ -252,7 +251,8 @@ class GatewayClient:
     """One HTTP connection. To the service it looks like a connection that carries the model's messages."""
 
     def __init__(self, connection: Connection, gateway: Gateway) -> None:
-        self._gateway, self._connection = gateway, connection
+        self._gateway = gateway
+        self._connection = connection
         self.peer = connection.peer
         self.http = HttpConnection(self._transmit, lambda asked: gateway.serve(self, asked))
         self.render: Render = lambda _: {}  # for the request in progress

@@ -26,7 +26,8 @@ class HttpConnection:
     """
 
     def __init__(self, send: Callable[[bytes], None], handle: Callable[[HttpRequest], None]) -> None:
-        self._send, self._handle = send, handle
+        self._send = send
+        self._handle = handle
         self._http = h11.Connection(h11.SERVER)
         self._request = HttpRequest("", "", {}, b"")
 
@@ -54,7 +55,8 @@ class HttpConnection:
 
     def respond(self, status: int, value: Any, *, chunked: bool = False, more: bool = False) -> None:
         """Send `value` as JSON. With `more`, the response is a stream that later calls continue."""
-        http, data = self._http, json.dumps(value, separators=(",", ":")).encode() + b"\n"
+        http = self._http
+        data = json.dumps(value, separators=(",", ":")).encode() + b"\n"
         events: list[Any] = [h11.Data(data)] if more else [h11.Data(data), h11.EndOfMessage()]
         if http.our_state is not h11.SEND_BODY:
             size = [] if chunked or more else [("Content-Length", str(len(data)))]

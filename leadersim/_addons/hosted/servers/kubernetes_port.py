@@ -144,7 +144,9 @@ class Collection:
     """The objects of one kind in one namespace. Each method returns a status code and a body."""
 
     def __init__(self, plural: str, space: str, versions: count[int]) -> None:
-        self._plural, self._space, self._versions = plural, space, versions
+        self._plural = plural
+        self._space = space
+        self._versions = versions
         self._kind = _KINDS[plural]
         self._group = self._kind.version.rpartition("/")[0]
         self._objects: dict[str, Object] = {}
@@ -178,7 +180,8 @@ class Collection:
         return new
 
     def _store(self, new: Object, old: Object | None) -> tuple[int, Object]:
-        metadata, spec = new["metadata"], new.get("spec", {})
+        metadata = new["metadata"]
+        spec = new.get("spec", {})
         name = metadata.get("name", "")
         if not _NAME.fullmatch(name) or len(name) > 253:
             raise self._invalid(name, "metadata.name: must be a lowercase RFC 1123 subdomain")
@@ -199,7 +202,8 @@ class Collection:
         return 201 if old is None else 200, new
 
     def _update(self, new: Object, old: Object) -> tuple[int, Object]:
-        name, version = old["metadata"]["name"], new["metadata"].get("resourceVersion")
+        name = old["metadata"]["name"]
+        version = new["metadata"].get("resourceVersion")
         if not version and not self._kind.unconditional_update:
             raise self._invalid(name, "metadata.resourceVersion: must be specified for an update")
         if version and version != old["metadata"]["resourceVersion"]:
@@ -217,7 +221,8 @@ class Collection:
             {key: value for key, value in stored.items() if key not in ("kind", "apiVersion")}
             for _, stored in sorted(self._objects.items())
         ]
-        kind, metadata = self._kind, {"resourceVersion": str(next(self._versions))}
+        kind = self._kind
+        metadata = {"resourceVersion": str(next(self._versions))}
         return 200, {
             "kind": f"{kind.name}List",
             "apiVersion": kind.version,
@@ -294,7 +299,8 @@ class ObjectStore:
 
     def handle(self, request: HttpRequest, client: NodeId = "") -> tuple[int, Object]:
         """Execute a request, and return the status code and the body of the response."""
-        url, method = urlsplit(request.target), request.method
+        url = urlsplit(request.target)
+        method = request.method
         for option, value in parse_qsl(url.query):
             if option == "watch" and value.lower() not in ("false", "0"):
                 refuse("kubernetes", f"watches ({method} {request.target})", "read the object periodically")
@@ -350,7 +356,8 @@ class _ApiProtocol(asyncio.Protocol):
 
 async def serve() -> None:
     """Serve until killed."""
-    loop, store = asyncio.get_running_loop(), _stores[program().state[FileSystem]]
+    loop = asyncio.get_running_loop()
+    store = _stores[program().state[FileSystem]]
     serve_deletions(lambda command: store.writers, store.delete)
     listeners = [await loop.create_server(_ApiProtocol, port=port) for port in PORTS]
     await asyncio.gather(*(listener.serve_forever() for listener in listeners))

@@ -40,7 +40,8 @@ def serve_deletions(
         list_owners: Returns the keys that may be locks, each with the copy that it belongs to.
         delete: Deletes one of those keys.
     """
-    process, loop = program().service, asyncio.get_running_loop()
+    process = program().service
+    loop = asyncio.get_running_loop()
 
     def execute(command: DeleteLock) -> None:
         owners = list_owners(command)

@@ -65,10 +65,12 @@ def _import_engine(*names: str) -> list[Any]:
         found = [name for name in sys.modules if name.partition(".")[0] in ("fakeredis", "redis", "valkey")]
         return {name: sys.modules.pop(name) for name in found}
 
-    imported, spec = remove(), find_spec("fakeredis")
+    imported = remove()
+    spec = find_spec("fakeredis")
     assert spec is not None
     stub: Any = ModuleType("redis")
-    stub.asyncio, stub.Redis = stub, object
+    stub.asyncio = stub
+    stub.Redis = object
     stub.ConnectionError = stub.ResponseError = stub.AuthenticationError = ConnectionError
     absent: Any = None
     sys.modules.update(
@@ -111,7 +113,8 @@ def _encoded(value: Any, protocol: int, aggregate: bytes = b"*") -> bytes:
         items = [item for pair in value.items() for item in pair]
         head = b"%%%d\r\n" % len(value) if protocol == 3 else b"*%d\r\n" % len(items)
     else:
-        items, head = value, b"%s%d\r\n" % (aggregate if protocol == 3 else b"*", len(value))
+        items = value
+        head = b"%s%d\r\n" % (aggregate if protocol == 3 else b"*", len(value))
     return head + b"".join(_encoded(item, protocol) for item in items)
 
 
@@ -195,7 +198,8 @@ class _Connection(_socket.AsyncFakeSocket):  # type: ignore[misc, name-defined]
 
     def _narrate_refusal(self, key: bytes) -> None:
         """Tell how long a key, such as a lock, still exists if it could not be set."""
-        item, narrate = self._db.get(key), program().service.host.narrate
+        item = self._db.get(key)
+        narrate = program().service.host.narrate
         if item is not None and item.expireat is not None:
             left_ns = round((item.expireat - self._db.time) * SECOND)
             narrate('found that the key "{key}" had {left_ns} left', key=key, left_ns=left_ns)
@@ -204,7 +208,8 @@ class _Connection(_socket.AsyncFakeSocket):  # type: ignore[misc, name-defined]
 
     def _judged(self, execute: Callable[..., Any], *arguments: Any) -> Any:
         """Execute a request, and report it as a write if it changed a key or published a message."""
-        before, _Changes.client = _Changes.count, self.client
+        before = _Changes.count
+        _Changes.client = self.client
         result = execute(*arguments)
         if _Changes.count != before:
             _Changes.count = before  # a blocking command's first attempt is nested in its request
@@ -278,7 +283,8 @@ def _delete(server: Any, key: str) -> None:
 
 async def serve(port: int = 6379) -> None:
     """Serve until killed."""
-    server, loop = _core.FakeServer(version=VERSION), asyncio.get_running_loop()
+    server = _core.FakeServer(version=VERSION)
+    loop = asyncio.get_running_loop()
     serve_deletions(partial(_list_owners, server), partial(_delete, server))
     # A closed port would look to redis-py like a Sentinel that is down, and it would try forever.
     await loop.create_server(

@@ -36,7 +36,9 @@ from protocols.zookeeper.service import ClientService
 from protocols.zookeeper.tree import Outcome
 
 PORT = "2181"
-PING, AUTHENTICATION, SET_WATCHES = 11, 100, 101
+PING = 11
+AUTHENTICATION = 100
+SET_WATCHES = 101
 CLOSE_SESSION = -11
 ERRORS = {
     "": 0, "no_node": -101, "bad_version": -103, "no_children_for_ephemerals": -108, "node_exists": -110,
@@ -44,7 +46,8 @@ ERRORS = {
 }  # fmt: skip
 EVENTS = {"created": 1, "deleted": 2, "changed": 3, "children": 4}
 WRITES = ("create", "delete", "set_data")
-EPHEMERAL, SEQUENTIAL = 1, 2
+EPHEMERAL = 1
+SEQUENTIAL = 2
 
 
 class Reader(BytesIO):
@@ -76,7 +79,8 @@ class WireClient:
     """One client connection. It translates between the wire protocol and the model's messages."""
 
     def __init__(self, real: Connection, peer: QuorumPeer) -> None:
-        self.real, self._peer = real, peer
+        self.real = real
+        self._peer = peer
         self.peer = real.peer  # the client's node, as in a `Connection`
         self._buffer = b""
         self._pending: dict[int, tuple[int, str]] = {}  # by xid: the operation, and its path
@@ -96,7 +100,8 @@ class WireClient:
         while len(self._buffer) >= 4 and len(self._buffer) >= 4 + (
             size := struct.unpack_from("!i", self._buffer)[0]
         ):
-            frame, self._buffer = self._buffer[4 : 4 + size], self._buffer[4 + size :]
+            frame = self._buffer[4 : 4 + size]
+            self._buffer = self._buffer[4 + size :]
             packets.append(self._read(Reader(frame)))
         return [packet for packet in packets if packet is not None]
 
@@ -139,7 +144,8 @@ class WireClient:
                 self._send_frame(struct.pack("!iqiii", -1, -1, 0, EVENTS[packet.kind], 3) + path)
             case Answer():
                 kind, request_path = self._pending.pop(packet.xid)
-                error, body = ERRORS[packet.error], b""
+                error = ERRORS[packet.error]
+                body = b""
                 if kind == 3 and packet.value is None:
                     error = ERRORS["no_node"]
                 elif not error:
@@ -163,7 +169,8 @@ class WireClient:
 
     def _stat(self, path: str) -> bytes:
         tree = self._peer.history.tree
-        node, children = tree.nodes[path], len(tree.children[path])
+        node = tree.nodes[path]
+        children = len(tree.children[path])
         size = len(node.data or b"")
         numbers = node.version, node.created_children, 0, node.owner, size, children, node.pzxid
         return struct.pack("!qqqqiiiqiiq", node.czxid, node.mzxid, 0, 0, *numbers)

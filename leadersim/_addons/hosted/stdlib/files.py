@@ -127,7 +127,8 @@ class FileSystem:
             node.disk.image = FileSystem(node.boots)
         files = node.disk.image
         if files._boots != node.boots:
-            files.entries, files._boots = dict(files._durable), node.boots
+            files.entries = dict(files._durable)
+            files._boots = node.boots
             for inode in filter(None, files.entries.values()):
                 inode.restore()
         return files
@@ -179,7 +180,8 @@ class Files:
             texts = describe_machine(self._context.id, self._context.number, 0, self._context.pid)
             with running(None):
                 self.system.provide(texts, self._context.wall())
-        self._cwd, self._umask = _START_FOLDER, 0o022
+        self._cwd = _START_FOLDER
+        self._umask = 0o022
         self._open: dict[int, tuple[str, Inode | None, int]] = {}  # path, inode, and the real inode's number
         self.objects: weakref.WeakKeyDictionary[Any, None] = weakref.WeakKeyDictionary()  # open for writing
 
@@ -231,7 +233,8 @@ class Files:
         """Return the inode of an existing path, which is copied into the overlay if it is a real file."""
         if isinstance(path, int) and (inode := self._descriptor(path)[1]):
             return inode
-        full, found = self._resolve(path, dir_fd), self.stat(path, dir_fd=dir_fd)
+        full = self._resolve(path, dir_fd)
+        found = self.stat(path, dir_fd=dir_fd)
         if self.is_real(full):
             if not stat.S_ISREG(found.st_mode):
                 raise _Refused(f"changing {full}, which exists on this computer,", "create a new folder")
@@ -316,7 +319,8 @@ class Files:
             if (inode := self.system.entries.get(full)) is None:
                 parent = self.system.entries.get(os.path.dirname(full))
                 _fail(errno.ENOTDIR if parent and not parent.is_folder else errno.ENOENT, path)
-        size, links = inode.refresh(self._context.wall()), list(self.system.entries.values()).count(inode)
+        size = inode.refresh(self._context.wall())
+        links = list(self.system.entries.values()).count(inode)
         times = {f"st_{kind}time": inode.mtime_ns / SECOND for kind in "amc"}
         times |= {f"st_{kind}time_ns": inode.mtime_ns for kind in "amc"}
         fields = inode.mode, inode.number, 0, links, os.getuid(), os.getgid(), size
@@ -363,7 +367,8 @@ class Files:
     def scandir(self, path: Any = None) -> _Entries:
         """Return the entries of a folder."""
         prefix = "" if isinstance(path, int) else os.fspath("." if path is None else path)
-        names, folder = self.listdir(path), self._resolve("." if path is None else path)
+        names = self.listdir(path)
+        folder = self._resolve("." if path is None else path)
         return _Entries([_DirEntry(name, os.path.join(prefix, name), folder) for name in names])
 
     def mkdir(self, path: Any, mode: int = 0o777, *, dir_fd: int | None = None) -> None:
@@ -391,7 +396,8 @@ class Files:
 
     def link(self, src: Any, dst: Any, *, src_dir_fd: Any = None, dst_dir_fd: Any = None, **_: Any) -> None:
         """Give a file another name."""
-        inode, new = self._inode(src, src_dir_fd), self._resolve(dst, dst_dir_fd)
+        inode = self._inode(src, src_dir_fd)
+        new = self._resolve(dst, dst_dir_fd)
         if inode.is_folder or self._mode(new):
             _fail(errno.EPERM if inode.is_folder else errno.EEXIST, dst)
         self._require_folder(os.path.dirname(new), dst)
@@ -399,8 +405,10 @@ class Files:
 
     def rename(self, src: Any, dst: Any, *, src_dir_fd: Any = None, dst_dir_fd: Any = None) -> None:
         """Move a file or folder, replacing what is at `dst`."""
-        inode, entries = self._inode(src, src_dir_fd), self.system.entries
-        old, new = self._resolve(src, src_dir_fd), self._resolve(dst, dst_dir_fd)
+        inode = self._inode(src, src_dir_fd)
+        entries = self.system.entries
+        old = self._resolve(src, src_dir_fd)
+        new = self._resolve(dst, dst_dir_fd)
         self._require_folder(os.path.dirname(new), dst)
         if new.startswith(f"{old}/"):
             _fail(errno.EINVAL, dst)
@@ -423,7 +431,8 @@ class Files:
 
     def utime(self, path: Any, times: Any = None, *, ns: Any = None, dir_fd: Any = None, **_: Any) -> None:
         """Set the time of modification."""
-        inode, now_ns = self._inode(path, dir_fd), self._context.wall()
+        inode = self._inode(path, dir_fd)
+        now_ns = self._context.wall()
         inode.refresh(now_ns)
         if ns:
             inode.mtime_ns = ns[1]
@@ -451,7 +460,8 @@ class Files:
 
     def umask(self, mask: int) -> int:
         """Set the mask of permissions, and return the previous one."""
-        previous, self._umask = self._umask, mask
+        previous = self._umask
+        self._umask = mask
         return previous
 
     def flock(self, file: Any, operation: int) -> None:
@@ -549,10 +559,12 @@ def _open(file: Any, mode: str = "r", *args: Any, opener: Any = None, **kwargs: 
 
 def _sync(file: Any = None) -> None:
     """Implement `os.fsync` and `os.sync`, which take as long as the node's disk does."""
-    owner, fd = program(), file if isinstance(file, int | None) else file.fileno()
+    owner = program()
+    fd = file if isinstance(file, int | None) else file.fileno()
     if not isinstance(owner, Program):
         return
-    disk, record = owner.host._node.disk, _unpatched(Files.to_sync)(fd)
+    disk = owner.host._node.disk
+    record = _unpatched(Files.to_sync)(fd)
     disk.durable = lambda count: owner.notify()
     try:
         disk.save(record)

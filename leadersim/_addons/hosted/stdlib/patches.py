@@ -42,7 +42,8 @@ UPTIME_NS = 86_400 * SECOND
 """The initial reading of monotonic clocks. It is not 0, which programs often use to mean "never"."""
 WALL_OFFSET_NS = 123_456_789
 """Keeps wall clocks off whole seconds, for which `str(datetime)` omits the fraction."""
-CPUS, MEMORY_BYTES = 4, 8 << 30
+CPUS = 4
+MEMORY_BYTES = 8 << 30
 KERNEL_RELEASE = "6.1.0"
 
 
@@ -83,7 +84,8 @@ last_sender = ""
 def running(context: Any) -> Iterator[None]:
     """Make `context` current for the duration of a block. With None, the block sees the real functions."""
     global current
-    previous, current = current, context
+    previous = current
+    current = context
     try:
         yield
     finally:
@@ -300,7 +302,9 @@ def _patch_time() -> None:
     for name in ("localtime", "gmtime", "ctime"):
         real = getattr(time, name)
         patch(time, name, lambda at=None, real=real: real(current.wall() / SECOND if at is None else at))
-    strftime, asctime, localtime = time.strftime, time.asctime, time.localtime
+    strftime = time.strftime
+    asctime = time.asctime
+    localtime = time.localtime
     patch(time, "strftime", lambda form, at=None: strftime(form, at or localtime()))
     patch(time, "asctime", lambda at=None: asctime(at or localtime()))
     patch(time, "sleep", lambda seconds: current.sleep(seconds))

@@ -18,7 +18,8 @@ from leadersim._addons.hosted.stdlib import patches
 from leadersim._addons.hosted.stdlib.patches import own, patch
 from protocols.api import SECOND
 
-_DEFAULT, _IGNORE = int(signal.SIG_DFL), int(signal.SIG_IGN)
+_DEFAULT = int(signal.SIG_DFL)
+_IGNORE = int(signal.SIG_IGN)
 _HARMLESS = (signal.SIGCHLD, signal.SIGCONT, signal.SIGURG, signal.SIGWINCH)
 """The signals whose default action is to do nothing."""
 _STOPPING = (signal.SIGSTOP, signal.SIGTSTP, signal.SIGTTIN, signal.SIGTTOU)
@@ -40,7 +41,8 @@ class Signals:
 
     def set_timer(self, which: int, seconds: float, interval: float = 0.0) -> tuple[float, float]:
         """Implement `signal.setitimer`."""
-        owner, previous = program(), self.timer(which)
+        owner = program()
+        previous = self.timer(which)
         self._due_ns = seconds and owner.now + math.ceil(seconds * SECOND)  # type: ignore[assignment]
         self._interval_ns = math.ceil(interval * SECOND)
         timer = owner.host.timer("SIGALRM", partial(owner.turn, self._expire))
@@ -107,7 +109,8 @@ def _handler(number: int) -> Any:
 
 def _set_wakeup_fd(fd: int, **_: Any) -> int:
     _require_main_thread("set_wakeup_fd")
-    previous, own(Signals).wakeup_fd = own(Signals).wakeup_fd, fd
+    previous = own(Signals).wakeup_fd
+    own(Signals).wakeup_fd = fd
     return previous
 
 

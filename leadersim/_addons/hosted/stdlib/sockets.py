@@ -79,7 +79,8 @@ class Socket(socket.socket):
     _fd = -1
 
     def __init__(self, family: int = -1, type: int = -1, proto: int = -1, fileno: int | None = None) -> None:
-        self._io_refs, self._closed = 0, False
+        self._io_refs = 0
+        self._closed = False
         kind = socket.SOCK_STREAM if type == -1 else type & 0xF
         if family == socket.AF_INET6:
             _fail(errno.EAFNOSUPPORT)  # as a machine without IPv6
@@ -109,7 +110,8 @@ class Socket(socket.socket):
         """Set the timeout in seconds. 0 makes the socket non-blocking, and None disables the timeout."""
         if value is not None and value < 0:
             raise ValueError("Timeout value out of range")
-        self._timeout_s, self._open().blocking = None if value is None else float(value), value is None
+        self._timeout_s = None if value is None else float(value)
+        self._open().blocking = value is None
 
     def gettimeout(self) -> float | None:
         """Return the timeout in seconds."""
@@ -125,7 +127,8 @@ class Socket(socket.socket):
 
     def setsockopt(self, level: int, option: int, value: Any, *_: Any) -> None:
         """Set an option."""
-        end, key = self._open(), (level, option)
+        end = self._open()
+        key = (level, option)
         if key not in _OPTIONS:
             refuse(f"the socket option {option} of level {level}", "do not set it in this test")
         if key in network.DEFAULT_OPTIONS and not isinstance(value, int):
@@ -143,7 +146,8 @@ class Socket(socket.socket):
         end = self._open()
         value = end.options.get((level, option), 0)
         if (level, option) == (socket.SOL_SOCKET, socket.SO_ERROR):
-            value, end.error = end.error, 0
+            value = end.error
+            end.error = 0
         elif (level, option) == (socket.SOL_SOCKET, socket.SO_TYPE):
             value = end.kind
         elif (level, option) == (socket.SOL_SOCKET, socket.SO_ACCEPTCONN):
@@ -177,7 +181,8 @@ class Socket(socket.socket):
 
     def _wait(self, ready: Callable[[], Any], flags: int = 0, option: Any = None) -> None:
         """Block as the timeout, the flags of the call and a timeout `option` allow."""
-        end, seconds = self._open(), self._timeout_s
+        end = self._open()
+        seconds = self._timeout_s
         if ready():
             return
         if seconds == 0 or (seconds is None and flags & _DONTWAIT):
@@ -201,11 +206,13 @@ class Socket(socket.socket):
 
     def connect(self, address: Any) -> None:
         """Connect to `address`. A non-blocking socket starts the attempt and raises EINPROGRESS."""
-        end, stack = self._open(), self._end.stack
+        end = self._open()
+        stack = self._end.stack
         self._raise_pending_error()
         if end.connection is not None and end.connection.is_open:
             _fail(errno.EISCONN if end.connection.opened else errno.EALREADY)
-        end.peer, end.peer_port = stack.names.find(address[0], stack.host.id)[0], int(address[1])
+        end.peer = stack.names.find(address[0], stack.host.id)[0]
+        end.peer_port = int(address[1])
         end.address = LOOPBACK if is_loopback(address[0]) else end.address
         if end.kind == socket.SOCK_DGRAM:
             return
@@ -227,7 +234,8 @@ class Socket(socket.socket):
 
     def bind(self, address: Any) -> None:
         """Bind to a port of this node. Port 0 selects a free one."""
-        end, stack = self._open(), self._end.stack
+        end = self._open()
+        stack = self._end.stack
         if stack.host.id not in stack.names.find(address[0], stack.host.id):
             _fail(errno.EADDRNOTAVAIL)
         port = int(address[1]) or next(p for p in range(50_000, 60_000) if (end.kind, p) not in stack.ports)
@@ -254,7 +262,8 @@ class Socket(socket.socket):
 
     def send(self, data: Any, flags: int = 0) -> int:
         """Send all of `data`, and return its length."""
-        end, data = self._open(), bytes(memoryview(data))
+        end = self._open()
+        data = bytes(memoryview(data))
         if end.kind == socket.SOCK_DGRAM:
             return self.sendto(data, (end.peer or _fail(errno.EDESTADDRREQ), end.peer_port))
         if not end.writable:
@@ -280,7 +289,8 @@ class Socket(socket.socket):
 
     def sendto(self, data: Any, *rest: Any) -> int:
         """Send a datagram."""
-        end, address = self._open(), rest[-1]
+        end = self._open()
+        address = rest[-1]
         if not end.port:
             self.bind(("", 0))
         (node, *_) = end.stack.names.find(address[0], end.stack.host.id)
@@ -342,14 +352,17 @@ class Socket(socket.socket):
         end.stack.owner.notify()
 
     def _real_close(self, *_: Any) -> None:
-        fd, self._fd = self._fd, -1
+        fd = self._fd
+        self._fd = -1
         if fd != -1 and self._end.stack.files.get(fd) is self._end:
             del self._end.stack.files[fd]
             self._end.release()
 
     def detach(self) -> int:
         """Close the object, but not its descriptor, and return that."""
-        fd, self._fd, self._closed = self._fd, -1, True
+        fd = self._fd
+        self._fd = -1
+        self._closed = True
         return fd
 
 
@@ -511,7 +524,8 @@ class SocketSelector(selectors._BaseSelectorImpl):
             return selected
         files = owner.stack.files
         for number, key in self._fd_to_key.items():
-            file, mask = files.get(number), key.events
+            file = files.get(number)
+            mask = key.events
             if file is not None:
                 events = READ if mask & READ and file.readable else 0
                 events |= WRITE if mask & WRITE and file.writable else 0
@@ -587,7 +601,8 @@ def _addresses(
     host: Any, port: Any, family: int = 0, type: int = 0, proto: int = 0, flags: int = 0
 ) -> list[Any]:
     """Implement `socket.getaddrinfo`."""
-    stack, host = program().stack, host.decode() if isinstance(host, bytes) else host
+    stack = program().stack
+    host = host.decode() if isinstance(host, bytes) else host
     if family == socket.AF_INET6:
         raise socket.gaierror(socket.EAI_ADDRFAMILY, "Address family for hostname not supported")
     if host in (ANY_ADDRESS, "::") or (not host and flags & socket.AI_PASSIVE):

@@ -82,7 +82,8 @@ class PerProgramLock:
     """A lock created at import time. All nodes share the object, so it keeps one lock for each program."""
 
     def __init__(self, kind: type, make: Callable[[], Any]) -> None:
-        self._kind, self._make = kind, make
+        self._kind = kind
+        self._make = make
         self._locks: dict[Any, Any] = {}
 
     def __getattr__(self, name: str) -> Any:

@@ -17,14 +17,17 @@ from leadersim._addons.hosted.stdlib.sockets import Socket
 class _Session:
     """The methods that describe a connection, which TLS sockets and TLS objects have in common."""
 
-    session, session_reused = None, False
+    session = None
+    session_reused = False
 
     def begin(self, context: ssl.SSLContext, server_side: bool, server_hostname: Any) -> Any:
         """Set the attributes of the session, and return it."""
         name = server_hostname.decode() if isinstance(server_hostname, bytes) else server_hostname
         if context.check_hostname and not name:
             raise ValueError("check_hostname requires server_hostname")
-        self.context, self.server_side, self.server_hostname = context, server_side, name
+        self.context = context
+        self.server_side = server_side
+        self.server_hostname = name
         return self
 
     def do_handshake(self, block: bool = False) -> None:
@@ -88,7 +91,8 @@ class TlsObject(_Session):
     """Replaces `ssl.SSLObject`, which asyncio and anyio use. It copies between its two buffers."""
 
     def __init__(self, incoming: ssl.MemoryBIO, outgoing: ssl.MemoryBIO) -> None:
-        self._incoming, self.write = incoming, outgoing.write
+        self._incoming = incoming
+        self.write = outgoing.write
 
     def read(self, size: int = 1024, buffer: Any = None) -> Any:
         """Return up to `size` bytes, or their number if `buffer` receives them."""
@@ -110,7 +114,8 @@ def _wrap_socket(
     server_hostname: Any = None,
     session: Any = None,
 ) -> Any:
-    timeout, wrapped = sock.gettimeout(), TlsSocket(fileno=sock.detach())
+    timeout = sock.gettimeout()
+    wrapped = TlsSocket(fileno=sock.detach())
     wrapped.settimeout(timeout)
     return wrapped.begin(context, server_side, server_hostname)
 

@@ -28,7 +28,10 @@ from leadersim._addons.hosted.servers.postgres_port.session import (
 from leadersim._addons.hosted.servers.postgres_port.values import BINARY, decoded, encoded
 from leadersim._addons.hosted.servers.refusal import refuse
 
-PROTOCOL, CANCEL_REQUEST, SSL_REQUEST, GSS_REQUEST = 3 << 16, 80877102, 80877103, 80877104
+PROTOCOL = 3 << 16
+CANCEL_REQUEST = 80877102
+SSL_REQUEST = 80877103
+GSS_REQUEST = 80877104
 _TAGS = {
     "select": "SELECT {}",
     "insert": "INSERT 0 {}",
@@ -76,7 +79,8 @@ class Backend:
     session: SqlSession
 
     def __init__(self, server: PostgresServer, connection: Any) -> None:
-        self._server, self._connection = server, connection
+        self._server = server
+        self._connection = connection
         self._origins = origins_of(connection.fileno())
         self._output = b""
         self._portals: dict[str, Portal] = {}
@@ -115,7 +119,8 @@ class Backend:
         self._send(kind, f"S{severity}\0V{severity}\0C{state}\0M{message}\0\0".encode())
 
     def _flush(self, _: Any = None) -> None:
-        output, self._output = self._output, b""
+        output = self._output
+        self._output = b""
         if output:
             self._connection.sendall(output)
 
@@ -153,9 +158,11 @@ class Backend:
             b"H": self._flush,
             b"S": self._sync,
         }
-        kind, failed = b"S", False
+        kind = b"S"
+        failed = False
         while (kind := self._next_kind(idle=kind in b"QS")) != b"X":
-            body, failed = self._body(), failed and kind != b"S"
+            body = self._body()
+            failed = failed and kind != b"S"
             if kind not in handlers:
                 raise UnsupportedSql(f"the message {kind.decode()}")
             if kind == b"H" and self.session.has_used_table:  # the client would act before the commit
@@ -172,7 +179,8 @@ class Backend:
 
     def _next_kind(self, idle: bool) -> bytes:
         """Wait for a message. The idle timeouts run only after ReadyForQuery."""
-        session, connection = self.session, self._connection
+        session = self.session
+        connection = self._connection
         state, name = ("57P05", "idle-session") if session.status == "I" else ("25P03", "idle-in-transaction")
         setting = "idle_session_timeout" if session.status == "I" else "idle_in_transaction_session_timeout"
         timeout_ms = session.get(setting) if idle else 0
@@ -205,7 +213,8 @@ class Backend:
         self._sync()
 
     def _parse(self, body: Body) -> None:
-        name, (self._sql, *others) = body.text(), split(body.text()) or [""]
+        name = body.text()
+        (self._sql, *others) = split(body.text()) or [""]
         if others:
             raise SqlError("42601", "cannot insert multiple commands into a prepared statement")
         if name and name in self.session.prepared:
@@ -226,7 +235,9 @@ class Backend:
         return self._portals[name]
 
     def _bind(self, body: Body) -> None:
-        name, statement, formats = body.text(), self._statement(body.text()), body.numbers("h")
+        name = body.text()
+        statement = self._statement(body.text())
+        formats = body.numbers("h")
         self._sql = statement.sql
         if body.number("h") != len(statement.parameters):
             raise SqlError("08P01", "bind message supplies the wrong number of parameters")
@@ -265,7 +276,8 @@ class Backend:
 
     def _run(self, portal: Portal, limit: int) -> None:
         """Run a portal if it is new, and send up to `limit` rows, or all of them if that is 0."""
-        statement, self._sql = portal.statement, portal.statement.sql
+        statement = portal.statement
+        self._sql = portal.statement.sql
         if portal.result is None:
             portal.result = self.session.execute(statement, portal.arguments)
             if statement.command in ("insert", "update", "delete") and portal.result:
@@ -301,7 +313,8 @@ class Backend:
 
 def serve(port: int = 5432) -> None:
     """Serve until killed."""
-    server, listener = PostgresServer(), socket.socket()
+    server = PostgresServer()
+    listener = socket.socket()
     listener.bind(("", port))
     listener.listen()
     while True:

@@ -50,7 +50,8 @@ class CompiledChange:
 
     def apply(self, session: StatementContext, image: bytes) -> tuple[list[list[Any]], bytes]:
         """Return what RETURNING gives for each affected row, and the new image of the table."""
-        table, width = self.table, len(self.table.columns)
+        table = self.table
+        width = len(self.table.columns)
 
         def evaluate(number: int, *cells: Any) -> Any:
             row = row_of(table, cells[:width]) if cells else {}
@@ -111,7 +112,8 @@ class CompiledChange:
         if row_count > 1:  # SQLite would let the statement change a row twice
             raise UnsupportedSql("ON CONFLICT DO UPDATE for several rows", "send one statement for each row")
         self._compiler.scope = self._scope | {EXCLUDED: self.table.types}
-        assignments, where = self._set(node, "t", EXCLUDED), self._where(node, "t", EXCLUDED)
+        assignments = self._set(node, "t", EXCLUDED)
+        where = self._where(node, "t", EXCLUDED)
         return f"ON CONFLICT {target} DO UPDATE {assignments} {where}"
 
     # Clauses are compiled in PostgreSQL's order, because the first use of a parameter decides its type.
@@ -146,7 +148,8 @@ class CompiledChange:
 
     def _on_update(self, node: Any) -> str:
         only(node, "this", "expressions", "where", "returning")
-        where, returning = self._where(node, "t"), self._returning(node)
+        where = self._where(node, "t")
+        returning = self._returning(node)
         return f"UPDATE t {self._set(node, 't')} {where} {returning}"
 
     def _on_delete(self, node: Any) -> str:

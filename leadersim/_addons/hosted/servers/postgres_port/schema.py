@@ -57,7 +57,8 @@ class SqlTable:
 
     def _add_column(self, node: Any) -> None:
         only(node, "this", "kind", "constraints")
-        name, stored_as = name_of(node.this), f"c{len(self.columns)}"
+        name = name_of(node.this)
+        stored_as = f"c{len(self.columns)}"
         if name in self.columns:
             raise SqlError("42701", f'column "{name}" specified more than once')
         if node.kind is None or node.kind.is_type("decimal"):

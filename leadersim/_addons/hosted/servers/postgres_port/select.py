@@ -42,8 +42,14 @@ from leadersim._addons.hosted.servers.postgres_port.values import (
 VERSION = "15.18"
 Scope = dict[str, dict[str, Type]]
 """The types of the columns that an expression may use, by the names of the table and of the column."""
-FLOAT8, INTERVAL, TIMESTAMPTZ = Type.FLOAT8, Type.INTERVAL, Type.TIMESTAMPTZ
-BOOLEAN, INTEGER, BIGINT, TEXT, OID = Type.BOOLEAN, Type.INTEGER, Type.BIGINT, Type.TEXT, Type.OID
+FLOAT8 = Type.FLOAT8
+INTERVAL = Type.INTERVAL
+TIMESTAMPTZ = Type.TIMESTAMPTZ
+BOOLEAN = Type.BOOLEAN
+INTEGER = Type.INTEGER
+BIGINT = Type.BIGINT
+TEXT = Type.TEXT
+OID = Type.OID
 
 
 class StatementContext(Protocol):
@@ -159,7 +165,8 @@ class Compiler:
     """Compiles one statement. `parameters` has the type of each parameter, which is inferred if UNKNOWN."""
 
     def __init__(self, node: Any, parameters: dict[int, Type], tables: tuple[SqlTable, ...]) -> None:
-        self.parameters, self._tables = parameters, tables
+        self.parameters = parameters
+        self._tables = tables
         self.scope: Scope = {}
         self._uses_table = bool(user_tables(node))
 
@@ -195,7 +202,8 @@ class Compiler:
     def _query(self, node: Any) -> Query:
         if not isinstance(node, exp.Select):
             raise UnsupportedSql(node.key.upper())
-        outer, (self.scope, source) = self.scope, self._source(node)
+        outer = self.scope
+        (self.scope, source) = self._source(node)
         only(node, "expressions", "from_", "where", "limit")
         where = self.condition(node)
         counts = any(each.parent_select is node for each in node.find_all(exp.Count))
@@ -234,7 +242,8 @@ class Compiler:
 
     def assigned(self, column: SqlColumn, value: Value) -> Value:
         """Convert a value in order to store it in a column."""
-        value, length = self._known(value, column.type), column.length
+        value = self._known(value, column.type)
+        length = column.length
         if not is_assignable(value.type, column.type):
             raise UnsupportedSql(
                 f"{value.type.name.lower()} in a column of the type {column.type.name.lower()}"
@@ -318,7 +327,8 @@ class Compiler:
         fields: dict[str, Value] = {}
         for name, node in zip(_INTERVAL_FIELDS, nodes, strict=False):
             if isinstance(node, exp.Kwarg | exp.PropertyEQ):
-                name, node = name_of(node.this), node.expression
+                name = name_of(node.this)
+                node = node.expression
             fields[name] = self.typed(FLOAT8 if name == "secs" else INTEGER, node)
         if len(fields) < len(nodes) or not {*fields} <= {*_INTERVAL_FIELDS}:
             raise UnsupportedSql("these arguments of make_interval")
@@ -369,7 +379,10 @@ class Compiler:
         if len(keys) not in (1, 2) or not all(fits(key.type, kind) for key in keys):
             given = ", ".join(key.type.name.lower() for key in keys)
             raise SqlError("42883", f"function {name[0]}({given}) does not exist")
-        tries, transaction, shared, unlocks = bool(name[1]), bool(name[2]), "shared" in name[0], bool(name[4])
+        tries = bool(name[1])
+        transaction = bool(name[2])
+        shared = "shared" in name[0]
+        unlocks = bool(name[4])
 
         def call(session: StatementContext, *numbers: int) -> Any:
             if unlocks:
@@ -421,7 +434,8 @@ class Compiler:
         return self._choice(node, lambda values: min(values, default=None))
 
     def _on_case(self, node: Any) -> Value:
-        tests, results = [], []
+        tests = []
+        results = []
         for branch in node.args["ifs"]:
             tests.append(self.typed(BOOLEAN, node.this.eq(branch.this) if node.this else branch.this))
             results.append(self.value(branch.args["true"]))
@@ -541,7 +555,8 @@ class Compiler:
         return _strict(BOOLEAN, lambda _, truth: not truth, self.typed(BOOLEAN, node.this))
 
     def _on_and(self, node: Any, decisive: bool = False) -> Value:
-        left, right = self.typed(BOOLEAN, node.this), self.typed(BOOLEAN, node.expression)
+        left = self.typed(BOOLEAN, node.this)
+        right = self.typed(BOOLEAN, node.expression)
 
         def of(session: StatementContext, row: Row) -> Any:
             if (first := left.of(session, row)) is decisive or (second := right.of(session, row)) is decisive:
@@ -554,13 +569,11 @@ class Compiler:
         return self._on_and(node, decisive=True)
 
     def _on_is(self, node: Any) -> Value:
-        left, right, negated = (
-            self.value(node.this)
-            if isinstance(node.expression, exp.Null)
-            else self.typed(BOOLEAN, node.this),
-            self.typed(BOOLEAN, node.expression),
-            bool(node.args.get("negate")),
+        left = (
+            self.value(node.this) if isinstance(node.expression, exp.Null) else self.typed(BOOLEAN, node.this)
         )
+        right = self.typed(BOOLEAN, node.expression)
+        negated = bool(node.args.get("negate"))
         return Value(
             BOOLEAN, lambda session, row: (left.of(session, row) is right.of(session, row)) != negated
         )

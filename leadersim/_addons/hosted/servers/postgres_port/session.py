@@ -65,7 +65,8 @@ _UNITS_MS = {"d": 86_400_000, "h": 3_600_000, "min": 60_000, "s": 1000, "ms": 1,
 
 _ISOLATION = "isolation level (serializable|repeatable read|read committed|read uncommitted)"
 _MODES = rf"((?:,? (?:{_ISOLATION}|read only|read write|(?:not )?deferrable))*)"
-_NAME, _WORK = r'("[^"]+"|[\w.]+)', "(?: work| transaction)?"
+_NAME = r'("[^"]+"|[\w.]+)'
+_WORK = "(?: work| transaction)?"
 _COMMANDS = {  # by the name of the method, which receives the groups
     "begin": f"(begin{_WORK}|start transaction){_MODES}",
     "commit": f"(?:commit|end){_WORK}",
@@ -135,11 +136,13 @@ def _compiled(
     compiler = Compiler(node, dict(enumerate(map(Type, declared), 1)), tables)
     if isinstance(node, exp.Create):
         change = CompiledChange(node, SqlTable(sql), compiler)
-        columns, run = None, _method("_create", (change, node.args.get("exists")))
+        columns = None
+        run = _method("_create", (change, node.args.get("exists")))
     elif isinstance(node, exp.Insert | exp.Update | exp.Delete):
         target = node.this.this if isinstance(node.this, exp.Schema) else node.this
         change = CompiledChange(node, find_table(target or node, tables), compiler)
-        columns, run = change.columns, _method("_write", (change,))
+        columns = change.columns
+        run = _method("_write", (change,))
     else:
         columns, run = compiler.select(node, sql)
     numbers = range(1, max(compiler.parameters, default=0) + 1)
@@ -200,11 +203,13 @@ class SqlSession:
     """One backend. `status` is I (idle), T (in a transaction block) or E (in a failed one)."""
 
     def __init__(self, server: PostgresServer, connection: socket.socket, options: dict[str, str]) -> None:
-        self.server, self._connection = server, connection
+        self.server = server
+        self._connection = connection
         self.user = options.pop("user", "")
         self.database = options.pop("database", "") or self.user
         self._oid = server.databases.setdefault(self.database, 16_384 + len(server.databases))
-        self.pid, self.status = next(server.pids), "I"
+        self.pid = next(server.pids)
+        self.status = "I"
         self.prepared: dict[str, CompiledStatement] = {}
         self.arguments: list[Any] = []  # of the running statement
         self.transaction_start_us: int | None = None
@@ -285,8 +290,10 @@ class SqlSession:
         if self._levels:
             self._release([lock for level in self._levels for lock in level.locks])
             self._change(self._settings if commit else self._levels[0].settings[0], {})
-        self._levels, self.status = [], "I"
-        self.transaction_start_us, self.has_used_table = None, False
+        self._levels = []
+        self.status = "I"
+        self.transaction_start_us = None
+        self.has_used_table = False
 
     def _on_begin(self, words: str, modes: str, _: Any) -> str:
         if self.status == "T":
@@ -374,7 +381,8 @@ class SqlSession:
         return self.server.storage.rows(self.database, table)
 
     def _create(self, change: CompiledChange, if_not_exists: bool) -> str:
-        name, storage = change.table.name, self.server.storage
+        name = change.table.name
+        storage = self.server.storage
 
         def exists() -> bool:
             return any(table.name == name for table in storage.tables(self.database))
@@ -388,7 +396,8 @@ class SqlSession:
 
     def _write(self, change: CompiledChange) -> list[list[Any]]:
         """Change rows. As under READ COMMITTED, wait for another writer and check the condition again."""
-        storage, key = self.server.storage, (self.database, change.table)
+        storage = self.server.storage
+        key = (self.database, change.table)
         if storage.is_committing:
             if change.command != "insert" and not change.apply(self, storage.images[key])[0]:
                 return []  # no committed row matches, so there is no row lock to wait for
@@ -446,7 +455,8 @@ class SqlSession:
 
     def _change(self, settings: dict[str, Any], local: dict[str, Any]) -> None:
         before = [*map(self.get, _TCP)]
-        self._settings, self._local = settings, local
+        self._settings = settings
+        self._local = local
         for (name, (option, default)), old in zip(_TCP.items(), before, strict=True):
             if self.get(name) != old:
                 self._connection.setsockopt(socket.IPPROTO_TCP, option, self.get(name) or default)
@@ -483,7 +493,8 @@ class SqlSession:
         seconds = None if end == math.inf else max(0, end - time.monotonic())
         woken = program().wait_until(lambda: ready() or self.interrupt is not None, seconds)
         if self.interrupt is not None:
-            interrupt, self.interrupt = self.interrupt, None
+            interrupt = self.interrupt
+            self.interrupt = None
             raise interrupt
         if not woken and self._deadline <= until:
             raise SqlError("57014", "canceling statement due to statement timeout")
@@ -526,7 +537,8 @@ class SqlSession:
         return lock.granted
 
     def _await(self, lock: LockRequest) -> None:
-        timeout, check = self._after("lock_timeout"), self._after("deadlock_timeout")
+        timeout = self._after("lock_timeout")
+        check = self._after("deadlock_timeout")
         if check < timeout and not self._wait(lambda: lock.granted, check):
             if self.server.locks.is_deadlocked(self.pid, through_queues=False):
                 raise SqlError("40P01", "deadlock detected")

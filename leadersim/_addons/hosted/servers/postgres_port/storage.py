@@ -85,11 +85,13 @@ class TableStorage:
 
     def commit(self, changed: dict[tuple[str, SqlTable], bytes]) -> None:
         """Make images durable, and then visible. On the simulated disk, an fsync is atomic."""
-        images, self.is_committing = self.images | changed, True
+        images = self.images | changed
+        self.is_committing = True
         saved = [(database, table.sql, image.hex()) for (database, table), image in images.items()]
         _FILE.write_bytes(json.dumps(saved).encode())
         try:
             os.sync()
         except OSError:
             os._exit(1)  # PostgreSQL panics if it cannot write its log
-        self.images, self.is_committing = images, False
+        self.images = images
+        self.is_committing = False

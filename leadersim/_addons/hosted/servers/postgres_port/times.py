@@ -13,7 +13,9 @@ from fractions import Fraction
 from leadersim._addons.hosted.servers.postgres_port.errors import UnsupportedSql
 
 SECOND_US = 1_000_000
-MINUTE_US, HOUR_US, DAY_US = 60 * SECOND_US, 3600 * SECOND_US, 86_400 * SECOND_US
+MINUTE_US = 60 * SECOND_US
+HOUR_US = 3600 * SECOND_US
+DAY_US = 86_400 * SECOND_US
 UNIX_EPOCH_US = -946_684_800 * SECOND_US
 _ORIGIN = datetime(2000, 1, 1, tzinfo=UTC)
 UNITS_US = {

@@ -203,7 +203,9 @@ def hash_bytes(data: bytes, seed: int = 0) -> int:
 
     def mix() -> None:
         for step, bits in enumerate((4, 6, 8, 16, 19, 4)):
-            x, y, z = step % 3, (step + 1) % 3, (step + 2) % 3
+            x = step % 3
+            y = (step + 1) % 3
+            z = (step + 2) % 3
             state[x] = (state[x] - state[z]) & mask ^ rotated(state[z], bits)
             state[z] = (state[z] + state[y]) & mask
 
