@@ -252,7 +252,7 @@ class Kubernetes(_Protocol):
             http2: Use HTTP/2, which keeps its connection after a request has timed out, until a ping fails. HTTP/1.1 (DISABLE_HTTP2) opens a new one.
             release_on_cancel: Release the Lease when the leader gets SIGTERM or fails to renew (ReleaseOnCancel), so that its successor need not wait for it to expire.
             release_checks_holder: Release the Lease only if it still names this contender, as client-go 0.38 does. In 0.34 to 0.37, a replaced leader can release the Lease of its successor.
-            identities: Comma-separated fixed identities of the contenders, which must be distinct. If empty, each process start generates a new identity.
+            identities: Comma-separated fixed identities of the contenders, which must be distinct. A contender that has none in the list generates a new identity at each start.
             is_leader: How the application decides that it is the leader: between OnStartedLeading and OnStoppedLeading (callbacks), or by calling IsLeader(), which compares identities and ignores expiry (identity).
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             timeout: The silence after which a leader may be replaced. It sets the timers that are not given.

@@ -16,7 +16,6 @@ from protocols.api import (
     DeleteLock,
     Group,
     Host,
-    Invalid,
     NodeId,
     ProtocolSpec,
     Storage,
@@ -32,7 +31,8 @@ from protocols.lease.base import (
     VALIDITY,
     RequestId,
     assume_bounds,
-    check_rate_bound,
+    check_fraction,
+    check_renew_fraction,
     check_renewal,
     clock_must_not_step,
     clock_of,
@@ -147,9 +147,8 @@ class LockServerParameters:
 
 def check(parameters: LockServerParameters) -> Iterator[str]:
     """Yield an error message for each rule that the parameters break."""
-    yield from check_rate_bound(parameters.rate_bound)
-    if parameters.renew_interval < 1:
-        yield Invalid("renew_fraction must give a renewal interval greater than 0")
+    yield from check_fraction("rate_bound", parameters.rate_bound)
+    yield from check_renew_fraction(parameters.renew_fraction, parameters.renew_interval)
     if parameters.unsafe:
         return
     yield from check_renewal("renew_fraction", parameters.renew_interval, parameters.validity)

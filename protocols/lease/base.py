@@ -96,10 +96,16 @@ def clock_must_not_step(name: str, clock: str) -> Iterator[str]:
         yield f"{name}: a wall clock can step, so a lease measured on it can end early or late"
 
 
-def check_rate_bound(rate_bound: float) -> Iterator[str]:
-    """Yield an error message unless the bound on clock drift is in [0, 1)."""
-    if not 0 <= rate_bound < 1:
-        yield Invalid(f"rate_bound must be a fraction of at least 0 and less than 100%, not {rate_bound:g}")
+def check_fraction(setting: str, value: float) -> Iterator[str]:
+    """Refuse an allowance for clock drift that would leave nothing of the lease."""
+    if not 0 <= value < 1:
+        yield Invalid(f"{setting} must be a fraction of at least 0 and less than 100%, not {value:g}")
+
+
+def check_renew_fraction(fraction: float, interval_ns: int) -> Iterator[str]:
+    """Refuse a `renew_fraction` that gives no interval, or is a percentage without its sign."""
+    if interval_ns < 1 or fraction > 1:
+        yield Invalid(f"renew_fraction must be greater than 0 and at most 100%, not {fraction:g}")
 
 
 def check_renewal(setting: str, interval_ns: int, validity_ns: int) -> Iterator[str]:

@@ -34,7 +34,7 @@ from protocols.lease.base import (
     VALIDITY,
     RequestId,
     assume_bounds,
-    check_rate_bound,
+    check_fraction,
     check_renewal,
     contender_role,
     derive_timers,
@@ -164,7 +164,7 @@ class DatabaseRowParameters:
 
 def check(parameters: DatabaseRowParameters) -> Iterator[str]:
     """Yield an error message for each rule that the parameters break."""
-    yield from check_rate_bound(parameters.rate_bound)
+    yield from check_fraction("rate_bound", parameters.rate_bound)
     if parameters.replicas > 1:
         yield Invalid(f"replicas must be 0 or 1, not {parameters.replicas}")
     if parameters.unsafe:

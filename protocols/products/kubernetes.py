@@ -138,8 +138,8 @@ class KubernetesParameters:
     identities: str = parameter(
         "",
         "text",
-        "Comma-separated fixed identities of the contenders, which must be distinct. If empty, each process "
-        "start generates a new identity.",
+        "Comma-separated fixed identities of the contenders, which must be distinct. A contender that has "
+        "none in the list generates a new identity at each start.",
     )
     is_leader: str = parameter(
         "callbacks",
@@ -873,6 +873,9 @@ SPEC = ProtocolSpec(
     presets=PRESETS,
     rules=rules,
     notices=notices,
-    not_modelled=(("servers", "the model has one API server, and `nodes` counts the controller's replicas"),),
+    not_modelled=(
+        ("servers", "the model has one API server, and `nodes` counts the controller's replicas"),
+        ("grace_period", "to model a leader that steps down late, add the delay to renew_deadline"),
+    ),
     restart="kubelet",
 )

@@ -21,7 +21,6 @@ from protocols.api import (
     Group,
     Handler,
     Host,
-    Invalid,
     NodeId,
     ProtocolSpec,
     Remark,
@@ -39,6 +38,8 @@ from protocols.lease.base import (
     NEVER,
     PPM,
     RequestId,
+    check_fraction,
+    check_renew_fraction,
     clock_must_not_step,
     contender_role,
     hold_for_parameter,
@@ -172,8 +173,8 @@ class RedlockParameters:
 
 def check(parameters: RedlockParameters) -> Iterator[str]:
     """Yield an error message for each rule that the parameters break."""
-    if parameters.renew_interval < 1:
-        yield Invalid("renew_fraction must give an extension interval greater than 0")
+    yield from check_renew_fraction(parameters.renew_fraction, parameters.renew_interval)
+    yield from check_fraction("drift_factor", parameters.drift_factor)
     if parameters.unsafe:
         return
     yield from clock_must_not_step("client_clock", parameters.client_clock)

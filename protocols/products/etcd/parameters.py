@@ -24,7 +24,7 @@ from protocols.api import (
     require_timeout,
 )
 from protocols.common.validation import seconds
-from protocols.lease.base import check_rate_bound, shorten_for_drift
+from protocols.lease.base import check_fraction, shorten_for_drift
 from protocols.products.etcd.cluster import (
     ETCD_3_4,
     ETCD_3_5,
@@ -277,7 +277,7 @@ def assume_for_lessor(parameters: EtcdParameters) -> Iterator[Assumptions]:
 def check(parameters: EtcdParameters) -> Iterator[str]:
     """Yield an error message for each rule that the parameters break."""
     yield from check_features(replace(parameters, nodes=parameters.servers))
-    yield from check_rate_bound(parameters.rate_bound)
+    yield from check_fraction("rate_bound", parameters.rate_bound)
     if parameters.ttl % SECOND:
         yield Invalid(f"ttl must be a whole number of seconds in etcd, not {seconds(parameters.ttl)}")
     renewal_ns = parameters.grant_ttl(parameters.ttl) // RENEWALS + RETRY_WAIT

@@ -69,6 +69,17 @@ def test_a_folder_with_two_kinds_of_results_is_not_read(place: str, reader: Call
         reader("out")
 
 
+@pytest.mark.slow
+def test_earlier_runs_that_were_not_replaced_are_named(capsys: pytest.CaptureFixture[str]) -> None:
+    status(COMMANDS["runs"].split())
+    status(COMMANDS["runs"].split())
+    assert "earlier" not in capsys.readouterr().err
+
+    Path("b.yaml").rename("c.yaml")
+    status(["run", "a.yaml", "c.yaml", "-o", "out"])
+    assert "still holds 1 run from an earlier command (see out/b-raft-" in capsys.readouterr().err
+
+
 def test_a_run_that_cannot_be_written_leaves_the_earlier_one(monkeypatch: pytest.MonkeyPatch) -> None:
     CALLS["run"]()
     before = read_files()

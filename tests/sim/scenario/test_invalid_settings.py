@@ -51,6 +51,8 @@ def test_a_wrong_choice_lists_the_right_ones_and_does_not_advise_unsafe() -> Non
         ("protocol", {"name": "lock-server", "rate_bound": "100%"}, "less than 100%"),
         ("protocol", {"name": "lock-server", "renew_fraction": 0}, "greater than 0"),
         ("protocol", {"name": "redlock", "renew_fraction": 0}, "greater than 0"),
+        ("protocol", {"name": "lock-server", "renew_fraction": 33}, "at most 100%"),
+        ("protocol", {"name": "redlock", "drift_factor": 2}, "less than 100%"),
         ("protocol", {"name": "kubernetes", "lease_duration": "500ms"}, "at least 1 s"),
         ("protocol", {"name": "etcd", "ttl": "2500ms"}, "whole number of seconds"),
         ("protocol", {"name": "raft", "election_timeout": "0s..1s"}, "must begin above 0"),
