@@ -1,4 +1,4 @@
-"""The textbook election algorithms, bully and ring, which assume bounded message delay and have no log.
+"""Textbook algorithms: the bully and ring elections, and a lock server that grants leases.
 
 README.md maps each rule to its source, function and test.
 """

@@ -1,5 +1,5 @@
-"""Lease protocols: leadership expires unless it is renewed (Gray and Cheriton, "Leases", SOSP 1989).
+"""Leases: leadership expires unless it is renewed (Gray and Cheriton, "Leases", SOSP 1989).
 
-Each module implements one protocol, and `base` holds the shared code. README.md maps each rule to its source,
-function and test.
+`lease.py` is the protocol `lease`. `base.py` and `connections.py` have what it shares with the lock server
+and with the locks of products. README.md maps each rule to its source, function and test.
 """

@@ -17,7 +17,7 @@ It is low because each of them causes several others, such as an acknowledgement
 
 
 def watch_for_overload(trace: Trace) -> None:
-    """Write an `CpuOverloaded` record whenever a node is saturated, unless that is the protocol's doing."""
+    """Write a `CpuOverloaded` record whenever a node is saturated, unless that is the protocol's doing."""
 
     def on_saturated(node: str, since_ns: int, arrivals: Counter[type]) -> None:
         own = arrivals[Request] + arrivals[Reply] + arrivals[Durable]
