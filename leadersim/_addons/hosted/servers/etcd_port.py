@@ -13,9 +13,9 @@ import re
 from base64 import b64decode, b64encode
 from collections.abc import Callable
 from dataclasses import replace
-from itertools import count
+from itertools import count, product
 from operator import attrgetter
-from typing import Any, ClassVar
+from typing import Any, ClassVar, NamedTuple
 
 from leadersim._addons.hosted.origins import PROPOSALS
 from leadersim._addons.hosted.servers.http_connection import HttpConnection, HttpRequest
@@ -115,7 +115,12 @@ class Fields:
 
 
 def _json(**fields: Any) -> Json:
-    return {name: str(value) if type(value) is int else value for name, value in fields.items() if value}
+    """Return a message as the gateway writes it: without zero values, and with integers as strings."""
+    body = {}
+    for name, value in fields.items():
+        if value:
+            body[name] = str(value) if type(value) is int else value
+    return body
 
 
 def _base64(text: str | None) -> str:
@@ -144,16 +149,23 @@ def _range(fields: Fields) -> tuple[Any, Render]:
         name: (fields.number(f"min_{name}"), fields.number(f"max_{name}"))
         for name in ("create_revision", "mod_revision")
     }
+    has_bounds = any(map(any, bounds.values()))
 
     def render(response: api.GetResponse) -> Json:
-        kvs = [] if count_only else list(response.kvs)
-        if limit > 0 and order == "NONE" and not any(map(any, bounds.values())):
+        if count_only:
+            return _json(count=len(response.kvs))
+        kvs = list(response.kvs)
+        if limit > 0 and order == "NONE" and not has_bounds:
             del kvs[limit + 1 :]  # etcd then fetches no more, even if it sorts them by another target
         for name, (least, most) in bounds.items():
             kvs = [kv for kv in kvs if least <= getattr(kv, name) <= (most or 1 << 63)]
         kvs.sort(key=attrgetter(target), reverse=order == "DESCEND")
-        shown = [_kv(replace(kv, value="") if keys_only else kv) for kv in kvs[: max(limit, 0) or None]]
-        return _json(kvs=shown, more=len(shown) < len(kvs), count=len(response.kvs))
+        has_more = 0 < limit < len(kvs)
+        if has_more:
+            del kvs[limit:]
+        if keys_only:
+            kvs = [replace(kv, value="") for kv in kvs]
+        return _json(kvs=list(map(_kv, kvs)), more=has_more, count=len(response.kvs))
 
     return api.Get(*fields.keys(), revision=max(0, fields.number("revision"))), render
 
@@ -204,37 +216,55 @@ def _step(fields: Fields) -> tuple[Any, Render]:
     return operation, rendered
 
 
-def _writes(steps: tuple[Any, ...]) -> list[Any]:
-    """Return the puts and deletions of a branch. Fail if it can change a key twice (`checkIntervals`)."""
+def _check_writes(steps: tuple[Any, ...]) -> list[Any]:
+    """Fail if a branch can change a key twice (`checkIntervals`). Return its puts and deletions."""
     writes: list[Any] = []
     for step in steps:
-        added = [*_writes(step.success), *_writes(step.failure)] if isinstance(step, api.Txn) else [step]
-        added = [write for write in added if not isinstance(write, api.Get)]
-        for put, other in (pair for old in writes for new in added for pair in ((old, new), (new, old))):
-            covered = (
-                put.key.startswith(other.key) if getattr(other, "prefix", False) else put.key == other.key
-            )
-            if isinstance(put, api.Put) and covered:
+        if isinstance(step, api.Get):
+            continue
+        added = [step]
+        if isinstance(step, api.Txn):  # only one of its branches runs, so they may change the same key
+            added = _check_writes(step.success) + _check_writes(step.failure)
+        for old, new in product(writes, added):
+            if _puts_key_of(old, new) or _puts_key_of(new, old):
                 raise EtcdError("duplicate_key")
         writes += added
     return writes
 
 
+def _puts_key_of(write: api.Put | api.Delete, other: api.Put | api.Delete) -> bool:
+    """Return whether `write` puts a key that `other` changes too. Two deletions may overlap."""
+    if not isinstance(write, api.Put):
+        return False
+    if isinstance(other, api.Delete) and other.prefix:
+        return write.key.startswith(other.key)
+    return write.key == other.key
+
+
+def _branch(steps: list[Any]) -> tuple[tuple[Any, ...], list[Render]]:
+    """Return the operations in one branch of a transaction, and how to render the response of each."""
+    operations = []
+    renders = []
+    for step in steps:
+        operation, render = _step(Fields(step))
+        operations.append(operation)
+        renders.append(render)
+    return tuple(operations), renders
+
+
 def _txn(fields: Fields) -> tuple[Any, Render]:
-    success, failure = (
-        [_step(Fields(step)) for step in fields.get(name, list)] for name in ("success", "failure")
-    )
+    success, success_renders = _branch(fields.get("success", list))
+    failure, failure_renders = _branch(fields.get("failure", list))
     compares = tuple(_compare(Fields(compare)) for compare in fields.get("compare", list))
-    txn = api.Txn(compares, *(tuple(operation for operation, _ in branch) for branch in (success, failure)))
-    _writes((txn,))
+    _check_writes(success)
+    _check_writes(failure)
 
     def render(done: api.TxnResponse) -> Json:
-        steps = zip(success if done.succeeded else failure, done.responses, strict=True)
-        return _json(
-            succeeded=done.succeeded, responses=[render(response) for (_, render), response in steps]
-        )
+        renders = success_renders if done.succeeded else failure_renders
+        responses = [show(response) for show, response in zip(renders, done.responses, strict=True)]
+        return _json(succeeded=done.succeeded, responses=responses)
 
-    return txn, render
+    return api.Txn(compares, success, failure), render
 
 
 _KEY_VALUE: dict[str, Callable[[Fields], tuple[Any, Render]]] = {
@@ -327,6 +357,15 @@ class TimeToLiveReply:
     label = "lease TTL"
 
 
+class _Inquiry(NamedTuple):
+    """A client's request for the time to live of a lease, while it waits for the leader's answer."""
+
+    client: GatewayClient
+    lease: int
+    wants_keys: bool
+    deadline: int
+
+
 def _has_changed_keys(response: Any) -> bool:
     if isinstance(response, api.TxnResponse):
         return any(map(_has_changed_keys, response.responses))
@@ -343,7 +382,7 @@ class Gateway(EtcdService):
         self._host: Host = member.host
         self._connections.offers = lambda port: port == PORT
         self._tickets = count(self._host.instance_id)
-        self._inquiries: dict[int, tuple[GatewayClient, Fields, int]] = {}  # by ticket, with the deadline
+        self._inquiries: dict[int, _Inquiry] = {}  # by ticket
         self._inquiry = self._host.timer("lease read", self._inquire)
         self.handlers = {**self.handlers, TimeToLive: self._on_inquiry, TimeToLiveReply: self._on_answer}
 
@@ -422,20 +461,23 @@ class Gateway(EtcdService):
         return owners
 
     def _grant(self, client: GatewayClient, fields: Fields) -> None:
-        if fields.number("ttl") > MAX_TTL_S:
+        ttl_s = fields.number("ttl")
+        if ttl_s > MAX_TTL_S:
             raise EtcdError("large_ttl")
         lease = fields.number("id") or self._host.random.randrange(1, 1 << 62)
-        grant = api.LeaseGrant(lease, fields.number("ttl") * SECOND)
+        grant = api.LeaseGrant(lease, ttl_s * SECOND)
         self._execute(client, grant, lambda done: _json(ID=lease, TTL=done.ttl_ns // SECOND))
 
     def _keep_alive(self, client: GatewayClient, fields: Fields) -> None:
+        lease = fields.number("id")
+
         def answer(ttl_ns: int) -> None:
             if ttl_ns == NOT_PRIMARY:
                 client.fail("timeout", streaming=True)
             else:
-                client.stream(_json(ID=fields.number("id"), TTL=ttl_ns // SECOND), more=False)
+                client.stream(_json(ID=lease, TTL=ttl_ns // SECOND), more=False)
 
-        self._renewals.renew(fields.number("id"), answer)
+        self._renewals.renew(lease, answer)
 
     def _watch(self, client: Any, fields: Fields) -> None:
         fields.refuse("cancel_request", "progress_request")
@@ -493,20 +535,20 @@ class Gateway(EtcdService):
 
     def _time_to_live(self, client: GatewayClient, fields: Fields) -> None:
         ticket = next(self._tickets)
-        fields.number("id"), fields.get("keys", bool)  # a malformed request fails now
-        self._inquiries[ticket] = client, fields, self._host.now() + self._parameters.member_timeout
+        deadline = self._host.now() + self._parameters.member_timeout
+        self._inquiries[ticket] = _Inquiry(client, fields.number("id"), fields.get("keys", bool), deadline)
         self._inquire()
 
     def _inquire(self) -> None:
         """Ask the leader, again and again until it answers or the request times out."""
-        for ticket, (client, fields, deadline) in list(self._inquiries.items()):
+        for ticket, (client, lease, _, deadline) in list(self._inquiries.items()):
             if deadline <= self._host.now():
                 del self._inquiries[ticket]
                 client.fail("timeout")
             elif self._lessor.primary:
-                self._on_answer(self._host.id, self._look_up(TimeToLive(ticket, fields.number("id"))))
+                self._on_answer(self._host.id, self._look_up(TimeToLive(ticket, lease)))
             elif self._member.reported_leader_id:
-                self._host.send(self._member.reported_leader_id, TimeToLive(ticket, fields.number("id")))
+                self._host.send(self._member.reported_leader_id, TimeToLive(ticket, lease))
         if self._inquiries:
             self._inquiry.set(RETRY_INTERVAL)
 
@@ -522,11 +564,9 @@ class Gateway(EtcdService):
 
     def _on_answer(self, source: NodeId, reply: TimeToLiveReply) -> None:
         if reply.ticket in self._inquiries:
-            client, fields, _ = self._inquiries.pop(reply.ticket)
-            keys = fields.get("keys", bool) and [*map(_base64, reply.keys)]
-            client.respond(
-                _json(ID=fields.number("id"), TTL=reply.left_s, grantedTTL=reply.granted_s, keys=keys)
-            )
+            client, lease, wants_keys, _ = self._inquiries.pop(reply.ticket)
+            keys = list(map(_base64, reply.keys)) if wants_keys else []
+            client.respond(_json(ID=lease, TTL=reply.left_s, grantedTTL=reply.granted_s, keys=keys))
 
 
 def _is_serializable(kind: str, fields: Fields) -> bool:

@@ -95,18 +95,34 @@ class StatusError(Exception):
 def _decoded(value: Any, schema: Any, name: str) -> Any:
     """Return `value` as the server stores it. Raise ValueError if it has the wrong type."""
     if isinstance(schema, dict) and isinstance(value, dict):
-        known = (key for key in schema if value.get(key) is not None)
-        fields = {key: _decoded(value[key], schema[key], key) for key in known}
-        return {key: field for key, field in fields.items() if field != {}}
+        return _decoded_fields(value, schema)
     if schema is None:
-        return refuse("kubernetes", f"the field {name}") if value else {}
+        if value:
+            refuse("kubernetes", f"the field {name}")
+        return {}
     if schema is datetime and _MICRO_TIME.fullmatch(str(value)):
         return f"{datetime.fromisoformat(value).astimezone(UTC):%Y-%m-%dT%H:%M:%S.%fZ}"
     if type(value) is not schema or (schema is int and not -(1 << 31) <= value < 1 << 31):
         raise ValueError(f"cannot unmarshal {value!r} into the field {name}")
-    if schema is dict:
-        return {key: "" if item is None else _decoded(item, str, name) for key, item in value.items()}
+    if schema is dict:  # a map of strings, such as labels
+        strings = dict.fromkeys(value, "")
+        for key, item in value.items():
+            if item is not None:
+                strings[key] = _decoded(item, str, name)
+        return strings
     return value
+
+
+def _decoded_fields(given: Object, schema: dict[str, Any]) -> Object:
+    """Return the fields that `schema` defines, except those that are null or empty objects."""
+    fields = {}
+    for name, field_schema in schema.items():
+        if given.get(name) is None:
+            continue
+        field = _decoded(given[name], field_schema, name)
+        if field != {}:
+            fields[name] = field
+    return fields
 
 
 def _merged(old: Any, new: Any) -> Any:
@@ -118,7 +134,8 @@ def _merged(old: Any, new: Any) -> Any:
         return new
     if directives := [name for name in new if name.startswith("$")]:
         refuse("kubernetes", f"the patch directive {directives[0]}")
-    old = old if isinstance(old, dict) else {}
+    if not isinstance(old, dict):
+        old = {}
     merged = old | {name: _merged(old.get(name), value) for name, value in new.items()}
     return {name: value for name, value in merged.items() if value is not None}
 
@@ -169,7 +186,8 @@ class Collection:
         """Return the object in a request for `name`, which is empty in a POST."""
         kind = self._kind
         new: Object = {"kind": kind.name, "apiVersion": kind.version, "metadata": {}}
-        new |= {"spec": {}} if "spec" in kind.schema else {}
+        if "spec" in kind.schema:
+            new["spec"] = {}
         new |= _decoded(body, {"metadata": _METADATA, **kind.schema}, kind.name)
         if any(body.get(key) not in (None, "", new[key]) for key in ("kind", "apiVersion")):
             raise ValueError(f"the object cannot be handled as a {kind.name}")
@@ -202,14 +220,16 @@ class Collection:
         return 201 if old is None else 200, new
 
     def _update(self, new: Object, old: Object) -> tuple[int, Object]:
-        name = old["metadata"]["name"]
-        version = new["metadata"].get("resourceVersion")
+        stored = old["metadata"]
+        given = new["metadata"]
+        name = stored["name"]
+        version = given.get("resourceVersion")
         if not version and not self._kind.unconditional_update:
             raise self._invalid(name, "metadata.resourceVersion: must be specified for an update")
-        if version and version != old["metadata"]["resourceVersion"]:
+        if version and version != stored["resourceVersion"]:
             advice = "please apply your changes to the latest version and try again"
             raise self._conflict(name, f"the object has been modified; {advice}")
-        if new["metadata"].get("uid") not in (None, "", old["metadata"]["uid"]):
+        if given.get("uid") not in (None, "", stored["uid"]):
             raise self._invalid(name, "metadata.uid: field is immutable")
         return self._store(new, old)
 
@@ -233,10 +253,11 @@ class Collection:
     def post(self, name: str, request: HttpRequest) -> tuple[int, Object]:
         """Create an object."""
         new = self._decode(json.loads(request.body), name)
-        if new["metadata"].get("resourceVersion"):
+        metadata = new["metadata"]
+        if metadata.get("resourceVersion"):
             raise StatusError("", "resourceVersion should not be set on objects to be created")
-        if new["metadata"].get("name") in self._objects:
-            raise StatusError("AlreadyExists", f"{self._title(new['metadata']['name'])} already exists")
+        if metadata.get("name") in self._objects:
+            raise StatusError("AlreadyExists", f"{self._title(metadata['name'])} already exists")
         return self._store(new, None)
 
     def put(self, name: str, request: HttpRequest) -> tuple[int, Object]:
@@ -306,31 +327,27 @@ class ObjectStore:
                 refuse("kubernetes", f"watches ({method} {request.target})", "read the object periodically")
             if option not in ("watch", *_WITHOUT_EFFECT):
                 refuse("kubernetes", f"the option {option} ({method} {request.target})")
+        what = f"{method} {url.path}"
         match = _PATH.fullmatch(url.path)
-        if not match or match["plural"] not in _KINDS or match["version"] != _KINDS[match["plural"]].version:
-            refuse(
-                "kubernetes",
-                f"{method} {url.path}",
-                "it has the Leases, ConfigMaps and Endpoints of a namespace",
-            )
-        if method not in (("GET", "PUT", "PATCH", "DELETE") if match["name"] else ("GET", "POST")):
-            refuse(
-                "kubernetes",
-                f"{method} {url.path}",
-                "create, read, replace, patch or delete one object at a time",
-            )
-        collection = self._collection(match["plural"], match["space"])
+        version, space, plural, name = match.groups() if match else ("", "", "", "")
+        if plural not in _KINDS or version != _KINDS[plural].version:
+            refuse("kubernetes", what, "it has the Leases, ConfigMaps and Endpoints of a namespace")
+        allowed = ("GET", "PUT", "PATCH", "DELETE") if name else ("GET", "POST")
+        if method not in allowed:
+            refuse("kubernetes", what, "create, read, replace, patch or delete one object at a time")
+        collection = self._collection(plural, space)
         try:
-            response: tuple[int, Object] = getattr(collection, method.lower())(match["name"], request)
+            response: tuple[int, Object] = getattr(collection, method.lower())(name, request)
         except (StatusError, ValueError) as error:
             reason, message = error.args if isinstance(error, StatusError) else ("BadRequest", str(error))
             return _CODES[reason], _status("Failure", message=message, reason=reason, code=_CODES[reason])
         if method != "GET":
-            name = match["name"] or response[1]["metadata"]["name"]
-            key = f"{name}/{match['plural']}/{match['space']}"
-            self.writers[key] = client
+            name = name or response[1]["metadata"]["name"]
+            key = f"{name}/{plural}/{space}"
             if method == "DELETE":
-                del self.writers[key]
+                self.writers.pop(key, None)
+            else:
+                self.writers[key] = client
         return response
 
 

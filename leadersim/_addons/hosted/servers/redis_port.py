@@ -106,16 +106,23 @@ def _encoded(value: Any, protocol: int, aggregate: bytes = b"*") -> bytes:
         return b":%d\r\n" % value
     if isinstance(value, float):
         return b",%.17g\r\n" % value
-    if isinstance(value, (bytes, str)):
-        data = value.encode() if isinstance(value, str) else value
-        return b"$%d\r\n%s\r\n" % (len(data), data)
+    if isinstance(value, str):
+        value = value.encode()
+    if isinstance(value, bytes):
+        return b"$%d\r\n%s\r\n" % (len(value), value)
+    return _encoded_collection(value, protocol, aggregate)
+
+
+def _encoded_collection(value: Any, protocol: int, aggregate: bytes) -> bytes:
+    """Return a map, or a list whose type in RESP3 is `aggregate`. RESP2 has only arrays for all of them."""
+    items = value
     if isinstance(value, dict):
         items = [item for pair in value.items() for item in pair]
-        head = b"%%%d\r\n" % len(value) if protocol == 3 else b"*%d\r\n" % len(items)
-    else:
-        items = value
-        head = b"%s%d\r\n" % (aggregate if protocol == 3 else b"*", len(value))
-    return head + b"".join(_encoded(item, protocol) for item in items)
+        aggregate = b"%"
+    body = b"".join(_encoded(item, protocol) for item in items)
+    if protocol == 3:
+        return b"%s%d\r\n%s" % (aggregate, len(value), body)
+    return b"*%d\r\n%s" % (len(items), body)
 
 
 class _Changes:
@@ -152,7 +159,7 @@ class _Connection(_socket.AsyncFakeSocket):  # type: ignore[misc, name-defined]
     def _blocking(self, timeout: Any, func: Any, *args: Any, **kwargs: Any) -> Any:
         if isinstance(self._db._change_callbacks, set):
             self._db._change_callbacks = _Waiters()
-        return super()._blocking(timeout, partial(self._judged, func), *args, **kwargs)
+        return super()._blocking(timeout, partial(self._execute_request, func), *args, **kwargs)
 
     async def _async_blocking(self, *arguments: Any) -> None:
         self._waiting = asyncio.current_task()
@@ -199,14 +206,16 @@ class _Connection(_socket.AsyncFakeSocket):  # type: ignore[misc, name-defined]
     def _narrate_refusal(self, key: bytes) -> None:
         """Tell how long a key, such as a lock, still exists if it could not be set."""
         item = self._db.get(key)
+        if item is None:
+            return
         narrate = program().service.host.narrate
-        if item is not None and item.expireat is not None:
+        if item.expireat is None:
+            narrate('found that the key "{key}" existed, and had no expiry', key=key)
+        else:
             left_ns = round((item.expireat - self._db.time) * SECOND)
             narrate('found that the key "{key}" had {left_ns} left', key=key, left_ns=left_ns)
-        elif item is not None:
-            narrate('found that the key "{key}" existed, and had no expiry', key=key)
 
-    def _judged(self, execute: Callable[..., Any], *arguments: Any) -> Any:
+    def _execute_request(self, execute: Callable[..., Any], *arguments: Any) -> Any:
         """Execute a request, and report it as a write if it changed a key or published a message."""
         before = _Changes.count
         _Changes.client = self.client
@@ -222,7 +231,7 @@ class _Connection(_socket.AsyncFakeSocket):  # type: ignore[misc, name-defined]
             self.put_response(_helpers.OK)
             self.transport.close()
         else:
-            self._judged(super()._process_command, fields)
+            self._execute_request(super()._process_command, fields)
 
     def _unknown_command(self, command: str, args: str | None = None) -> Any:
         refuse(

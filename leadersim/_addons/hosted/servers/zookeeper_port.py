@@ -36,7 +36,17 @@ from protocols.zookeeper.service import ClientService
 from protocols.zookeeper.tree import Outcome
 
 PORT = "2181"
+# The operation codes of `ZooDefs.OpCode`. A name that ends in 2 also returns a Stat.
+CREATE = 1
+DELETE = 2
+EXISTS = 3
+GET_DATA = 4
+SET_DATA = 5
+GET_CHILDREN = 8
+SYNC = 9
 PING = 11
+GET_CHILDREN2 = 12
+CREATE2 = 15
 AUTHENTICATION = 100
 SET_WATCHES = 101
 CLOSE_SESSION = -11
@@ -65,6 +75,10 @@ class Reader(BytesIO):
     def path(self) -> str:
         """Return the next path in the model's form, in which the root is the empty string."""
         return self.buffer().decode().rstrip("/")
+
+    def paths(self) -> tuple[str, ...]:
+        """Return the next list of paths."""
+        return tuple(self.path() for _ in range(self.take("i")))
 
 
 def text(value: str | bytes | None) -> bytes:
@@ -97,11 +111,12 @@ class WireClient:
         """Buffer `data`, and return the model's messages for all complete frames."""
         self._buffer += data
         packets = []
-        while len(self._buffer) >= 4 and len(self._buffer) >= 4 + (
-            size := struct.unpack_from("!i", self._buffer)[0]
-        ):
-            frame = self._buffer[4 : 4 + size]
-            self._buffer = self._buffer[4 + size :]
+        while len(self._buffer) >= 4:
+            end = 4 + int.from_bytes(self._buffer[:4], signed=True)
+            if len(self._buffer) < end:
+                break
+            frame = self._buffer[4:end]
+            self._buffer = self._buffer[end:]
             packets.append(self._read(Reader(frame)))
         return [packet for packet in packets if packet is not None]
 
@@ -116,7 +131,9 @@ class WireClient:
             return ClientPing()
         if kind == SET_WATCHES:
             since = frame.take("q")
-            data, exist, child = (tuple(frame.path() for _ in range(frame.take("i"))) for _ in range(3))
+            data = frame.paths()
+            exist = frame.paths()
+            child = frame.paths()
             self._send_frame(struct.pack("!iqi", xid, since, 0))
             return SetWatches(since, data, exist, child)
         if kind == AUTHENTICATION:
@@ -146,7 +163,7 @@ class WireClient:
                 kind, request_path = self._pending.pop(packet.xid)
                 error = ERRORS[packet.error]
                 body = b""
-                if kind == 3 and packet.value is None:
+                if kind == EXISTS and packet.value is None:
                     error = ERRORS["no_node"]
                 elif not error:
                     body = self._body(kind, request_path, packet.value)
@@ -156,16 +173,20 @@ class WireClient:
         self.real.send(Data(text(data)))
 
     def _body(self, kind: int, path: str, value: Any) -> bytes:
-        if kind in (1, 15):
-            return text(value[0]) + (self._stat(value[0]) if kind == 15 else b"")
-        if kind == 4:
-            return text(value[0]) + self._stat(path)
-        if kind in (8, 12):
-            names = b"".join(text(child.rpartition("/")[2]) for child in value)
-            return struct.pack("!i", len(value)) + names + (self._stat(path) if kind == 12 else b"")
-        if kind == 9:
-            return text(path or "/")
-        return self._stat(path) if kind in (3, 5) else b""
+        body = b""
+        if kind in (CREATE, CREATE2):
+            path = value[0]  # a sequential node's path differs from that in the request
+            body = text(path)
+        elif kind == GET_DATA:
+            body = text(value[0])
+        elif kind in (GET_CHILDREN, GET_CHILDREN2):
+            names = [text(child.rpartition("/")[2]) for child in value]
+            body = struct.pack("!i", len(names)) + b"".join(names)
+        elif kind == SYNC:
+            body = text(path or "/")
+        if kind in (EXISTS, GET_DATA, SET_DATA, GET_CHILDREN2, CREATE2):
+            body += self._stat(path)
+        return body
 
     def _stat(self, path: str) -> bytes:
         tree = self._peer.history.tree
@@ -185,15 +206,15 @@ def _create(path: str, rest: Reader) -> tuple[Any, ...]:
 
 
 _OPERATIONS: dict[int, Callable[[str, Reader], tuple[Any, ...]]] = {
-    1: _create,
-    2: lambda path, rest: ("delete", path, rest.take("i")),
-    3: lambda path, rest: ("exists", path, rest.take("?")),
-    4: lambda path, rest: ("get_data", path, rest.take("?")),
-    5: lambda path, rest: ("set_data", path, rest.buffer(), rest.take("i")),
-    8: lambda path, rest: ("get_children", path, rest.take("?")),
-    9: lambda path, rest: ("sync",),
-    12: lambda path, rest: ("get_children", path, rest.take("?")),
-    15: _create,
+    CREATE: _create,
+    DELETE: lambda path, rest: ("delete", path, rest.take("i")),
+    EXISTS: lambda path, rest: ("exists", path, rest.take("?")),
+    GET_DATA: lambda path, rest: ("get_data", path, rest.take("?")),
+    SET_DATA: lambda path, rest: ("set_data", path, rest.buffer(), rest.take("i")),
+    GET_CHILDREN: lambda path, rest: ("get_children", path, rest.take("?")),
+    SYNC: lambda path, rest: ("sync",),
+    GET_CHILDREN2: lambda path, rest: ("get_children", path, rest.take("?")),
+    CREATE2: _create,
     CLOSE_SESSION: lambda path, rest: ("close_session",),
 }
 

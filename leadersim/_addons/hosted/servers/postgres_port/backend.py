@@ -130,9 +130,7 @@ class Backend:
             self._connection.sendall(b"S" if code == SSL_REQUEST else b"N")  # hosted TLS encrypts nothing
         if code == CANCEL_REQUEST:
             if session := self._server.sessions.get(body.number("i")):
-                session.interrupt = session.interrupt or SqlError(
-                    "57014", "canceling statement due to user request"
-                )
+                session.cancel()
                 program().notify()
             return False
         if code != PROTOCOL:
@@ -175,20 +173,27 @@ class Backend:
                 self.session.fail()
                 self._report(b"E", "ERROR", *error.args)
                 failed = kind != b"Q"
-                self._flush() if failed else self._sync()
+                if failed:
+                    self._flush()
+                else:
+                    self._sync()
 
     def _next_kind(self, idle: bool) -> bytes:
         """Wait for a message. The idle timeouts run only after ReadyForQuery."""
         session = self.session
         connection = self._connection
-        state, name = ("57P05", "idle-session") if session.status == "I" else ("25P03", "idle-in-transaction")
-        setting = "idle_session_timeout" if session.status == "I" else "idle_in_transaction_session_timeout"
+        if session.status == "I":
+            setting = "idle_session_timeout"
+            timed_out = Fatal("57P05", "terminating connection due to idle-session timeout")
+        else:
+            setting = "idle_in_transaction_session_timeout"
+            timed_out = Fatal("25P03", "terminating connection due to idle-in-transaction timeout")
         timeout_ms = session.get(setting) if idle else 0
         seconds = timeout_ms / 1000 if timeout_ms else None
         if not program().wait_until(
             lambda: connection._end.readable or isinstance(session.interrupt, Fatal), seconds
         ):
-            raise Fatal(state, f"terminating connection due to {name} timeout")
+            raise timed_out
         if isinstance(session.interrupt, Fatal):
             raise session.interrupt
         session.interrupt = None  # there was no statement to cancel
@@ -214,7 +219,7 @@ class Backend:
 
     def _parse(self, body: Body) -> None:
         name = body.text()
-        (self._sql, *others) = split(body.text()) or [""]
+        self._sql, *others = split(body.text()) or [""]
         if others:
             raise SqlError("42601", "cannot insert multiple commands into a prepared statement")
         if name and name in self.session.prepared:
@@ -241,12 +246,13 @@ class Backend:
         self._sql = statement.sql
         if body.number("h") != len(statement.parameters):
             raise SqlError("08P01", "bind message supplies the wrong number of parameters")
-        arguments = [
-            None
-            if (size := body.number("i")) < 0
-            else decoded(body.read(size), kind, _format(formats, index))
-            for index, kind in enumerate(statement.parameters)
-        ]
+        arguments = []
+        for index, kind in enumerate(statement.parameters):
+            size = body.number("i")
+            value = None
+            if size >= 0:  # NULL has the size -1
+                value = decoded(body.read(size), kind, _format(formats, index))
+            arguments.append(value)
         self._portals[name] = Portal(statement, arguments, body.numbers("h"))
         self._send(b"2")
 
@@ -277,7 +283,7 @@ class Backend:
     def _run(self, portal: Portal, limit: int) -> None:
         """Run a portal if it is new, and send up to `limit` rows, or all of them if that is 0."""
         statement = portal.statement
-        self._sql = portal.statement.sql
+        self._sql = statement.sql
         if portal.result is None:
             portal.result = self.session.execute(statement, portal.arguments)
             if statement.command in ("insert", "update", "delete") and portal.result:
@@ -285,7 +291,10 @@ class Backend:
         while self.session.warnings:
             self._report(b"N", "WARNING", *self.session.warnings.pop(0))
         if statement.command not in _TAGS:
-            self._send(*((b"C", f"{portal.result}\0".encode()) if portal.result else (b"I", b"")))
+            if portal.result:
+                self._send(b"C", f"{portal.result}\0".encode())
+            else:
+                self._send(b"I")  # EmptyQueryResponse
             return
         tag = f"{_TAGS[statement.command]}\0".format(len(portal.result)).encode()
         if statement.columns is None:

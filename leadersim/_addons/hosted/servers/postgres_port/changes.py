@@ -13,7 +13,12 @@ from sqlglot import exp
 
 from leadersim._addons.hosted.servers.postgres_port.errors import SqlError, UnsupportedSql
 from leadersim._addons.hosted.servers.postgres_port.schema import SqlColumn, SqlTable
-from leadersim._addons.hosted.servers.postgres_port.select import Compiler, StatementContext, Value
+from leadersim._addons.hosted.servers.postgres_port.select import (
+    Compiler,
+    StatementContext,
+    Value,
+    evaluate_rows,
+)
 from leadersim._addons.hosted.servers.postgres_port.storage import executed, row_of
 from leadersim._addons.hosted.servers.postgres_port.syntax import EXCLUDED, alias_of, only
 from leadersim._addons.hosted.servers.postgres_port.values import Type
@@ -39,7 +44,9 @@ class CompiledChange:
     def __init__(self, node: Any, table: SqlTable, compiler: Compiler) -> None:
         if node.find(exp.Select):
             raise UnsupportedSql(f"a query inside {node.key.upper()}", _RACY_QUERY)
-        self.table, self.command, self._compiler = table, str(node.key), compiler
+        self.table = table
+        self.command = str(node.key)
+        self._compiler = compiler
         self.columns: list[Value] | None = None
         self._values: list[Value] = []
         # The checks come first, because the image refers to them by their numbers.
@@ -51,7 +58,7 @@ class CompiledChange:
     def apply(self, session: StatementContext, image: bytes) -> tuple[list[list[Any]], bytes]:
         """Return what RETURNING gives for each affected row, and the new image of the table."""
         table = self.table
-        width = len(self.table.columns)
+        width = len(table.columns)
 
         def evaluate(number: int, *cells: Any) -> Any:
             row = row_of(table, cells[:width]) if cells else {}
@@ -60,7 +67,7 @@ class CompiledChange:
             return self._values[number].of(session, row)
 
         rows, image = executed(table, image, self._sql, evaluate)
-        return [[column.of(session, row) for column in self.columns or ()] for row in rows], image
+        return evaluate_rows(self.columns or [], session, rows), image
 
     def _call(self, value: Value, *rows: str) -> str:
         """Return an expression of SQLite that evaluates `value` on the rows with these names."""
@@ -119,10 +126,10 @@ class CompiledChange:
     # Clauses are compiled in PostgreSQL's order, because the first use of a parameter decides its type.
 
     def _on_create(self, node: Any) -> str:
-        parts = [
-            f"{column.stored_as} NOT NULL" if column.not_null else column.stored_as
-            for column in self.table.columns.values()
-        ]
+        parts = []
+        for column in self.table.columns.values():
+            constraint = " NOT NULL" if column.not_null else ""
+            parts.append(f"{column.stored_as}{constraint}")
         parts += [f"UNIQUE ({_listed(key)})" for key in self.table.keys]
         parts += [f"CHECK ({check})" for check in self._checks]
         return f"CREATE TABLE t ({', '.join(parts)})"
@@ -133,18 +140,21 @@ class CompiledChange:
             raise UnsupportedSql("INSERT without VALUES")
         only(node.expression, "expressions")
         rows = [row.expressions for row in node.expression.expressions]
-        columns = list(self.table.columns.values())
-        given = [*map(self.table.column, node.this.expressions)] or columns[: len(rows[0])]
+        defined = list(self.table.columns.values())
+        given = [*map(self.table.column, node.this.expressions)] or defined[: len(rows[0])]
         if any(len(row) != len(given) for row in rows):
             raise SqlError("42601", "INSERT has different numbers of expressions and target columns")
-        omitted = [column for column in columns if column not in given]
+        omitted = [column for column in defined if column not in given]
         defaults = [column.default for column in omitted]
+        columns = given + omitted
         self._compiler.scope = {}
-        values = ", ".join(f"({', '.join(self._stored(given + omitted, row + defaults))})" for row in rows)
+        tuples = []
+        for row in rows:
+            values = self._stored(columns, row + defaults)
+            tuples.append(f"({', '.join(values)})")
         conflict = self._conflict(node.args.get("conflict"), len(rows))
-        return (
-            f"INSERT INTO t ({_listed(given + omitted)}) VALUES {values} {conflict} {self._returning(node)}"
-        )
+        returning = self._returning(node)
+        return f"INSERT INTO t ({_listed(columns)}) VALUES {', '.join(tuples)} {conflict} {returning}"
 
     def _on_update(self, node: Any) -> str:
         only(node, "this", "expressions", "where", "returning")

@@ -34,7 +34,8 @@ class SqlTable:
         only(node, "this", "kind", "exists")
         if not isinstance(node.this, exp.Schema) or not node.find(exp.ColumnDef):
             raise UnsupportedSql("this form of CREATE TABLE")
-        self.sql, self.name = sql, table_name(node.this.this)
+        self.sql = sql
+        self.name = table_name(node.this.this)
         self.columns: dict[str, SqlColumn] = {}
         self.keys: list[list[SqlColumn]] = []
         self.checks: list[Any] = []

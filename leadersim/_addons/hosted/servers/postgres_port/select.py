@@ -116,7 +116,7 @@ _FUNCTIONS: dict[str, tuple[Type, tuple[Type, ...], Callable[..., Any]]] = {
 _WITH_EFFECT = re.compile("set_config|pg_sleep|pg_(cancel|terminate)_backend|pg_.*advisory.*")
 _INTERVAL_FIELDS = ("years", "months", "weeks", "days", "hours", "mins", "secs")
 _KEYWORD_FUNCTIONS = (exp.CurrentSchema, exp.CurrentDatabase, exp.CurrentUser)
-_LOCK = re.compile("pg_(try_)?advisory_(xact_)?lock(_shared)?|pg_advisory_(un)lock(_shared)?")
+_LOCK = re.compile("pg_(try_)?advisory_(xact_)?lock(_shared)?|pg_advisory_unlock(_shared)?")
 _VIEWS = {
     "pg_locks": {
         "locktype": TEXT,
@@ -132,6 +132,7 @@ _CAST_NAMES = {BOOLEAN: "bool", Type.SMALLINT: "int2", INTEGER: "int4", BIGINT: 
 _COMPARISONS = {exp.EQ: "eq", exp.NEQ: "ne", exp.LT: "lt", exp.LTE: "le", exp.GT: "gt", exp.GTE: "ge"}
 _ARITHMETIC = {exp.Add: "add", exp.Sub: "sub", exp.Mul: "mul", exp.BitwiseAnd: "and_", exp.BitwiseOr: "or_"}
 _SHIFTS = {exp.BitwiseLeftShift: "lshift", exp.BitwiseRightShift: "rshift"}
+_OPERATORS = {**_COMPARISONS, **_ARITHMETIC, **_SHIFTS}
 # The operator, the types of its operands, and that of its result. The first that fits is taken.
 _TIME_OPERATORS = [
     (exp.Add, INTERVAL, INTERVAL, INTERVAL),
@@ -145,6 +146,14 @@ _TIME_OPERATORS = [
 ]
 
 
+def evaluate_rows(columns: list[Value], session: StatementContext, rows: list[Row]) -> list[list[Any]]:
+    """Return the values of `columns` for each of the rows."""
+    results = []
+    for row in rows:
+        results.append([column.of(session, row) for column in columns])
+    return results
+
+
 def _strict(kind: Type, function: Callable[..., Any], *arguments: Value, name: str = "?column?") -> Value:
     """Return a call of `function` on the session and the arguments. It is NULL if one of them is."""
 
@@ -153,6 +162,10 @@ def _strict(kind: Type, function: Callable[..., Any], *arguments: Value, name: s
         return None if None in values else checked(function(session, *values), kind)
 
     return Value(kind, of, name)
+
+
+def _unsupported(node: exp.Expression) -> UnsupportedSql:
+    return UnsupportedSql(node.sql("postgres"))
 
 
 def _exactly(function: Callable[[Any, Any], Any], left: Any, right: Any) -> Any:
@@ -203,27 +216,33 @@ class Compiler:
         if not isinstance(node, exp.Select):
             raise UnsupportedSql(node.key.upper())
         outer = self.scope
-        (self.scope, source) = self._source(node)
+        self.scope, source = self._source(node)
         only(node, "expressions", "from_", "where", "limit")
         where = self.condition(node)
-        counts = any(each.parent_select is node for each in node.find_all(exp.Count))
-        self.scope = {} if counts else self.scope
+        is_aggregate = any(count.parent_select is node for count in node.find_all(exp.Count))
+        if is_aggregate:
+            self.scope = {}  # the result is one row, which has only the count
         columns = self.outputs(node.expressions)
-        limit = self.typed(
-            BIGINT, node.args["limit"].args.get("expression") if node.args.get("limit") else exp.null()
-        )
+        limit = self._limit(node)
         self.scope = outer
 
         def rows(session: StatementContext) -> list[list[Any]]:
             found = [row for row in source(session) if where.of(session, row)]
-            found = [{"count": len(found)}] if counts else found
-            return [[column.of(session, row) for column in columns] for row in found[: limit.of(session, {})]]
+            if is_aggregate:
+                found = [{"count": len(found)}]
+            return evaluate_rows(columns, session, found[: limit.of(session, {})])
 
         return Query(columns, rows)
 
+    def _limit(self, node: Any) -> Value:
+        """Compile the LIMIT clause of `node`, which is NULL if there is none."""
+        clause = node.args.get("limit")
+        return self.typed(BIGINT, clause.args.get("expression") if clause else exp.null())
+
     def condition(self, node: Any) -> Value:
         """Compile the WHERE clause of `node`, which is true if there is none."""
-        return self.typed(BOOLEAN, node.args["where"].this if node.args.get("where") else exp.true())
+        clause = node.args.get("where")
+        return self.typed(BOOLEAN, clause.this if clause else exp.true())
 
     def outputs(self, nodes: list[Any]) -> list[Value]:
         """Compile the list after SELECT or RETURNING."""
@@ -232,9 +251,8 @@ class Compiler:
             if isinstance(node, exp.Star):
                 only(node)
                 if not self.scope or any(types in _VIEWS.values() for types in self.scope.values()):
-                    raise UnsupportedSql(
-                        "* except for a table of the program"
-                    )  # the real views have more columns
+                    # The real views have more columns.
+                    raise UnsupportedSql("* except for a table of the program")
                 expanded += [exp.column(name, quoted=True) for types in self.scope.values() for name in types]
             else:
                 expanded.append(node)
@@ -292,7 +310,7 @@ class Compiler:
 
     def value(self, node: Any) -> Value:
         """Compile an expression."""
-        if type(node) in (*_COMPARISONS, *_ARITHMETIC, *_SHIFTS):
+        if type(node) in _OPERATORS:
             return self._operator(node)
         if isinstance(node, _KEYWORD_FUNCTIONS):
             return self._call(node.sql_name().lower(), [])
@@ -302,8 +320,9 @@ class Compiler:
         return compile_it(node)
 
     def _operator(self, node: Any) -> Value:
-        left, right = self.value(node.this), self.value(node.expression)
-        function = getattr(operator, {**_COMPARISONS, **_ARITHMETIC, **_SHIFTS}[type(node)])
+        left = self.value(node.this)
+        right = self.value(node.expression)
+        function = getattr(operator, _OPERATORS[type(node)])
         if type(node) in _COMPARISONS:
             # A varchar is compared as text, which matters for the type of a parameter.
             operands = [each._replace(type=TEXT) if each.type in TEXTS else each for each in (left, right)]
@@ -316,7 +335,7 @@ class Compiler:
         operands = self._unified(node, [left, right])
         kind = operands[0].type
         if kind not in (NUMBERS if isinstance(node, exp.Add | exp.Sub | exp.Mul) else NUMBERS[:3]):
-            raise UnsupportedSql(node.sql("postgres"))
+            raise _unsupported(node)
         if type(node) in _SHIFTS:
             kind = left.type or kind
             bits = 16 << NUMBERS.index(kind)
@@ -367,31 +386,38 @@ class Compiler:
             return self._make_interval(nodes)
         if name == "timezone" and len(nodes) == 2:
             return self._in_zone(*nodes)
-        if lock := _LOCK.fullmatch(name):
-            return self._lock(lock, [self.value(node) for node in nodes])
+        if _LOCK.fullmatch(name):
+            return self._lock(name, [self.value(node) for node in nodes])
         if name not in _FUNCTIONS or len(nodes) != len(_FUNCTIONS[name][1]):
             raise UnsupportedSql(f"the function {name}")
         result, kinds, function = _FUNCTIONS[name]
         return _strict(result, function, *map(self.typed, kinds, nodes), name=name)
 
-    def _lock(self, name: re.Match[str], keys: list[Value]) -> Value:
+    def _lock(self, name: str, keys: list[Value]) -> Value:
+        """Compile a function on an advisory lock, whose key is either one bigint or two integers."""
         kind = BIGINT if len(keys) == 1 else INTEGER
         if len(keys) not in (1, 2) or not all(fits(key.type, kind) for key in keys):
             given = ", ".join(key.type.name.lower() for key in keys)
-            raise SqlError("42883", f"function {name[0]}({given}) does not exist")
-        tries = bool(name[1])
-        transaction = bool(name[2])
-        shared = "shared" in name[0]
-        unlocks = bool(name[4])
+            raise SqlError("42883", f"function {name}({given}) does not exist")
+        keys = [self._known(key, kind) for key in keys]
+        shared = "shared" in name
+        of_transaction = "xact" in name
 
-        def call(session: StatementContext, *numbers: int) -> Any:
-            if unlocks:
-                return session.unlock(numbers, shared)
-            granted = session.lock(numbers, shared, transaction, wait=not tries)
-            return granted if tries else ""
+        def unlock(session: StatementContext, *numbers: int) -> bool:
+            return session.unlock(numbers, shared)
 
-        result = BOOLEAN if tries or unlocks else Type.VOID
-        return _strict(result, call, *(self._known(key, kind) for key in keys), name=name[0])
+        def try_lock(session: StatementContext, *numbers: int) -> bool:
+            return session.lock(numbers, shared, of_transaction, wait=False)
+
+        def lock(session: StatementContext, *numbers: int) -> str:
+            session.lock(numbers, shared, of_transaction, wait=True)
+            return ""  # the text of void
+
+        if "unlock" in name:
+            return _strict(BOOLEAN, unlock, *keys, name=name)
+        if "try" in name:
+            return _strict(BOOLEAN, try_lock, *keys, name=name)
+        return _strict(Type.VOID, lock, *keys, name=name)
 
     # One method for each kind of node, named after its class ---------------------------------------
 
@@ -418,7 +444,7 @@ class Compiler:
     def _on_extract(self, node: Any) -> Value:
         value = self.value(node.expression)
         if node.name.lower() != "epoch" or value.type not in (INTERVAL, *TIMESTAMPS):
-            raise UnsupportedSql(node.sql("postgres"))
+            raise _unsupported(node)
         origin_us = 0 if value.type is INTERVAL else UNIX_EPOCH_US
         return _strict(
             Type.NUMERIC, lambda _, time_us: Decimal(f"{time_us - origin_us}e-6"), value, name="extract"
@@ -464,7 +490,7 @@ class Compiler:
 
     def _on_dot(self, node: Any) -> Value:
         if name_of(node.this) != "pg_catalog":
-            raise UnsupportedSql(node.sql("postgres"))
+            raise _unsupported(node)
         return self.value(node.expression)
 
     def _on_alias(self, node: Any) -> Value:
@@ -514,10 +540,10 @@ class Compiler:
         return Value(self.scope[tables[0]][name], lambda _, row: row[key], name)
 
     def _on_count(self, node: Any) -> Value:
-        if node.this.sql() not in ("*", "1") or not isinstance(
-            node.find_ancestor(exp.Select, exp.Where), exp.Select
-        ):
-            raise UnsupportedSql(node.sql("postgres"))
+        counts_rows = node.this.sql() in ("*", "1")
+        is_selected = isinstance(node.find_ancestor(exp.Select, exp.Where), exp.Select)
+        if not counts_rows or not is_selected:
+            raise _unsupported(node)
         return Value(BIGINT, lambda _, row: row["count"], "count")
 
     def _on_cast(self, node: Any) -> Value:
@@ -526,7 +552,7 @@ class Compiler:
         if not (
             value.type in TEXTS or is_assignable(value.type, kind) or (value.type, kind) == (BOOLEAN, INTEGER)
         ):
-            raise UnsupportedSql(node.sql("postgres"))
+            raise _unsupported(node)
         inner = self.value(
             next(each for each in node.walk(bfs=False) if not isinstance(each, (exp.Cast, exp.Paren)))
         )
@@ -542,13 +568,13 @@ class Compiler:
         parts = [self._known(self.value(each), TEXT) for each in (node.this, node.expression)]
         kinds = {part.type for part in parts}
         if kinds.isdisjoint(TEXTS) or not all(is_assignable(kind, TEXT) for kind in kinds):
-            raise UnsupportedSql(node.sql("postgres"))
+            raise _unsupported(node)
         return _strict(TEXT, lambda _, a, b: a + b, *(self._converted(part, TEXT) for part in parts))
 
     def _on_abs(self, node: Any) -> Value:
         value = self._known(self.value(node.this), FLOAT8)
         if value.type not in NUMBERS:
-            raise UnsupportedSql(node.sql("postgres"))
+            raise _unsupported(node)
         return _strict(value.type, lambda _, number: abs(number), value, name="abs")
 
     def _on_not(self, node: Any) -> Value:

@@ -166,7 +166,8 @@ class PostgresServer:
     """The state that sessions share. Only the tables survive a crash. Every database exists."""
 
     def __init__(self) -> None:
-        self.locks, self.storage = Locks(), TableStorage()
+        self.locks = Locks()
+        self.storage = TableStorage()
         self.sessions: dict[int, SqlSession] = {}
         self.databases: dict[str, int] = {}
         self.pids = count(os.getpid() * 1000)  # different after a restart
@@ -177,13 +178,13 @@ class PostgresServer:
 
     def pg_locks(self) -> list[Row]:
         """Return the rows of the view pg_locks. A lock that a session has taken twice has one row."""
-        return [
-            dict(zip(("database", "classid", "objid", "objsubid"), key, strict=True))
-            | {"locktype": "advisory", "mode": _mode(shared), "pid": pid, "granted": granted}
-            for key, shared, pid, granted in dict.fromkeys(
-                (lock.key, lock.shared, lock.pid, lock.granted) for lock in self.locks.all
-            )
-        ]
+        rows = []
+        for lock in self.locks.all:
+            row: Row = dict(zip(("database", "classid", "objid", "objsubid"), lock.key, strict=True))
+            row.update(locktype="advisory", mode=_mode(lock.shared), pid=lock.pid, granted=lock.granted)
+            if row not in rows:
+                rows.append(row)
+        return rows
 
 
 def _mode(shared: bool) -> str:
@@ -191,7 +192,7 @@ def _mode(shared: bool) -> str:
 
 
 @dataclass(slots=True)
-class Level:
+class TransactionLevel:
     """A transaction or a savepoint, with the locks taken in it and the settings from before it."""
 
     name: str | None
@@ -219,8 +220,9 @@ class SqlSession:
         self.interrupt: Exception | None = None  # from another session, or a CancelRequest
         self._deadline = math.inf  # of the running statement
         self._locks: list[LockRequest] = []  # those of the session, not of its transaction
-        self._levels: list[Level] = []
-        self._settings, self._local = dict(_DEFAULTS), dict[str, Any]()
+        self._levels: list[TransactionLevel] = []
+        self._settings = dict(_DEFAULTS)
+        self._local: dict[str, Any] = {}  # those that last only until the transaction ends
         for name, value in (*_command_line(options.pop("options", "")), *options.items()):
             self.set(name, value, local=False)
         self._initial = self._settings
@@ -260,7 +262,8 @@ class SqlSession:
             self.has_used_table = True
         if not self._levels:
             self._push(None)
-        self.arguments, self._deadline = arguments, self._after("statement_timeout")
+        self.arguments = arguments
+        self._deadline = self._after("statement_timeout")
         return statement.run(self)
 
     def finish(self) -> None:
@@ -277,18 +280,22 @@ class SqlSession:
             self.status = "E"
 
     def _push(self, name: str | None) -> None:
-        self._levels.append(Level(name, (self._settings, self._local)))
+        self._levels.append(TransactionLevel(name, (self._settings, self._local)))
+
+    def _list_locks(self, depth: int) -> list[LockRequest]:
+        """Return the transaction's locks that were taken since the beginning of a level."""
+        return [lock for level in self._levels[depth:] for lock in level.locks]
 
     def _undo(self, depth: int) -> None:
         """Go back to the beginning of a level."""
-        self._release([lock for level in self._levels[depth:] for lock in level.locks])
+        self._release(self._list_locks(depth))
         del self._levels[depth + 1 :]
         self._levels[depth].locks.clear()
         self._change(*self._levels[depth].settings)
 
     def _end(self, commit: bool) -> None:
         if self._levels:
-            self._release([lock for level in self._levels for lock in level.locks])
+            self._release(self._list_locks(0))
             self._change(self._settings if commit else self._levels[0].settings[0], {})
         self._levels = []
         self.status = "I"
@@ -327,9 +334,10 @@ class SqlSession:
 
     def _depth(self, command: str, name: str) -> int:
         self._require_block(command)
-        depths = [depth for depth, level in enumerate(self._levels) if level.name == _identifier(name)]
+        name = _identifier(name)
+        depths = [depth for depth, level in enumerate(self._levels) if level.name == name]
         if not depths:
-            raise SqlError("3B001", f'savepoint "{_identifier(name)}" does not exist')
+            raise SqlError("3B001", f'savepoint "{name}" does not exist')
         return depths[-1]
 
     def _on_savepoint(self, name: str) -> str:
@@ -344,7 +352,7 @@ class SqlSession:
 
     def _on_release(self, name: str) -> str:
         depth = self._depth("RELEASE SAVEPOINT", name)
-        self._levels[depth - 1].locks += [lock for level in self._levels[depth:] for lock in level.locks]
+        self._levels[depth - 1].locks += self._list_locks(depth)
         del self._levels[depth:]
         return "RELEASE"
 
@@ -359,7 +367,9 @@ class SqlSession:
     def _on_discard(self) -> str:
         if self.status == "T":
             raise SqlError("25001", "DISCARD ALL cannot run inside a transaction block")
-        self._on_deallocate("all"), self._on_reset("all"), self.unlock_all()
+        self._on_deallocate("all")
+        self._on_reset("all")
+        self.unlock_all()
         return "DISCARD ALL"
 
     def _on_nothing(self, words: str) -> str:
@@ -440,8 +450,12 @@ class SqlSession:
         elif isinstance(_DEFAULTS[name], int):
             if not (match := re.fullmatch(rf" *(\d+\.?\d*) *({'|'.join(_UNITS_MS)})? *", text)):
                 raise SqlError("22023", f'invalid value for parameter "{name}": "{text}"')
-            size = _UNITS_MS[match[2]] / (1000 if "keepalives" in name else 1) if match[2] else 1
-            self._assign(name, round(float(match[1]) * size), local)
+            number, unit = match.groups()
+            size = 1.0
+            if unit:
+                setting_unit = "s" if "keepalives" in name else "ms"
+                size = _UNITS_MS[unit] / _UNITS_MS[setting_unit]
+            self._assign(name, round(float(number) * size), local)
         else:
             self._assign(name, text, local)
         return self.show(name)
@@ -471,10 +485,11 @@ class SqlSession:
         return "SET"
 
     def _on_reset(self, name: str, local: bool = False) -> str:
-        if name.lower() == "all":
+        name = name.lower()
+        if name == "all":
             self._change(self._initial, {})
-        elif name.lower() in _DEFAULTS:
-            self._assign(name.lower(), self._initial[name.lower()], local)
+        elif name in _DEFAULTS:
+            self._assign(name, self._initial[name], local)
         else:
             self.show(name)
         return "RESET"
@@ -505,6 +520,11 @@ class SqlSession:
         self._wait(lambda: False, time.monotonic() + seconds)
         return ""
 
+    def cancel(self) -> None:
+        """Have the running statement fail, unless the session is already being interrupted."""
+        if self.interrupt is None:
+            self.interrupt = SqlError("57014", "canceling statement due to user request")
+
     def signal(self, pid: int, terminate: bool) -> bool:
         """Cancel the statement of a session, or end that session. Return whether it exists."""
         if (other := self.server.sessions.get(pid)) is None:
@@ -513,7 +533,7 @@ class SqlSession:
         if terminate:
             other.interrupt = Fatal("57P01", "terminating connection due to administrator command")
         else:
-            other.interrupt = other.interrupt or SqlError("57014", "canceling statement due to user request")
+            other.cancel()
         program().notify()
         return self._wait(lambda: True, 0) if other is self else True
 

@@ -27,10 +27,12 @@ _VIOLATIONS = {
 
 def row_of(table: SqlTable, cells: Sequence[Any], prefix: str = "") -> Row:
     """Return the row that SQLite stores as `cells`."""
-    return {
-        prefix + name: bool(cell) if kind is Type.BOOLEAN and cell is not None else cell
-        for (name, kind), cell in zip(table.types.items(), cells, strict=True)
-    }
+    row: Row = {}
+    for (name, kind), cell in zip(table.types.items(), cells, strict=True):
+        if kind is Type.BOOLEAN and cell is not None:  # SQLite has no booleans
+            cell = bool(cell)
+        row[prefix + name] = cell
+    return row
 
 
 def executed(

@@ -219,6 +219,7 @@ def hash_bytes(data: bytes, seed: int = 0) -> int:
     a, b, c = struct.unpack("<3I", data[whole:].ljust(12, b"\0"))
     add(a, b, c << 8)
     for step, bits in enumerate((14, 11, 25, 16, 4, 14, 24)):
-        x, y = (step + 2) % 3, (step + 1) % 3
+        x = (step + 2) % 3
+        y = (step + 1) % 3
         state[x] = ((state[x] ^ state[y]) - rotated(state[y], bits)) & mask
     return int.from_bytes(struct.pack("<2I", state[2], state[1]), "little", signed=True)
