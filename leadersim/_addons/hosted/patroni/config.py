@@ -162,33 +162,34 @@ def read_config(
             quotes nothing that could be a secret.
     """
     document = dict(parse(source) if isinstance(source, str) else source)
-    earlier = document.pop("notices", None)
+    # A saved scenario has only the settings that were used, and the notices on the original file.
+    saved_notices = document.pop("notices", None)
+    is_saved = saved_notices is not None
+    # The output of `patronictl show-config` is only the section bootstrap.dcs of a patroni.yml.
     is_dynamic = document.keys().isdisjoint({"scope", "restapi", *_FILE} - {"postgresql"})
-    if is_dynamic and earlier is None:
+    if is_dynamic and not is_saved:
         if document.keys().isdisjoint(_DYNAMIC):
             raise ValueError("found none of Patroni's settings, expected a patroni.yml")
         document = {"bootstrap": {"dcs": document}}
+
     unused: list[str] = []
     used = _select(document, _FILE, "", unused)
     _refuse_other_clusters(document, used, overridden)
     unused += _drop_standby_names(used, overridden)
-    tags = used.pop("tags", {})
-    # A tag that is false matters only in that it overrides a priority.
-    if tags := {name: tag for name, tag in tags.items() if tag is not False or _PRIORITIES[name] in tags}:
+    tags = _find_effective_tags(used.pop("tags", {}))
+    if tags:
         used["tags"] = tags
-    is_file = is_parsed_file or isinstance(source, str)
-    remarks = _remarks_on_file(document) if is_file and not is_dynamic and earlier is None else []
-    remarks += _remarks_on_settings(document, used) if earlier is None else []
-    names = [name.removeprefix("bootstrap.dcs.") for name in unused] if is_dynamic else unused
-    if misplaced := [
-        name for name in names if name.rpartition(".")[2] in {*_DYNAMIC, "dcs"} - {"postgresql"}
-    ]:
-        place = "at the top level" if is_dynamic else "directly under bootstrap.dcs"
-        remarks.append(f"Patroni ignores {', '.join(misplaced)}: such settings belong {place}")
-    if names:
-        remarks.append(f"not used: {_group_names(names)}")
-    kept = [line for line in earlier if str(line).isprintable()] if isinstance(earlier, list | tuple) else []
-    return _parameters(used) | {"config": PatroniConfig(used | {"notices": (*kept, *remarks)})}
+
+    notices = []
+    if not is_saved:
+        is_file = is_parsed_file or isinstance(source, str)
+        if is_file and not is_dynamic:
+            notices += _remarks_on_file(document)
+        notices += _remarks_on_settings(document, used)
+    elif isinstance(saved_notices, list | tuple):
+        notices += [line for line in saved_notices if str(line).isprintable()]
+    notices += _remarks_on_unused(unused, is_dynamic)
+    return _parameters(used) | {"config": PatroniConfig(used | {"notices": tuple(notices)})}
 
 
 def parse(text: str) -> Mapping[str, Any]:
@@ -291,6 +292,11 @@ def _drop_standby_names(used: Mapping[str, Any], overridden: Container[str]) -> 
     return [f"{section}.{name}" for section in named]
 
 
+def _find_effective_tags(tags: Mapping[str, Any]) -> dict[str, Any]:
+    """Leave out a tag that is false, unless it overrides a priority."""
+    return {name: tag for name, tag in tags.items() if tag is not False or _PRIORITIES[name] in tags}
+
+
 def _remarks_on_file(document: Mapping[str, Any]) -> list[str]:
     missing = [path for path in _REQUIRED if _at(document, path) is None]
     if not store_section(document):
@@ -321,16 +327,34 @@ def _remarks_on_settings(document: Mapping[str, Any], used: Mapping[str, Any]) -
     return remarks
 
 
+def _remarks_on_unused(names: list[str], is_dynamic: bool) -> list[str]:
+    if not names:
+        return []
+    place = "directly under bootstrap.dcs"
+    if is_dynamic:
+        place = "at the top level"
+        names = [name.removeprefix("bootstrap.dcs.") for name in names]
+    remarks = []
+    dynamic_keys = {*_DYNAMIC, "dcs"} - {"postgresql"}
+    misplaced = [name for name in names if name.rpartition(".")[2] in dynamic_keys]
+    if misplaced:
+        remarks.append(f"Patroni ignores {', '.join(misplaced)}: such settings belong {place}")
+    return [*remarks, f"not used: {_group_names(names)}"]
+
+
 def _group_names(names: list[str]) -> str:
     """Return names without repeating their section: `a, b.{c, d}`."""
     sections: dict[str, list[str]] = {}
     for name in names:
         section, key = re.findall(r"^(.*parameters\.|.*\.|)(.*)", name)[0]
         sections.setdefault(section, []).append(key)
-    return ", ".join(
-        f"{section}{{{', '.join(keys)}}}" if section and len(keys) > 1 else section + ", ".join(keys)
-        for section, keys in sections.items()
-    )
+    groups = []
+    for section, keys in sections.items():
+        listed = ", ".join(keys)
+        if section and len(keys) > 1:
+            listed = f"{{{listed}}}"
+        groups.append(section + listed)
+    return ", ".join(groups)
 
 
 def _parameters(used: Mapping[str, Any]) -> dict[str, Any]:
@@ -339,7 +363,8 @@ def _parameters(used: Mapping[str, Any]) -> dict[str, Any]:
         dynamic.setdefault("primary_start_timeout", dynamic["master_start_timeout"])
     values = {name: dynamic[name] * SECOND for name in (*TIMERS, "primary_start_timeout") if name in dynamic}
     for name in ("failsafe_mode", "synchronous_mode_strict", "maximum_lag_on_failover"):
-        values |= {name: dynamic[name]} if name in dynamic else {}
+        if name in dynamic:
+            values[name] = dynamic[name]
     if dynamic.get("synchronous_mode") and "synchronous_node_count" in dynamic:
         values["synchronous_node_count"] = max(1, dynamic["synchronous_node_count"])
     return values | {
@@ -356,20 +381,22 @@ def _parameters(used: Mapping[str, Any]) -> dict[str, Any]:
 def member_config(parameters: PatroniParameters, name: str, group: Group) -> dict[str, Any]:
     """Return the patroni.yml of the member `name`."""
     used = parameters.config.written if parameters.config else {}
-    dynamic = dict(_at(used, "bootstrap.dcs") or {})
-    dynamic |= {key: getattr(parameters, key) // SECOND for key in (*TIMERS, "primary_start_timeout")}
-    for key in ("failsafe_mode", "synchronous_mode", "synchronous_mode_strict", "maximum_lag_on_failover"):
-        dynamic[key] = getattr(parameters, key)
-    if parameters.synchronous_node_count != dynamic.get("synchronous_node_count", 1):
-        dynamic["synchronous_node_count"] = parameters.synchronous_node_count
     store, port = ("zookeeper", 2181) if parameters.store == "zookeeper" else ("etcd3", 2379)
-    mode = "required" if _at(used, "watchdog.mode") == "required" else "automatic"
+    if not parameters.watchdog:
+        watchdog_mode = "off"
+    elif _at(used, "watchdog.mode") == "required":
+        watchdog_mode = "required"
+    else:
+        watchdog_mode = "automatic"
+    tags = {}
+    if name == group.contenders[-1]:  # the file describes one member, and the last stands for it
+        tags = dict(used.get("tags", {}))
     return {
         "scope": SCOPE,
         "name": name,
         store: {"hosts": [f"{server}:{port}" for server in group.servers]},
         "restapi": {"listen": f"0.0.0.0:{API_PORT}", "connect_address": f"{name}:{API_PORT}"},
-        "bootstrap": {"dcs": dynamic},
+        "bootstrap": {"dcs": _dynamic_config(parameters, used)},
         "postgresql": {
             **used.get("postgresql", {}),
             "use_pg_rewind": parameters.use_pg_rewind,
@@ -381,11 +408,23 @@ def member_config(parameters: PatroniParameters, name: str, group: Group) -> dic
         },
         "watchdog": {
             **used.get("watchdog", {}),
-            "mode": mode if parameters.watchdog else "off",
+            "mode": watchdog_mode,
             "device": WATCHDOG,
         },
-        "tags": dict(used.get("tags", {})) if name == group.contenders[-1] else {},
+        "tags": tags,
     }
+
+
+def _dynamic_config(parameters: PatroniParameters, used: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the section bootstrap.dcs, in which the parameters of the scenario override the file."""
+    dynamic = dict(_at(used, "bootstrap.dcs") or {})
+    for key in (*TIMERS, "primary_start_timeout"):
+        dynamic[key] = getattr(parameters, key) // SECOND
+    for key in ("failsafe_mode", "synchronous_mode", "synchronous_mode_strict", "maximum_lag_on_failover"):
+        dynamic[key] = getattr(parameters, key)
+    if parameters.synchronous_node_count != dynamic.get("synchronous_node_count", 1):
+        dynamic["synchronous_node_count"] = parameters.synchronous_node_count
+    return dynamic
 
 
 def has_checksums(parameters: PatroniParameters) -> bool:

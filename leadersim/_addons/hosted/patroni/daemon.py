@@ -203,10 +203,12 @@ class PatroniProcess(HostedProcess):
 
     def _update_leadership(self) -> None:
         """Pass on the responses that are complete. This is called after each turn."""
-        for request in [request for request in self._requests if request[0].eof]:
-            self._requests.remove(request)
-            head, _, text = request[0].inbox.decode().partition("\r\n\r\n")
-            request[1](int(head.split()[1]) if head else 0, text)
+        complete = [(end, answer) for end, answer in self._requests if end.eof]
+        for end, answer in complete:
+            self._requests.remove((end, answer))
+            head, _, text = end.inbox.decode().partition("\r\n\r\n")
+            status = int(head.split()[1]) if head else 0
+            answer(status, text)
 
 
 def prepare() -> None:

@@ -47,7 +47,8 @@ class Eligibility:
             text = read(f"/service/{SCOPE}/{key}")
             if text == self._texts[key]:
                 continue
-            self._texts[key], self._values[key] = text, json.loads(text or "{}")
+            self._values[key] = json.loads(text or "{}")
+            self._texts[key] = text
             if key == "sync":
                 self._report_synchronous(host)
             for member in self._positions:

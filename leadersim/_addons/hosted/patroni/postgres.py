@@ -143,7 +143,9 @@ class Postgres:
 
     def start(self, options: dict[str, str]) -> None:
         """Start the postmaster with these settings on its command line."""
-        self.phase, self._options, self.started_at_ns = "starting", options, self.host.wall()
+        self.phase = "starting"
+        self._options = options
+        self.started_at_ns = self.host.wall()
         self.pid = self.host.random.randrange(100_000, 1 << 22)
         self.is_standby = self.files.read("standby.signal") is not None
         self._is_promoting = False

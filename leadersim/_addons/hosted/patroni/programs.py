@@ -73,10 +73,13 @@ class Popen:
     def wait(self) -> int:
         """Run the program unless it has ended, and return its exit status."""
         if self._status is None:
-            run = getattr(self, f"_{self._name}") if self._name in self._PROGRAMS else None
-            if run is None:
+            if self._name not in self._PROGRAMS:
                 refuse_unsimulated(f"the program {self._name}")
-            self._status = (run(self._server, self._arguments) or 0) if self._work(EXEC_NS) else 1
+            run = getattr(self, f"_{self._name}")
+            if self._work(EXEC_NS):
+                self._status = run(self._server, self._arguments) or 0
+            else:
+                self._status = 1
         return self._status
 
     def communicate(self, *_: Any) -> tuple[bytes, bytes]:
@@ -141,14 +144,18 @@ class Popen:
 
     def _pg_controldata(self, server: Postgres, arguments: list[str]) -> None:
         database = server.database
-        in_recovery = "recovery" in database.state
+        recovery_offset = 0
+        recovery_timeline = 0
+        if "recovery" in database.state:
+            recovery_offset = database.position.offset
+            recovery_timeline = len(database.position.history)
         fields = {
             "Database system identifier": sql.SYSTEM_ID,
             "Database cluster state": database.state,
             "Latest checkpoint location": lsn(database.checkpoint.offset),
             "Latest checkpoint's TimeLineID": len(database.checkpoint.history),
-            "Minimum recovery ending location": lsn(database.position.offset if in_recovery else 0),
-            "Min recovery ending loc's timeline": len(database.position.history) if in_recovery else 0,
+            "Minimum recovery ending location": lsn(recovery_offset),
+            "Min recovery ending loc's timeline": recovery_timeline,
             "wal_log_hints setting": "on" if database.wal_log_hints else "off",
             "Data page checksum version": int(has_checksums(server.parameters)),
             **{f"max_{name} setting": limit for name, limit in _LIMITS.items()},
@@ -185,9 +192,8 @@ class Popen:
         server.on_position(position)
         database.state = "in archive recovery"
         database.slots = {}
-        for name, text in (
-            files | {f"pg_wal/{len(position.history):08X}.history": history_file(position)}
-        ).items():
+        history = {f"pg_wal/{len(position.history):08X}.history": history_file(position)}
+        for name, text in (files | history).items():
             server.files.write(name, text)
         return 0
 
@@ -196,7 +202,8 @@ class Process:
     """Stands for `psutil.Process`. Only the postmaster can be found, and its launcher, which ends at once."""
 
     def __init__(self, pid: int) -> None:
-        self.pid, self._server = pid, local_server()
+        self.pid = pid
+        self._server = local_server()
         if pid != LAUNCHER_PID:
             self.send_signal(0)
 

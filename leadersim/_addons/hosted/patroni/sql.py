@@ -86,12 +86,18 @@ def _columns(select: str) -> tuple[str, ...]:
     return tuple(column.strip() for column in found)
 
 
+def _name_of(column: str) -> str:
+    """Return the name of a selected column: "type" for `slot_type AS type`, and "xmin" for `xmin::text`."""
+    words: list[str] = re.findall(r"\w+", column.lower().split(" as ")[-1])
+    return words[0]
+
+
 def _timeline(server: Postgres | Snapshot) -> int:
     return len(server.database.position.history)
 
 
 def _senders(server: Postgres) -> list[dict[str, Any]] | None:
-    states = server.senders.synchronous()[1]
+    states = server.senders.find_synchronous()[1]
     return [
         {
             "pid": sender.connection.id % (1 << 22),
@@ -107,10 +113,18 @@ def _senders(server: Postgres) -> list[dict[str, Any]] | None:
 
 
 def _slots(server: Postgres, select: str) -> list[dict[str, Any]]:
-    names = [re.findall(r"\w+", column.lower().split(" as ")[-1])[0] for column in _columns(select)]
-    physical = {"type": "physical", "slot_type": "physical", "wal_status": "reserved"}
-    slots = ({"slot_name": name, "restart_lsn": at} | physical for name, at in server.database.slots.items())
-    return [{name: slot.get(name) for name in names} for slot in slots]
+    columns = [_name_of(column) for column in _columns(select)]
+    rows = []
+    for name, offset in server.database.slots.items():
+        slot = {
+            "slot_name": name,
+            "restart_lsn": offset,
+            "type": "physical",
+            "slot_type": "physical",
+            "wal_status": "reserved",
+        }
+        rows.append({column: slot.get(column) for column in columns})
+    return rows
 
 
 def _if_streaming(value: Callable[[Postgres], Any]) -> Callable[[Postgres, Any], Any]:
@@ -162,15 +176,23 @@ def _settings(server: Postgres, statement: str, values: Any) -> Rows:
         return []
     settings = server.settings
     written = [name for name, value in settings.items() if value != DEFAULTS.get(name)]
-    names = [name for name in written if name not in values[-1]] if "!= ALL" in statement else values[0]
-    rows = (
-        dict.fromkeys(("setting", "current_setting(name)"), settings[name])
-        | {"name": name, "vartype": "string", "context": "sighup"}
-        | {"sourcefile": f"{DATA}/postgresql.conf" if name in written else None}
-        for name in names
-        if name in settings
-    )
-    return [tuple(map(row.get, _columns(statement))) for row in rows]
+    if "!= ALL" in statement:
+        names = [name for name in written if name not in values[-1]]
+    else:
+        names = [name for name in values[0] if name in settings]
+    rows = []
+    for name in names:
+        row = {
+            "name": name,
+            "setting": settings[name],
+            "current_setting(name)": settings[name],
+            "vartype": "string",
+            "context": "sighup",
+        }
+        if name in written:
+            row["sourcefile"] = f"{DATA}/postgresql.conf"
+        rows.append(tuple(map(row.get, _columns(statement))))
+    return rows
 
 
 def _change_slot(server: Postgres, statement: str, values: Any) -> Rows:
@@ -217,7 +239,8 @@ class Connection:
     rowcount = 0
 
     def __init__(self, host: str = "", connect_timeout: float | None = None, **_: Any) -> None:
-        self.connection, self._rows = self, Rows()
+        self.connection = self
+        self._rows: Rows = []
         local = local_server()
         self._pid = local.pid
         self._server: Postgres | Snapshot | None = local

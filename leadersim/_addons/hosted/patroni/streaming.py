@@ -171,25 +171,38 @@ class WalSenders:
             if not sender.connection.is_open:
                 del self.by_name[name]
 
-    def synchronous(self) -> tuple[int, dict[NodeId, str]]:
+    def find_synchronous(self) -> tuple[int, dict[NodeId, str]]:
         """Return for how many standbys a commit waits, and `sync_state` of those that are not async."""
         text = self._settings["synchronous_standby_names"].replace('"', "")
-        found = re.fullmatch(r"(?i)(ANY|FIRST)? *(\d+) *\((.*)\)", text)
-        method, count, names = (found[1] or "", int(found[2]), found[3]) if found else ("", bool(text), text)
-        listed = [node for name in names.split(",") for node in self.by_name if name.strip() in ("*", node)]
-        if method.upper() == "ANY":
+        if found := re.fullmatch(r"(?i)(ANY|FIRST)? *(\d+) *\((.*)\)", text):  # such as "ANY 2 (n2, n3)"
+            is_quorum = (found[1] or "").upper() == "ANY"
+            count = int(found[2])
+            names = found[3]
+        else:  # "n2, n3" means "FIRST 1 (n2, n3)"
+            is_quorum = False
+            count = 1 if text else 0
+            names = text
+        listed = []
+        for name in names.split(","):
+            listed += [node for node in self.by_name if name.strip() in ("*", node)]
+        if is_quorum:
             return count, dict.fromkeys(listed, "quorum")
-        return count, {name: "sync" if rank < count else "potential" for rank, name in enumerate(listed)}
+        return count, dict.fromkeys(listed[:count], "sync") | dict.fromkeys(listed[count:], "potential")
 
     def confirmed_offset(self) -> int:
         """Return the offset up to which commits may be confirmed to their clients."""
         level = self._settings["synchronous_commit"].lower()
         if not self._settings["synchronous_standby_names"] or level in ("off", "false", "local"):
             return self._database.position.offset
-        count, states = self.synchronous()
-        senders = (self.by_name[name] for name, state in states.items() if state != "potential")
-        offsets = sorted(sender.replayed if level == "remote_apply" else sender.flushed for sender in senders)
-        return offsets[-count] if len(offsets) >= count else 0
+        count, states = self.find_synchronous()
+        offsets = []
+        for name, state in states.items():
+            if state != "potential":
+                sender = self.by_name[name]
+                offsets.append(sender.replayed if level == "remote_apply" else sender.flushed)
+        if len(offsets) < count:
+            return 0
+        return sorted(offsets)[-count]  # the highest that `count` standbys have reached
 
 
 class WalReceiver:
