@@ -146,7 +146,9 @@ def library(
 
 
 def _check_parameters(parameters: type) -> None:
-    declared = {each.name: each.metadata for each in fields(parameters)} if is_dataclass(parameters) else {}
+    declared = {}
+    if is_dataclass(parameters):
+        declared = {each.name: each.metadata for each in fields(parameters)}
     if "nodes" not in declared:
         raise UserError(f"parameters: found {parameters!r}, expected a dataclass with the field `nodes`")
     kinds = {each.get("kind") for each in declared.values() if each.get("unit", "").startswith("duration")}
@@ -275,7 +277,8 @@ class Server:
         self.parameters = parameters
         self.numbers: dict[NodeId | None, int] = {node: number for number, node in enumerate(self.nodes, 1)}
         self.saved = disk.saved
-        self.role, self.term = "follower", self.saved.term
+        self.role = "follower"
+        self.term = disk.saved.term
         self.leader: NodeId | None = None
         self.queue: deque[Event] = deque()  # what has happened while the node waits for its disk
         self.is_saving = False
@@ -445,7 +448,9 @@ class LogDisk(Disk):
 
     def __init__(self) -> None:
         super().__init__()
-        self.current_term, self.voted_for, self.log = 0, None, Log()
+        self.current_term = 0
+        self.voted_for = None
+        self.log = Log()
 
     def apply(self, saved: Any) -> None:
         """Store a record that has become durable."""
@@ -469,9 +474,8 @@ class LogServer(Server):
         self.log = disk.log
         self.commit_index = 0
         self.store: dict[object, object] = {}
-        self.results: dict[
-            tuple[NodeId, int], object
-        ] = {}  # by client and serial, so that a retry is harmless
+        # By client and serial, so that a retry is harmless.
+        self.results: dict[tuple[NodeId, int], object] = {}
         self.waiting: set[tuple[NodeId, int]] = set()
         self.handlers[Request] = self.on_request
 
@@ -510,7 +514,7 @@ class LogServer(Server):
         self.is_saving = True
         self.host.save(LogWrite(after, tuple(entries)))
         while entries and after < len(log) and log[after] == entries[0]:  # rewriting one is no truncation
-            after = after + 1
+            after += 1
             entries = entries[1:]
         if after < len(log):
             del log[after:]
@@ -536,17 +540,25 @@ class LogServer(Server):
     def execute(self, client: NodeId, serial: int, command: tuple[object, ...]) -> None:
         """Execute a request at most once, and answer the client if it waits here."""
         if (client, serial) not in self.results:
-            operation, key, *values = command
-            result = self.store.get(key) if operation == "get" else None
-            if operation == "cas":
-                result = self.store.get(key) == values[0]
-            if operation == "put" or (operation == "cas" and result):
-                self.store[key] = values[-1]
-            self.results[client, serial] = result
+            self.results[client, serial] = self.apply(command)
         if (client, serial) in self.waiting and self.role == "leader":
             result = self.results[client, serial]
             self.host.send(client, Reply(client, serial, "ok", result, self.host.id, self.term))
         self.waiting.discard((client, serial))
+
+    def apply(self, command: tuple[object, ...]) -> object:
+        """Apply a get, put or compare-and-set to the store, and return its result."""
+        match command:
+            case ("get", key):
+                return self.store.get(key)
+            case ("put", key, value):
+                self.store[key] = value
+            case ("cas", key, expected, value):
+                if self.store.get(key) != expected:
+                    return False
+                self.store[key] = value
+                return True
+        return None
 
 
 @lru_cache(maxsize=4096)  # each node reads the same entries
@@ -588,7 +600,10 @@ class Adapter:
 
     def __init__(self, command: tuple[str, ...]) -> None:
         self.name = shlex.join(Path(word).name if os.path.isabs(word) else word for word in command)
-        self._numbers, self._ended, self._events, self._cpu_s = count(1), deque[int](), 0, 0.0
+        self._numbers = count(1)
+        self._ended: deque[int] = deque()  # the processes that the adapter may forget
+        self._events = 0
+        self._cpu_s = 0.0
         self._asked = "hello"
         self._line = b""
         resources = ExitStack()

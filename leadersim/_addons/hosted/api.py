@@ -7,6 +7,7 @@ import os
 import sys
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import asdict, dataclass, make_dataclass
+from functools import partial
 from importlib import import_module
 from inspect import signature
 from itertools import islice
@@ -14,7 +15,7 @@ from typing import TYPE_CHECKING, Any, cast, get_args
 
 from leadersim._addons.hosted import fork_server
 from leadersim._addons.hosted.servers.registry import Ensemble, server_kind
-from leadersim._addons.hosted.write_checker import own_writes
+from leadersim._addons.hosted.write_checker import is_function, own_writes
 from leadersim._arguments import checked
 from protocols.api import SECOND, EmptyStorage, Group, Process, ProtocolSpec, Role, parameter
 from protocols.api.spec import Durability, Peers
@@ -38,11 +39,11 @@ _settings: dict[tuple[str, str], type] = {}
 def _settings_of(main: Main) -> type:
     """Return a dataclass of the protocol's parameters: `nodes`, and the arguments of `main`."""
     names = main.__module__, main.__qualname__
-    declared = repr(_defaults(main))
+    defaults = _defaults(main)
+    declared = repr(defaults)
     # A notebook may have reloaded the module with other defaults. In a run, all nodes must share one class.
     if names in _settings and (fork_server.inside or vars(_settings[names])["_declared"] == declared):
         return _settings[names]
-    defaults = _defaults(main)
     nodes = defaults.pop("nodes", 3)
     if type(nodes) is not int or nodes < 1:
         raise UserError("the argument nodes is the number of copies, so it needs a default such as 3")
@@ -78,10 +79,12 @@ def _restore(names: tuple[str, str], values: dict[str, Any]) -> Any:
 
 def _arguments(main: Main, settings: Any) -> dict[str, Any]:
     """Return the keyword arguments for `main`, with durations converted back to seconds."""
-    return {
-        name: getattr(settings, name) / SECOND if isinstance(default, float) else getattr(settings, name)
-        for name, default in _defaults(main).items()
-    }
+    arguments = {}
+    for name, default in _defaults(main).items():
+        arguments[name] = getattr(settings, name)
+        if isinstance(default, float):
+            arguments[name] /= SECOND
+    return arguments
 
 
 @checked
@@ -162,14 +165,15 @@ def service(
     """
     if not fork_server.inside:  # where each node calls this again
         fork_server.check_platform()
-    programs = [main, *(each for each in (servers or {}).values() if not isinstance(each, Ensemble))]
-    _check_importable(programs)
+    servers = dict(servers or {})
+    server_functions = [server for server in servers.values() if not isinstance(server, Ensemble)]
+    _check_importable([main, *server_functions])
     _refuse_monkey_patching(main)
-    placement = _Placement(dict(servers or {}))
+    placement = _Placement(servers)
     listed = tuple(writes)
     tolerated = placement.tolerated(listed) if tolerates is None else tuple(tolerates)
     peers = None
-    if set(placement.programs) <= set(listed):
+    if set(servers) <= set(listed):
         peers = Peers(storage, states_tolerates=tolerates is not None, takes_nodes="nodes" in _defaults(main))
     _check_guarantees(lease, tolerated)
     _check_storage(storage, peers)
@@ -178,38 +182,19 @@ def service(
 
         isolation.isolate(isolate)
 
-    def create(host: Any, group: Group, parameters: Any, storage: Any) -> Process:
-        from leadersim._addons.hosted.network import Addresses
-        from leadersim._addons.hosted.process import HostedProcess
-
-        server_nodes = placement.of(group.servers)
-        program = next(
-            (placement.programs[name] for name, nodes in server_nodes.items() if host.id in nodes), main
-        )
-        if isinstance(program, Ensemble):
-            return program.create(
-                host, next(nodes for nodes in server_nodes.values() if host.id in nodes), storage
-            )
-        ensembles = placement.ensembles(group.servers)
-        if placement.api_server is not None:  # every pod knows it by this name
-            server_nodes.setdefault("kubernetes", server_nodes[placement.api_server])
-        names = Addresses(tuple(dict.fromkeys((*group.contenders, *group.servers))), server_nodes)
-        if program is not main:
-            return HostedProcess(host, names, program, {}, (), is_server=True, ensembles=ensembles)
-        arguments = _arguments(main, parameters)
-        return HostedProcess(host, names, main, arguments, listed, placement.api_server, ensembles=ensembles)
-
+    create = partial(_create_process, main, placement, listed)
     roles = [Role("contender", "n", lambda parameters: parameters.nodes, create, EmptyStorage)]
     if servers:
         roles.append(Role("server", "s", lambda parameters: placement.count, create, placement.storage))
     summary = (main.__doc__ or f"the service {main.__module__}").partition("\n")[0]
+    notices = [_ABOUT_CALLS] if any(map(is_function, listed)) else []
     return ProtocolSpec(
         name=main.__module__,
         summary=summary,
         parameters=_settings_of(main),
         roles=tuple(roles),
         check=lambda parameters: (),
-        notices=lambda parameters: [_ABOUT_CALLS] if any(":" in name for name in listed) else [],
+        notices=lambda parameters: notices,
         exclusive_leadership=True,
         guarantees=("uncaught_exception",),
         times_ns=(round(lease * SECOND / 100), round(lease * SECOND)),
@@ -220,6 +205,38 @@ def service(
         peers=peers,
         lock_servers=placement.lock_servers(listed),
     )
+
+
+def _create_process(
+    main: Main,
+    placement: _Placement,
+    writes: tuple[str, ...],
+    host: Any,
+    group: Group,
+    parameters: Any,
+    storage: Any,
+) -> Process:
+    """Return the process of a node: a member of an ensemble, another server, or a copy of the service."""
+    from leadersim._addons.hosted.network import Addresses
+    from leadersim._addons.hosted.process import HostedProcess
+
+    server_nodes = placement.divide(group.servers)
+    program = main
+    for name, nodes in server_nodes.items():
+        if host.id in nodes:
+            server = placement.programs[name]
+            if isinstance(server, Ensemble):
+                return server.create(host, nodes, storage)
+            program = server
+    ensembles = placement.ensembles(group.servers)
+    api_server = placement.api_server
+    if api_server is not None:  # every pod knows it by this name
+        server_nodes.setdefault("kubernetes", server_nodes[api_server])
+    names = Addresses(tuple(dict.fromkeys((*group.contenders, *group.servers))), server_nodes)
+    if program is not main:
+        return HostedProcess(host, names, program, {}, (), is_server=True, ensembles=ensembles)
+    arguments = _arguments(main, parameters)
+    return HostedProcess(host, names, main, arguments, writes, api_server, ensembles=ensembles)
 
 
 def _check_importable(functions: Iterable[Main]) -> None:
@@ -259,6 +276,10 @@ def _refuse_monkey_patching(main: Main) -> None:
             )
 
 
+def _count_nodes(server: Main | Ensemble) -> int:
+    return server.nodes if isinstance(server, Ensemble) else 1
+
+
 @dataclass(frozen=True, slots=True)
 class _Placement:
     """The assignment of servers to nodes."""
@@ -268,26 +289,26 @@ class _Placement:
     @property
     def count(self) -> int:
         """The total number of server nodes."""
-        return sum(server.nodes if isinstance(server, Ensemble) else 1 for server in self.programs.values())
+        return sum(map(_count_nodes, self.programs.values()))
 
     @property
     def nodes(self) -> dict[str, tuple[str, ...]]:
         """The nodes of each server, by its name."""
-        return self.of(tuple(f"s{number}" for number in range(1, self.count + 1)))
+        return self.divide(tuple(f"s{number}" for number in range(1, self.count + 1)))
 
     @property
     def api_server(self) -> str | None:
         """The host name of the Kubernetes API server, if there is one."""
-        return next(
-            (name for name, server in self.programs.items() if server_kind(server) == "kubernetes"), None
-        )
+        for name, server in self.programs.items():
+            if server_kind(server) == "kubernetes":
+                return name
+        return None
 
-    def of(self, nodes: tuple[str, ...]) -> dict[str, tuple[str, ...]]:
+    def divide(self, nodes: tuple[str, ...]) -> dict[str, tuple[str, ...]]:
         """Divide `nodes` among the servers, and return the nodes of each server by its name."""
         remaining = iter(nodes)
         return {
-            name: tuple(islice(remaining, server.nodes if isinstance(server, Ensemble) else 1))
-            for name, server in self.programs.items()
+            name: tuple(islice(remaining, _count_nodes(server))) for name, server in self.programs.items()
         }
 
     def ensembles(self, nodes: tuple[str, ...]) -> dict[str, Callable[[Any], bool]]:
@@ -296,17 +317,20 @@ class _Placement:
             node: server.is_serving
             for name, server in self.programs.items()
             if isinstance(server, Ensemble)
-            for node in self.of(nodes)[name]
+            for node in self.divide(nodes)[name]
         }
 
     def workload(self, writes: tuple[str, ...]) -> WorkloadSpec:
         """Return the workload that checks the functions and servers in `writes`."""
         nodes = self.nodes
-        hosts = [name for name in writes if ":" not in name]
-        for name in hosts:
+        stores: list[str] = []
+        for name in writes:
+            if is_function(name):
+                continue
             if name not in nodes:
                 raise UserError(f"writes: {name!r} is neither `module:function` nor a key of `servers`")
-        return own_writes(len(hosts) < len(writes), tuple(node for name in hosts for node in nodes[name]))
+            stores += nodes[name]
+        return own_writes(any(map(is_function, writes)), tuple(stores))
 
     def tolerated(self, writes: tuple[str, ...]) -> tuple[str, ...]:
         """Return the faults that do not free a lock on these servers, apart from those in `writes`."""

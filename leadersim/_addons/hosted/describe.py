@@ -25,12 +25,11 @@ _OPERATIONS |= {8: "getChildren", 9: "sync", 12: "getChildren", 15: "create"}
 
 def describe(data: bytes, statements: dict[bytes, str] | None = None) -> str:
     """Return one short line about `data`. `statements` keeps the prepared statements of its connection."""
-    statements = {} if statements is None else statements
-    text = (
-        _http(data) or _redis(data) or _postgres(data, statements) or _zookeeper(data) or _text(data)
-        if data
-        else "end of stream"
-    )
+    if not data:
+        return "end of stream"
+    if statements is None:
+        statements = {}
+    text = _http(data) or _redis(data) or _postgres(data, statements) or _zookeeper(data) or _text(data)
     text = " ".join(text.split())
     return text if len(text) <= MAX_LENGTH else f"{text[: MAX_LENGTH - 3]}..."
 
@@ -77,11 +76,12 @@ def _redis(data: bytes) -> str:
     while match := _RESP.match(data, at):
         at = match.end()
         if match[1]:
-            word = _text(data[at : at + int(match[1])])
-            at = at + int(match[1]) + 2
-            words.append(
-                word[:8] if re.fullmatch("[0-9a-f]{32,}", word) else word or '""'
-            )  # hashes and tokens
+            end = at + int(match[1])
+            word = _text(data[at:end])
+            at = end + 2  # after the line break
+            if re.fullmatch("[0-9a-f]{32,}", word):  # a hash or a token
+                word = word[:8]
+            words.append(word or '""')
         elif match[2]:
             words.append(_text(match[3]))
         elif match[0].startswith((b"_", b"$-", b"*-")):
@@ -89,20 +89,38 @@ def _redis(data: bytes) -> str:
     return " ".join(words) if at == len(data) else ""
 
 
-def _counted(body: bytes) -> Iterator[str]:
+def _read_values(body: bytes) -> Iterator[str]:
     """Yield the values of a row or of parameters. Short ones that are not text are binary integers."""
     at = 2
     for _ in range(int.from_bytes(body[:2])):
         size = int.from_bytes(body[at : at + 4], signed=True)
-        value = body[at + 4 : at + 4 + max(0, size)]
-        at = at + 4 + max(0, size)
-        binary = size <= 8 and not (value.isascii() and value.decode().isprintable())
+        at += 4
         if size < 0:
             yield "NULL"
-        elif binary:
+            continue
+        value = body[at : at + size]
+        at += size
+        is_binary = size <= 8 and not (value.isascii() and value.decode().isprintable())
+        if is_binary:
             yield str(int.from_bytes(value, signed=True))
         else:
             yield _text(value)
+
+
+def _describe_parameters(data: bytes) -> str:
+    """Return the values in the end of a Bind message, which begins with a counted list of their formats."""
+    formats_size = 2 + 2 * int.from_bytes(data[:2])
+    values = ", ".join(_read_values(data[formats_size:]))
+    return f"({values})" if values else ""
+
+
+def _split_messages(data: bytes) -> tuple[list[tuple[bytes, bytes]], bytes]:
+    """Return the kind and the body of each of PostgreSQL's messages in `data`, and the bytes after them."""
+    messages = []
+    while len(data) >= 5 and 4 <= (size := int.from_bytes(data[1:5])) < len(data):
+        messages.append((data[:1], data[5 : size + 1]))
+        data = data[size + 1 :]
+    return messages, data
 
 
 def _postgres(data: bytes, statements: dict[bytes, str]) -> str:
@@ -110,28 +128,27 @@ def _postgres(data: bytes, statements: dict[bytes, str]) -> str:
         return name
     parts: list[str] = []
     from_client = data[:1] in b"QPBX"
-    while len(data) >= 5 and 4 <= (size := int.from_bytes(data[1:5])) < len(data):
-        kind = data[:1]
-        body = data[5 : size + 1]
-        data = data[size + 1 :]
+    messages, remainder = _split_messages(data)
+    for kind, body in messages:
         first, second, rest = (*body.split(b"\0", 2), b"", b"")[:3]
-        if kind == b"P":
+        if kind == b"P":  # Parse
             statements[first] = _text(second)
-        if kind == b"B":
-            values = ", ".join(_counted(rest[2 + 2 * int.from_bytes(rest[:2]) :]))
+        if kind == b"B":  # Bind
             statement = statements.get(second, f"EXECUTE {_text(second)}")
-            parts += ["" if statement in parts else statement, values and f"({values})"]
+            parts += ["" if statement in parts else statement, _describe_parameters(rest)]
         elif from_client:
             parts.append({b"Q": _text(first), b"P": _text(second), b"X": "Terminate"}.get(kind, ""))
-        elif kind == b"D":
-            parts.append(f"({', '.join(_counted(body))})")
-        elif kind in b"EN":
-            parts.append(
-                ": ".join(_text(field[1:]) for field in body.split(b"\0") if field[:1] in (b"S", b"M"))
-            )
-        elif kind == b"C" and not (parts and first.startswith(b"SELECT")):
+        elif kind == b"D":  # DataRow
+            parts.append(f"({', '.join(_read_values(body))})")
+        elif kind in b"EN":  # ErrorResponse or NoticeResponse: the severity and the message
+            fields = [_text(field[1:]) for field in body.split(b"\0") if field.startswith((b"S", b"M"))]
+            parts.append(": ".join(fields))
+        elif kind == b"C" and not (parts and first.startswith(b"SELECT")):  # CommandComplete
             parts.append(_text(first))
-    return "" if data else " ".join(parts).strip() or ("" if from_client else "ready")
+    if remainder:  # so this is another protocol
+        return ""
+    default = "" if from_client else "ready"
+    return " ".join(parts).strip() or default
 
 
 def _zookeeper(data: bytes) -> str:

@@ -126,6 +126,7 @@ class ForkServer:
         folders = [str(folder) for folder in sys.path if Path(folder).resolve() != Path.cwd()]
         set_path = f"import sys; sys.path[:] = [{str(root)!r}, *sys.path, *{folders!r}]"
         personality = getattr(ctypes.CDLL(None), "personality", lambda persona: 0)
+        startup_variables = {name: os.environ[name] for name in STARTUP_VARIABLES if name in os.environ}
         self._process = subprocess.Popen(
             [
                 sys.executable,
@@ -134,8 +135,7 @@ class ForkServer:
                 f"{set_path}; from {__name__} import serve; serve()",
             ],
             stdin=child_end.fileno(),
-            env={name: os.environ[name] for name in STARTUP_VARIABLES if name in os.environ}
-            | FIXED_ENVIRONMENT,
+            env=startup_variables | FIXED_ENVIRONMENT,
             preexec_fn=lambda: personality(FIXED_ADDRESSES),
         )
         child_end.close()
@@ -386,8 +386,10 @@ def _outcome(request: _RunRequest[Any]) -> Any:
     except Exception as error:
         if patches.refusals:
             return NotSimulated(patches.refusals[0])
-        if isinstance(error, UserError | BusyLoop):
-            return UserError(str(error)) if isinstance(error, UserError) else error
+        if isinstance(error, UserError):
+            return UserError(str(error))
+        if isinstance(error, BusyLoop):
+            return error
         return SimulatorError(traceback.format_exc())
     finally:
         patches.current = None  # a refusal may have left it set; restore the real clock

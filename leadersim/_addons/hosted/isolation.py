@@ -323,6 +323,7 @@ def install() -> None:
     after_import["kombu.common"] = [patches.use_stable_ids]
     # urllib3 warns about a clock that is earlier than its own release, as the simulated one is.
     after_import["urllib3.connection"] = [lambda module: setattr(module, "RECENT_DATE", datetime.date.min)]
-    sys.stdout, sys.stderr = output(), output()
+    sys.stdout = output()
+    sys.stderr = output()
     Namespace._initial = list(map(getitem, _OWNERS, _NAMES))
     Namespace.active = Namespace({})

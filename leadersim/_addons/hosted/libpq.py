@@ -76,10 +76,11 @@ class LibpqBridge:
         """Accept the connection that libpq has begun on the descriptor `fd`."""
         with running(None):
             listener = self._near
-            self._near = _RealSocket(fileno=self._near._accept()[0])
+            self._near = _RealSocket(fileno=listener._accept()[0])
             listener.close()
         self._near.setblocking(False)
-        self._fd, program().stack.files[fd] = fd, self
+        self._fd = fd
+        program().stack.files[fd] = self
         # libpq also writes and closes without waiting afterwards, for example in a finalizer.
         program().devices.append(self.pump)
 
@@ -122,7 +123,7 @@ class LibpqBridge:
                 text = f"SFATAL\0M{error.strerror}\0\0".encode()
                 if not self._answered:  # libpq shows an ErrorResponse as the reason why it cannot connect
                     self._inbound += b"E" + struct.pack("!i", len(text) + 4) + text
-            self._inbound = self._inbound + data
+            self._inbound += data
             self._answered = True
             if not data:
                 self._far.close()

@@ -139,7 +139,8 @@ class SocketEndpoint:
 
     def join(self, connection: Connection, port: int, peer_port: int) -> None:
         """Attach this endpoint to `connection`."""
-        self.connection, connection.owner = connection, self
+        self.connection = connection
+        connection.owner = self
         self.port = port
         self.peer = connection.peer
         self.peer_port = peer_port

@@ -42,7 +42,7 @@ class Origins:
             taken = min(left, len(data) - self._offset)
             if not self._offset:
                 self._begin_request(self.current, data)
-            left = left - taken
+            left -= taken
             self._offset = self._offset + taken
             if self._offset == len(data):
                 self._unread.popleft()

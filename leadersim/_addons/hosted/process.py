@@ -26,7 +26,7 @@ from leadersim._addons.hosted.stdlib import patches, signals, threads
 from leadersim._addons.hosted.stdlib.files import Files, FileSystem
 from leadersim._addons.hosted.stdlib.patches import WALL_OFFSET_NS, own, running
 from leadersim._addons.hosted.stdlib.system_files import SERVICE_ACCOUNT, describe_machine
-from leadersim._addons.hosted.write_checker import NEVER_LED, Origin, WriteChecker
+from leadersim._addons.hosted.write_checker import NEVER_LED, Origin, WriteChecker, is_function
 from leadersim._addons.hosted.writes import count_calls
 from protocols.api import MS, SECOND, DeleteLock, Handler, Stop
 from sim.errors import NotSimulated, UserError
@@ -100,7 +100,7 @@ class HostedProcess:
         self._work = 0  # the number of calls of listed functions that are in progress
         self._has_other_peers = False  # whether it has sent anything to a host that is not listed
         self._calls: StoreRequests | None = None
-        if any(":" in name for name in writes):
+        if any(map(is_function, writes)):
             self._calls = StoreRequests(
                 node, 0, patience_ns=WriteChecker.current.world.scenario.client_timeout_ns
             )
@@ -114,7 +114,7 @@ class HostedProcess:
         if not is_server:
             node.trace.listen("run_ending", self._record_waiting)
         node.trace.listen("run_ending", self._end)
-        hosts = [name for name in writes if ":" not in name]
+        hosts = [name for name in writes if not is_function(name)]
         self._stores = {peer: name for name in hosts for peer in names.find(name, host.id)}
         if hosts:
             stack.on_send = self._on_send
@@ -124,8 +124,10 @@ class HostedProcess:
     def handlers(self) -> dict[type, Handler]:
         """The handlers of messages. `Stop` is among them only if SIGTERM does not simply kill the process."""
         survives = not self._started or signals.is_handled(self.program, signal.SIGTERM)
-        handlers = {**self.program.stack.handlers, DeleteLock: self._on_delete_lock}
-        return {**handlers, **({Stop: self._on_stop} if survives else {})}
+        handlers: dict[type, Handler] = {**self.program.stack.handlers, DeleteLock: self._on_delete_lock}
+        if survives:
+            handlers[Stop] = self._on_stop
+        return handlers
 
     @contextmanager
     def _inside(self) -> Iterator[None]:
@@ -194,7 +196,7 @@ class HostedProcess:
         started_ns = self.program.wall_ns() + WALL_OFFSET_NS
         vars(logging)["_startTime"] = started_ns if sys.version_info >= (3, 13) else started_ns / SECOND
         for target in self.writes:
-            if ":" in target:
+            if is_function(target):
                 count_calls(target)
         main = getattr(import_module(self.main.__module__), self.main.__qualname__)
         if inspect.iscoroutinefunction(main):
@@ -371,10 +373,8 @@ class HostedProcess:
 
     def begin_work(self) -> Origin:
         """Note that a listed function begins to run."""
-        if not (HostedProcess.uses_leading or self._work) and self.term not in (
-            None,
-            HostedProcess.leaderships,
-        ):
+        is_superseded = self.term not in (None, HostedProcess.leaderships)
+        if is_superseded and not self._work and not HostedProcess.uses_leading:
             self.host.release()  # another copy came and went during the last call
             self.term = None
         self._work += 1

@@ -177,11 +177,9 @@ class Program:
 
     def _deadline(self, seconds: float) -> int:
         """Return when a wait ends, so that the clock shows that it took at least that long."""
-        return (
-            max(self.now, self._read_ns) + min(MAX_WAIT_NS, math.ceil(seconds * SECOND))
-            if seconds > 0
-            else self.now
-        )
+        if seconds > 0:
+            return max(self.now, self._read_ns) + min(MAX_WAIT_NS, math.ceil(seconds * SECOND))
+        return self.now
 
     # Turns --------------------------------------------------------------------------------------
 
@@ -189,7 +187,9 @@ class Program:
         """Call `first`, if given, then run threads until all of them are blocked."""
         if self.exited or self.suspended or self._node.paused:
             return
-        patches.current, self.now, self._running = self, self.host.now(), True
+        self.now = self.host.now()
+        self._running = True
+        patches.current = self
         self.enter()
         try:
             self.stack.connections.poll()  # what has arrived during a pause
@@ -264,7 +264,8 @@ class Program:
         if deadline is not None:
             heappush(self._timers, (deadline, next(self._count), waiter))
         green: Any = green_thread()
-        green.spins, in_main = 0, green is self._main
+        green.spins = 0
+        in_main = green is self._main
         while not waiter.woken:
             if in_main:
                 self._main_waiter = waiter
@@ -353,11 +354,14 @@ class Program:
 
         self.threads[thread] = None
         green = self.green_threads[thread] = GreenThread(bootstrap, self._hub)
-        green.thread, green.ident = thread, self.pid * 1_000_000 + next(self._count)
+        green.thread = thread
+        green.ident = self.pid * 1_000_000 + next(self._count)
         thread._ident = thread._native_id = green.ident
         thread._started.set()
         if self._main is None:
-            self._main, self.main_thread, thread._native_id = green, thread, self.pid
+            self._main = green
+            self.main_thread = thread
+            thread._native_id = self.pid
         waiter = self.waiter()
         waiter.green_thread = green
         waiter.parked = True

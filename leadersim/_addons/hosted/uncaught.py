@@ -41,7 +41,9 @@ def report(error: BaseException, frames: Any = None, caught: bool = False) -> No
     for reason in (error, error.__context__) if isinstance(error, ImportError) else (error,):
         if isinstance(reason, Missing):
             patches.abort(str(reason))
-    node, (name, message), (place, text) = program().host._node, describe(error), locate(error, frames)
+    node = program().host._node
+    name, message = describe(error)
+    place, text = locate(error, frames)
     record = ProcessRaised(
         node.now, node.name, name, message, text, is_fatal(error), place or "its start", caught
     )

@@ -18,10 +18,13 @@ def places(program: Program) -> tuple[str, ...]:
     Threads and tasks that run only library code, such as the workers of a client, are left out unless there
     are no others.
     """
-    stacks = [[*frames_from(green.gr_frame)] for green in program.green_threads.values()]
-    stacks += [[*_awaiting(task.get_coro())][::-1] for task in list(own(uncaught.tasks))]
-    users = [stack for stack in stacks if any(is_users(frame.f_code.co_filename) for frame in stack)]
-    return tuple(dict.fromkeys(filter(None, map(place_in_client, users or stacks))))
+    # Each stack begins with its innermost frame.
+    stacks = [list(frames_from(green.gr_frame)) for green in program.green_threads.values()]
+    for task in list(own(uncaught.tasks)):
+        stacks.append(list(_awaiting(task.get_coro()))[::-1])
+    with_user_code = [stack for stack in stacks if any(map(_is_user_code, stack))]
+    found = dict.fromkeys(map(place_in_client, with_user_code or stacks))
+    return tuple(place for place in found if place)
 
 
 def place_in_client(stack: list[FrameType]) -> str:
@@ -29,10 +32,14 @@ def place_in_client(stack: list[FrameType]) -> str:
 
     The line of a lock's client says more than that of the HTTP client or the retry loop that it uses.
     """
-    calls = takewhile(lambda frame: not is_users(frame.f_code.co_filename), stack)
+    calls = takewhile(lambda frame: not _is_user_code(frame), stack)
     packages = [(_package(frame), frame) for frame in calls if is_library(frame.f_code.co_filename)]
     called = next((frame for package, frame in packages if package == packages[-1][0]), None)
     return place_of(stack[stack.index(called) :] if called else stack)
+
+
+def _is_user_code(frame: FrameType) -> bool:
+    return is_users(frame.f_code.co_filename)
 
 
 def _package(frame: FrameType) -> str:

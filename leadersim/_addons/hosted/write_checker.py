@@ -195,6 +195,11 @@ class _CallStore(Resource):
         self.checker.on_call_arrived(write.action[0], accepted)
 
 
+def is_function(name: str) -> bool:
+    """Return whether an item of `writes` is a function, as in "billing:charge", and not a server."""
+    return ":" in name
+
+
 def own_writes(has_functions: bool, servers: tuple[NodeId, ...]) -> WorkloadSpec:
     """Return the workload of a service that lists functions, the servers on these nodes, or both."""
 

@@ -29,7 +29,7 @@ SEARCH_DEPTH = 8
 """How many references may lead from what a decorator returned to the function that it decorated."""
 _FORWARDER = """
 def enclosing({cells}):
-    {prefix} def forward(*args, **kwargs):
+    {define} forward(*args, **kwargs):
         if False:
             [{cells}]
         call = "call"
@@ -123,7 +123,8 @@ class _ListedCall:
     """One call of a listed function. As a context manager, it marks a time in which its work is running."""
 
     def __init__(self, path: str) -> None:
-        self._path, self._service = path, program().service
+        self._path = path
+        self._service = program().service
         self._has_begun = self._has_overlapped = False
 
     def __enter__(self) -> None:
@@ -178,22 +179,26 @@ def _intercept(function: FunctionType, items: list[tuple[str, Any]]) -> None:
         with work:
             return work.follow(real(*args, **kwargs))
 
+    forwarder = _compile_forwarder(code)
+    constants = tuple(call if each == "call" else each for each in forwarder.co_consts)
+    vars(function)["__signature__"] = inspect.signature(function)
+    function.__code__ = forwarder.replace(co_consts=constants, co_name=code.co_name)
+
+
+def _compile_forwarder(code: CodeType) -> CodeType:
+    """Return the code of `forward` in `_FORWARDER`, for the same kind of function as `code`."""
+    define = "def"
+    keyword = ""
     if code.co_flags & inspect.CO_COROUTINE:
-        prefix = "async "
+        define = "async def"
         keyword = "await"
     elif code.co_flags & inspect.CO_GENERATOR:
-        prefix = ""
         keyword = "yield from"
-    else:
-        prefix = ""
-        keyword = ""
-    source = _FORWARDER.replace("{prefix} ", prefix).format(
-        cells=", ".join(f"cell{number}" for number in range(len(code.co_freevars))),
-        keyword=keyword,
-    )
-    forward = compile(source, "<writes>", "exec")
-    for _ in ("enclosing", "forward"):
-        forward = next(each for each in forward.co_consts if type(each) is CodeType)
-    constants = tuple(call if each == "call" else each for each in forward.co_consts)
-    vars(function)["__signature__"] = inspect.signature(function)
-    function.__code__ = forward.replace(co_consts=constants, co_name=code.co_name)
+    cells = ", ".join(f"cell{number}" for number in range(len(code.co_freevars)))
+    module = compile(_FORWARDER.format(define=define, keyword=keyword, cells=cells), "<writes>", "exec")
+    enclosing = _find_nested_code(module)
+    return _find_nested_code(enclosing)
+
+
+def _find_nested_code(code: CodeType) -> CodeType:
+    return next(each for each in code.co_consts if type(each) is CodeType)

@@ -71,7 +71,9 @@ class Inode:
     """A file or directory of the overlay."""
 
     def __init__(self, mode: int, mtime_ns: int, content: bytes = b"") -> None:
-        self.mode, self.mtime_ns, self.number = mode, mtime_ns, next(_inode_numbers)
+        self.mode = mode
+        self.mtime_ns = mtime_ns
+        self.number = next(_inode_numbers)
         self.is_folder = stat.S_ISDIR(mode)
         self.synced = content
         if (low := _libc.memfd_create(b"file", 0)) < 0:
@@ -356,19 +358,27 @@ class Files:
         if is_below(full, UNKNOWN):
             raise _Unknown(f"listing {path}")
         self._require_folder(full, full if isinstance(path, int | None) else path)
-        real_names = os.listdir(full) if self.is_real(full) else ()
-        names = {name: not is_below(os.path.join(full, name), ABSENT) for name in real_names}
+        names = set()
+        if self.is_real(full):
+            names = {name for name in os.listdir(full) if not is_below(os.path.join(full, name), ABSENT)}
         for entry, inode in self.system.entries.items():
-            if os.path.dirname(entry) == full:
-                names[os.path.basename(entry)] = inode is not None
-        convert = os.fsencode if isinstance(path, bytes) else str
-        return [convert(name) for name in sorted(names) if names[name]]
+            folder, name = os.path.split(entry)
+            if folder != full:
+                continue
+            if inode is None:
+                names.discard(name)
+            else:
+                names.add(name)
+        if isinstance(path, bytes):
+            return list(map(os.fsencode, sorted(names)))
+        return sorted(names)
 
     def scandir(self, path: Any = None) -> _Entries:
         """Return the entries of a folder."""
-        prefix = "" if isinstance(path, int) else os.fspath("." if path is None else path)
+        given = "." if path is None else path
+        prefix = "" if isinstance(given, int) else os.fspath(given)
         names = self.listdir(path)
-        folder = self._resolve("." if path is None else path)
+        folder = self._resolve(given)
         return _Entries([_DirEntry(name, os.path.join(prefix, name), folder) for name in names])
 
     def mkdir(self, path: Any, mode: int = 0o777, *, dir_fd: int | None = None) -> None:
@@ -405,8 +415,8 @@ class Files:
 
     def rename(self, src: Any, dst: Any, *, src_dir_fd: Any = None, dst_dir_fd: Any = None) -> None:
         """Move a file or folder, replacing what is at `dst`."""
-        inode = self._inode(src, src_dir_fd)
         entries = self.system.entries
+        inode = self._inode(src, src_dir_fd)
         old = self._resolve(src, src_dir_fd)
         new = self._resolve(dst, dst_dir_fd)
         self._require_folder(os.path.dirname(new), dst)
@@ -482,7 +492,9 @@ class _DirEntry:
     """Replaces `os.DirEntry`."""
 
     def __init__(self, name: Any, path: Any, folder: str) -> None:
-        self.name, self.path, self._full = name, path, os.path.join(folder, os.fsdecode(name))
+        self.name = name
+        self.path = path
+        self._full = os.path.join(folder, os.fsdecode(name))
 
     def __fspath__(self) -> Any:
         return self.path

@@ -38,10 +38,12 @@ from protocols.api import SECOND
 
 # As plain ints, because `&` with a member of an enumeration takes twenty times as long.
 _DONTWAIT, _PEEK, _WAITALL = map(int, (socket.MSG_DONTWAIT, socket.MSG_PEEK, socket.MSG_WAITALL))
+_TCP = 6
+_UDP = 17
+_SERVICE_PORTS = {"http": 80, "https": 443}
 _LINGER = socket.SOL_SOCKET, socket.SO_LINGER
-_RECEIVE_TIMEOUT, _SEND_TIMEOUT = (
-    (socket.SOL_SOCKET, name) for name in (socket.SO_RCVTIMEO, socket.SO_SNDTIMEO)
-)
+_RECEIVE_TIMEOUT = socket.SOL_SOCKET, socket.SO_RCVTIMEO
+_SEND_TIMEOUT = socket.SOL_SOCKET, socket.SO_SNDTIMEO
 _OPTIONS = {
     *network.DEFAULT_OPTIONS, _LINGER, _RECEIVE_TIMEOUT, _SEND_TIMEOUT,
     # These only tune what the model does not have: buffers, Nagle's algorithm, priorities and TIME_WAIT.
@@ -87,8 +89,12 @@ class Socket(socket.socket):
         if kind not in (socket.SOCK_STREAM, socket.SOCK_DGRAM) or family not in (-1, socket.AF_INET):
             refuse("a socket that is neither TCP nor UDP", "use a TCP address in this test")
         stack = program().stack
-        self._end = SocketEndpoint(stack, kind) if fileno is None else _endpoint(fileno)
-        self._fd = stack.open(self._end) if fileno is None else fileno
+        if fileno is None:
+            self._end = SocketEndpoint(stack, kind)
+            self._fd = stack.open(self._end)
+        else:
+            self._end = _endpoint(fileno)
+            self._fd = fileno
         self._timeout_s = 0.0 if type != -1 and type & socket.SOCK_NONBLOCK else own(_default_timeout)[0]
 
     def __del__(self) -> None:
@@ -99,7 +105,7 @@ class Socket(socket.socket):
 
     family = property(lambda self: socket.AF_INET)
     type = property(lambda self: socket.SocketKind(self._end.kind))
-    proto = property(lambda self: 6 if self._end.kind == socket.SOCK_STREAM else 17)
+    proto = property(lambda self: _TCP if self._end.kind == socket.SOCK_STREAM else _UDP)
     timeout = property(lambda self: self._timeout_s)
 
     def fileno(self) -> int:
@@ -207,13 +213,14 @@ class Socket(socket.socket):
     def connect(self, address: Any) -> None:
         """Connect to `address`. A non-blocking socket starts the attempt and raises EINPROGRESS."""
         end = self._open()
-        stack = self._end.stack
+        stack = end.stack
         self._raise_pending_error()
         if end.connection is not None and end.connection.is_open:
             _fail(errno.EISCONN if end.connection.opened else errno.EALREADY)
         end.peer = stack.names.find(address[0], stack.host.id)[0]
         end.peer_port = int(address[1])
-        end.address = LOOPBACK if is_loopback(address[0]) else end.address
+        if is_loopback(address[0]):
+            end.address = LOOPBACK
         if end.kind == socket.SOCK_DGRAM:
             return
         connection = stack.connections.open(end.peer, str(end.peer_port))
@@ -235,7 +242,7 @@ class Socket(socket.socket):
     def bind(self, address: Any) -> None:
         """Bind to a port of this node. Port 0 selects a free one."""
         end = self._open()
-        stack = self._end.stack
+        stack = end.stack
         if stack.host.id not in stack.names.find(address[0], stack.host.id):
             _fail(errno.EADDRNOTAVAIL)
         port = int(address[1]) or next(p for p in range(50_000, 60_000) if (end.kind, p) not in stack.ports)
@@ -293,7 +300,7 @@ class Socket(socket.socket):
         address = rest[-1]
         if not end.port:
             self.bind(("", 0))
-        (node, *_) = end.stack.names.find(address[0], end.stack.host.id)
+        node = end.stack.names.find(address[0], end.stack.host.id)[0]
         end.stack.host.send(node, Datagram(int(address[1]), end.port, bytes(data)))
         return len(data)
 
@@ -309,11 +316,11 @@ class Socket(socket.socket):
             self._wait(lambda: len(end.inbox) >= needed or end.eof or end.read_shut, flags, _RECEIVE_TIMEOUT)
         if not end.inbox and end.error != errno.EPIPE:  # after FIN, a reset concerns only writes
             self._raise_pending_error()
-        if not flags & _PEEK:
-            size = end.origins.read(size)
+        if flags & _PEEK:
+            return bytes(end.inbox[:size])
+        size = end.origins.read(size)
         data = bytes(end.inbox[:size])
-        if not flags & _PEEK:
-            del end.inbox[:size]
+        del end.inbox[:size]
         return data
 
     def recv_into(self, buffer: Any, nbytes: int = 0, flags: int = 0) -> int:
@@ -429,15 +436,20 @@ def _select(read: Any, write: Any, error: Any, timeout: float | None = None) -> 
     """Implement `select.select`."""
     if timeout is not None and timeout < 0:
         raise ValueError("timeout must be non-negative")
-    if any(_number(file) < 0 for file in (*read, *write, *error)):
-        raise ValueError("file descriptor cannot be a negative integer (-1)")
-    reading, writing = ([(_endpoint(_number(file)), file) for file in files] for files in (read, write))
+    for file in (*read, *write, *error):
+        if _number(file) < 0:
+            raise ValueError("file descriptor cannot be a negative integer (-1)")
+    readers = [(file, _endpoint(_number(file))) for file in read]
+    writers = [(file, _endpoint(_number(file))) for file in write]
 
-    def ready() -> Any:
-        selected: Any = [e for s, e in reading if s.readable], [e for s, e in writing if s.writable], []
-        return selected if any(selected) else None
+    def find_ready() -> tuple[list[Any], list[Any], list[Any]] | None:
+        readable = [file for file, end in readers if end.readable]
+        writable = [file for file, end in writers if end.writable]
+        if readable or writable:
+            return readable, writable, []
+        return None
 
-    return program().wait_until(ready, timeout) or ([], [], [])
+    return program().wait_until(find_ready, timeout) or ([], [], [])
 
 
 class Poll:
@@ -536,11 +548,9 @@ class SocketSelector(selectors._BaseSelectorImpl):
 
     def select(self, timeout: float | None = None) -> list[tuple[Any, int]]:
         """Return the ready keys and their events. `timeout` is in seconds."""
-        return (
-            self._ready()
-            if timeout is not None and timeout <= 0
-            else program().wait_until(self._ready, timeout)
-        )
+        if timeout is not None and timeout <= 0:
+            return self._ready()
+        return program().wait_until(self._ready, timeout)
 
 
 class Loop(asyncio.SelectorEventLoop):
@@ -602,7 +612,8 @@ def _addresses(
 ) -> list[Any]:
     """Implement `socket.getaddrinfo`."""
     stack = program().stack
-    host = host.decode() if isinstance(host, bytes) else host
+    if isinstance(host, bytes):
+        host = host.decode()
     if family == socket.AF_INET6:
         raise socket.gaierror(socket.EAI_ADDRFAMILY, "Address family for hostname not supported")
     if host in (ANY_ADDRESS, "::") or (not host and flags & socket.AI_PASSIVE):
@@ -611,9 +622,12 @@ def _addresses(
         addresses = [LOOPBACK]
     else:
         addresses = [stack.names.address[node] for node in stack.names.find(host, stack.host.id)]
-    number = {"http": 80, "https": 443}.get(port, port) if isinstance(port, str) else port
-    kind = (socket.SOCK_DGRAM, 17) if type == socket.SOCK_DGRAM else (socket.SOCK_STREAM, 6)
-    return [(socket.AF_INET, *kind, "", (address, int(number or 0))) for address in addresses]
+    if isinstance(port, str):
+        port = _SERVICE_PORTS.get(port, port)
+    number = int(port or 0)
+    if type == socket.SOCK_DGRAM:
+        return [(socket.AF_INET, socket.SOCK_DGRAM, _UDP, "", (address, number)) for address in addresses]
+    return [(socket.AF_INET, socket.SOCK_STREAM, _TCP, "", (address, number)) for address in addresses]
 
 
 def _host(address: str) -> str:
