@@ -7,8 +7,8 @@
 - `scenarios`: a scenario also tests bounded pauses, workloads and Patroni. `oracle` judges it, and `shrink`
   reduces a counterexample.
 
-A user's service has a search of its own, in `services`, because its runs are expensive and its bugs come in
-groups.
+A user's service has a search of its own, in `leadersim._addons.hosted.fuzz`, because its runs are expensive
+and its bugs come in groups.
 
 `oracle` and `shrink` are in `leadersim._cases`, because `leadersim._explain`, which explains why a
 counterexample fails, needs them too. tests/mutants/corpus.md measures which bugs the fuzzer finds.

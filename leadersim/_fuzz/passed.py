@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Set
 
 from analysis.formatting import format_duration
-from leadersim._addons.hosted.fuzz.search import Coverage
 from leadersim._fuzz.evidence import RECOVERY
 from leadersim._fuzz.search import WORK, FuzzStats, FuzzTarget
+from leadersim._fuzz.service_results import Coverage
 from protocols import registry
 from protocols.api import SECOND, Assumptions, ProtocolSpec
 from sim.monitors.assumptions import PPB_PER_PPM, ratio, strictest_assumptions

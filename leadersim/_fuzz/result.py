@@ -6,7 +6,7 @@ import os
 import re
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from dataclasses import asdict, dataclass, replace
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -26,15 +26,14 @@ from analysis.render import (
     Table,
 )
 from analysis.verdict import HasVerdict, decide
-from leadersim._addons.hosted.fuzz.screen import covered, failure_sections, not_failures
-from leadersim._addons.hosted.fuzz.search import Coverage, Failure
 from leadersim._fuzz.search import CASES_MIN, Counterexample, FuzzStats, FuzzTarget
+from leadersim._fuzz.service_results import Coverage, Failure
 from leadersim._run.current_test import current_test
 from leadersim._steps.replay import Replay
 from protocols import registry
 from sim.attempt import EXCEPTION
 from sim.errors import UserError
-from sim.interface import Argument, is_command_line
+from sim.interface import is_command_line
 from sim.shell import path_argument, quoted
 from sim.steps.file import has_steps
 from sim.syntax.yaml_document import to_yaml
@@ -193,35 +192,6 @@ class FuzzResult(HasVerdict, Displayable):
             "cpu_time": round(stats.cpu_s, 1),
             "continue": self.command,
             **self._answer().as_dict(),
-            **self._of_a_service(),
-        }
-
-    def _of_a_service(self) -> dict[str, Any]:
-        """Return the further keys of `as_dict` for a service."""
-        coverage = self.coverage
-        if coverage is None:
-            return {}
-        failures = [
-            {
-                **asdict(each.cause),
-                "cases": each.cases,
-                "file": each.file and str(each.file),
-                "scenario": each.scenario,
-            }
-            for each in self.failures
-        ]
-        unguaranteed = [
-            {"property": key[0], "reason": key[1], "cases": cases, "scenario": coverage.examples[key]}
-            for key, cases in coverage.unguaranteed.items()
-        ]
-        counts = {"lease": coverage.lease_s} | {
-            name: getattr(coverage, name)
-            for name in ("requests", "planned", "tried", "random", "tolerated", "has_terms")
-        }
-        return {
-            "failures": failures,
-            "coverage": counts | {"unguaranteed": unguaranteed, "exceptions": dict(coverage.exceptions)},
-            "findings": [finding.as_dict() for finding in (*self._findings, *self._notes)],
         }
 
     def write(self, path: Path | str) -> None:
@@ -238,79 +208,54 @@ class FuzzResult(HasVerdict, Displayable):
         write_text(Path(expand_home(path)), to_yaml(self.scenario))
 
     def _saved(self, path: Path | str | None) -> FuzzResult:
-        """Write the counterexamples, and return the result with their files. Only `path` is overwritten.
-
-        Cases that do not count are written only beside a `path`, so that a search which passes leaves no
-        files that nobody asked for.
-        """
-        if path and self.coverage:
-            beside = Path(path).with_stem(f"{Path(path).stem}-unguaranteed")
-            for key, scenario in self.coverage.examples.items():
-                self.coverage.files[key] = _free_path(beside, scenario)
-                write_text(self.coverage.files[key], to_yaml(scenario))
+        """Write the counterexample, and return the result with its file. Only `path` is overwritten."""
         if self.counterexample is None:
             return self
-        named = Path(path or f"fuzz-{re.sub('[^a-z0-9]+', '-', self.protocol.lower())}.yaml")
-        file = named if path else _free_path(named, self.scenario)
+        file = Path(path) if path else find_free_path(self._default_file, self.scenario)
         self.write(file)
-        failures = [replace(failure, file=file) for failure in self.failures]
-        for failure in failures[1:]:
-            failure.file = _free_path(named, failure.scenario)
-            write_text(failure.file, to_yaml(failure.scenario))
-        return replace(self, file=file, failures=tuple(failures))
+        return replace(self, file=file)
+
+    @property
+    def _default_file(self) -> Path:
+        return Path(f"fuzz-{re.sub('[^a-z0-9]+', '-', self.protocol.lower())}.yaml")
 
     # The answer ---------------------------------------------------------------------------------
 
     def _answer(self) -> Answer:
-        apart = list(not_failures(self.coverage)) if self.coverage else []
-        findings = self._findings
         if self.counterexample is None:
-            blocks = [*apart, *self._skipped()]
+            blocks = list(self._skipped())
             conclusion = self._nothing_found()
-            call = f"leadersim.fuzz(..., first={self.first + self.stats.cases})"
-            steps = [NextStep("continue", command=self.command, call=call)]
-            if self.coverage and not (self.ok or self.coverage.random):  # it would start all over
-                advice = f"Repeat the search with a higher {Argument.SECONDS} or {Argument.CASES}."
-                steps = [NextStep("next", advice if self.stats.is_finished else "Repeat the search.")]
-            elif self.stats.cases >= CASES_MIN and not self.stats.evidence.has_rivals:
-                steps = []  # more of the same would not help
-        elif self.coverage and self.failures:
-            sections = list(failure_sections(self.failures, self.coverage))
-            unsaved = [] if self.file else [self._shown_scenario()]
-            blocks = [*sections, *unsaved, *apart, *self._skipped()]
-            findings = ()  # the sections show them
-            count = format_count(len(sections), "counterexample")
-            text = f"{self.protocol} violated a guarantee; found {count}."
-            conclusion = Conclusion("fail", LABELS["fail"], text)
-            steps = self._next_steps()
-            has_raised = any("exception" in each.fields for each in self.failures[0].findings)
-            if self.stats.cases and not (self.stats.elections or has_raised):
-                steps.insert(
-                    0, NextStep("next", "No copy ever led. Does `main` reach its call of `leading`?")
-                )
+            steps = self._steps_to_continue()
         else:
             blocks = [*self._shown_counterexample(), *self._skipped()]
-            conclusion = Conclusion(
-                "fail", LABELS["fail"], self._origin(self.counterexample), self.findings[0]
-            )
+            origin = self._origin(self.counterexample)
+            conclusion = Conclusion("fail", LABELS["fail"], origin, self.findings[0])
             steps = self._next_steps()
         title = f"Fuzzing {self.protocol}"
-        return Answer(title, list(self._scope()), (), blocks, [*findings, *self._notes], conclusion, steps)
+        findings = [*self._findings, *self._notes]
+        return Answer(title, list(self._scope()), (), blocks, findings, conclusion, steps)
+
+    def _steps_to_continue(self) -> list[NextStep]:
+        if self.stats.cases >= CASES_MIN and not self.stats.evidence.has_rivals:
+            return []  # more of the same would not help
+        call = f"leadersim.fuzz(..., first={self.first + self.stats.cases})"
+        return [NextStep("continue", command=self.command, call=call)]
 
     @property
     def _findings(self) -> tuple[Finding, ...]:
         return self.findings or tuple(filter(None, [self._inconclusive_reason]))
 
     def _scope(self) -> Iterator[Paragraph]:
-        has_searched = self.stats.cases or self.counterexample is None  # otherwise a file failed first
-        if has_searched and not self.ok:  # a pass has all of this in its last line
-            yield Paragraph(str(self.stats), minor=True)
-        if has_searched and self.coverage is not None:
-            yield covered(self.coverage)
+        if self.stats.cases or self.counterexample is None:  # otherwise a file failed first
+            yield from self._describe_search()
         if self.target.ignore and not self.ok:
             yield Paragraph(f"Ignored: {join_words(self.target.ignore)}.", minor=True)
         if EXCEPTION in self.target.ignore:
             yield Paragraph("An exception still ends its test case.", minor=True)
+
+    def _describe_search(self) -> Iterator[Paragraph]:
+        if not self.ok:  # a pass has all of this in its last line
+            yield Paragraph(str(self.stats), minor=True)
 
     def _nothing_found(self) -> Conclusion:
         if not self.ok:
@@ -385,7 +330,7 @@ class FuzzResult(HasVerdict, Displayable):
         yield Section("Skipped", blocks)
 
 
-def _free_path(wanted: Path, scenario: dict[str, Any]) -> Path:
+def find_free_path(wanted: Path, scenario: dict[str, Any]) -> Path:
     """Return a path at which no other counterexample is overwritten, since it may be a regression test."""
     content = to_yaml(scenario).encode()
     path = wanted

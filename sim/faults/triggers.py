@@ -73,6 +73,32 @@ class Request:
         self.instead_of_reply = None
 
 
+@dataclass(frozen=True, slots=True, eq=False)
+class RecordedRequest:
+    """A request, and the circumstances in which it was sent.
+
+    Attributes:
+        node: The sender.
+        text: The request in the language of the program.
+        sent_ns: When it was sent.
+        answered_ns: When its reply arrived, or None if none did.
+        role: "holder" if the sender led, "waiter" if another node did, "candidate" if none did, and "" for
+            a server.
+        line: The source line that sent it.
+        stack: The file and line of each call that led to it.
+        tolerated: The kinds of fault under which the sender guaranteed at most one leader.
+    """
+
+    node: str
+    text: str
+    sent_ns: int
+    answered_ns: int | None
+    role: str
+    line: str
+    stack: tuple[tuple[str, int], ...]
+    tolerated: tuple[str, ...]
+
+
 def begins_like(text: str, pattern: str) -> bool:
     """Return whether a request begins with a pattern, in which only `*` is special.
 

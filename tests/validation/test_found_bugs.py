@@ -6,7 +6,7 @@ import re
 from dataclasses import replace
 from importlib.util import find_spec
 
-from leadersim._addons.hosted.fuzz.search import Cause
+from leadersim._fuzz.service_results import Cause
 from validation.bugs import page
 from validation.bugs.found.catalogue import FINDS, FOLDER, Outcome
 from validation.bugs.found.check import ends_like

@@ -8,13 +8,12 @@ connection, except with ZooKeeper, whose replies name their request.
 from __future__ import annotations
 
 import sys
-from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from leadersim._addons.hosted.describe import describe, is_complete, may_answer
 from protocols.common.tcp import Connection
 from sim.engine.garbage_collection import quiet_collector
-from sim.faults.triggers import REQUEST_SENT, Request
+from sim.faults.triggers import REQUEST_SENT, RecordedRequest, Request
 from sim.monitors.programs import tolerated_by
 from sim.run import build, execute, extract_run, topology_of
 from sim.trace.run_data import Run
@@ -55,32 +54,6 @@ class PendingRequests:
                     request.instead_of_reply()
         self._pending = [each for each in self._pending if each[0].answered_ns is None]
         return not self.is_lost
-
-
-@dataclass(frozen=True, slots=True, eq=False)
-class RecordedRequest:
-    """A request, and the circumstances in which it was sent.
-
-    Attributes:
-        node: The sender.
-        text: The request in the language of the program.
-        sent_ns: When it was sent.
-        answered_ns: When its reply arrived, or None if none did.
-        role: "holder" if the sender led, "waiter" if another node did, "candidate" if none did, and "" for
-            a server.
-        line: The source line that sent it.
-        stack: The file and line of each call that led to it.
-        tolerated: The kinds of fault under which the sender guaranteed at most one leader.
-    """
-
-    node: str
-    text: str
-    sent_ns: int
-    answered_ns: int | None
-    role: str
-    line: str
-    stack: tuple[tuple[str, int], ...]
-    tolerated: tuple[str, ...]
 
 
 def record_requests(scenario: Scenario, seed: int) -> tuple[Run, list[RecordedRequest]]:

@@ -117,7 +117,7 @@ def fuzz(
     """
     from analysis.render import NextStep
     from leadersim._fuzz.corpus import Corpus
-    from leadersim._fuzz.fuzzer import FuzzCampaign, fuzz_target
+    from leadersim._fuzz.fuzzer import fuzz_target, make_campaign
     from leadersim._fuzz.search import SearchLimits, first_case
     from leadersim.errors import SweepLost
     from sim.syntax.trust import find_modules
@@ -125,7 +125,7 @@ def fuzz(
     find_modules_here(None if trust else find_modules([protocol]))
     target = fuzz_target(protocol, keep, ignore, lose_state)
     files = Corpus(protocol, keep, corpus, trusted=trust)
-    campaign = FuzzCampaign(target, first_case(seed) if first is None else first, files, scenarios)
+    campaign = make_campaign(target, first_case(seed) if first is None else first, files, scenarios)
 
     def progress(elapsed_s: float) -> str:
         elapsed = format_value(round(elapsed_s), "seconds")

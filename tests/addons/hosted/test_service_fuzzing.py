@@ -10,7 +10,6 @@ import pytest
 
 import leadersim
 from leadersim._addons.hosted.fuzz.cases import ServiceCases
-from leadersim._addons.hosted.requests import RecordedRequest
 from leadersim._cases.oracle import check_case
 from leadersim._cases.shrink import shrink
 from leadersim._cli.output.console import find_modules_here
@@ -20,6 +19,7 @@ from leadersim._fuzz.fuzzer import fuzz_target
 from protocols.api import SECOND
 from sim.engine.run_limits import RunLimits, work_s
 from sim.errors import UserError
+from sim.faults.triggers import RecordedRequest
 from sim.syntax.yaml_document import to_yaml
 from tests.addons.hosted import test_requests
 from tests.addons.hosted.test_locks import CUT, scenario

@@ -8,7 +8,7 @@ import os
 import sys
 
 import leadersim
-from leadersim._addons.hosted.fuzz.search import Cause
+from leadersim._fuzz.service_results import Cause
 from validation.bugs.found.catalogue import FINDS, Find, Outcome
 from validation.bugs.found.real.servers import started
 

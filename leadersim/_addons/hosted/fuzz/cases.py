@@ -20,7 +20,6 @@ from math import ceil
 from typing import Any
 
 from leadersim._addons.hosted.fuzz.elections import ElectionFaults, at, whole_ms
-from leadersim._addons.hosted.requests import RecordedRequest
 from leadersim._cases.editing import Case
 from leadersim._cases.oracle import DEADLINE_FACTOR, only_guarantees
 from leadersim._fuzz.scenarios.generate import case_name
@@ -40,7 +39,7 @@ from leadersim._fuzz.search import FuzzTarget
 from protocols import registry
 from protocols.api import MS, SECOND, Assumptions, ProtocolSpec
 from protocols.api.spec import Peers
-from sim.faults.triggers import REQUEST_SENT, begins_like
+from sim.faults.triggers import REQUEST_SENT, RecordedRequest, begins_like
 from sim.rng.streams import Seed, Stream
 from sim.scenario.model import VERSION
 from sim.syntax.quantities import write_duration

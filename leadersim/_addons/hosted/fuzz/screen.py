@@ -9,7 +9,8 @@ from typing import Any
 from analysis.formatting import format_count, format_seconds
 from analysis.grouping import group_by
 from analysis.render import Block, Code, Column, Paragraph, Section, Table
-from leadersim._addons.hosted.fuzz.search import Coverage, Event, Failure, request_of
+from leadersim._addons.hosted.fuzz.search import request_of
+from leadersim._fuzz.service_results import Coverage, Event, Failure
 from protocols.api import SECOND
 from sim.faults import fault_name
 from sim.interface import is_command_line
