@@ -47,8 +47,10 @@ def without_faults(case: Case, *faults: int) -> Case:
     A fault's index selects its random stream. Faults that move get an explicit `stream`, to keep their draws.
     """
     kept = [(index, fault) for index, fault in enumerate(case["faults"]) if index not in faults]
-    moved = [
-        fault if new == old or "stream" in fault else {**fault, "stream": old}
-        for new, (old, fault) in enumerate(kept)
-    ]
+    moved = []
+    for new_index, (old_index, fault) in enumerate(kept):
+        if new_index == old_index or "stream" in fault:
+            moved.append(fault)
+        else:
+            moved.append({**fault, "stream": old_index})
     return {**case, "faults": moved}

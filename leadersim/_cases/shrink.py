@@ -197,10 +197,14 @@ def _without_removed_nodes(case: Case) -> Case:
     cluster: Case = {key: case[key] for key in ("duration", "protocol", "workload") if key in case}
     group = Topology(from_dict(cluster)).group
     nodes = {*group.contenders, *group.servers, *group.clients, *group.resources}
+    case = dict(case)
     if "names" in case:
-        case = {**case, "names": {node: name for node, name in case["names"].items() if node in nodes}}
+        case["names"] = {node: name for node, name in case["names"].items() if node in nodes}
     if "machines" in case:
-        case = {**case, "machines": [[node for node in each if node in nodes] for each in case["machines"]]}
+        machines = []
+        for machine in case["machines"]:
+            machines.append([node for node in machine if node in nodes])
+        case["machines"] = machines
     return case
 
 

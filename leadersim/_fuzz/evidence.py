@@ -61,15 +61,23 @@ class Evidence:
 
 def collect_evidence(records: Sequence[Record]) -> Evidence:
     """Return the evidence in the records of one run."""
-    faults = [record for record in records if type(record) is FaultStarted and not record.missed]
+    faults = []
+    leaders = set()
+    violated = set()  # the properties whose violation the search ignores
+    for record in records:
+        if type(record) is FaultStarted and not record.missed:
+            faults.append(record)
+        elif type(record) is BecameLeader:
+            leaders.add(record.node)
+        elif type(record) is Violated:
+            violated.add(record.property)
     end = records[-1]
-    violated = {record.property for record in records if type(record) is Violated}  # but ignored
     has_recovered = isinstance(end, RunEnded) and not RECOVERY.isdisjoint(set(end.checked) - violated)
     spans = _list_leaderships(records)
     return Evidence(
         faults=frozenset(fault.category for fault in faults),
         longest_outage_ns=_measure_longest_outage(records) if has_recovered else 0,
-        has_rivals=len({record.node for record in records if type(record) is BecameLeader}) > 1,
+        has_rivals=len(leaders) > 1,
         has_overlap=any(later_ns < to_ns for (_, to_ns), (later_ns, _) in pairwise(spans)),
         has_lost_state=any(fault.loses_state for fault in faults),
         longest_leadership_ns=max((to_ns - from_ns for from_ns, to_ns in spans), default=0),

@@ -5,10 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Set
 
 from analysis.formatting import format_duration
-from leadersim._fuzz.evidence import RECOVERY
+from leadersim._fuzz.evidence import RECOVERY, Evidence
 from leadersim._fuzz.search import WORK, FuzzStats, FuzzTarget
 from leadersim._fuzz.service_results import Coverage
-from protocols import registry
 from protocols.api import SECOND, Assumptions, ProtocolSpec
 from sim.monitors.assumptions import PPB_PER_PPM, ratio, strictest_assumptions
 from sim.trace.wording import join_words
@@ -27,39 +26,51 @@ _TERMS_HOLD = {"synced": "", "unsynced": " unless a machine loses power", "none"
 
 def describe_pass(target: FuzzTarget, stats: FuzzStats, coverage: Coverage | None) -> str:
     """Return the evidence of a search without a counterexample. `coverage` is that of a service."""
-    spec = registry.get(target.protocol)
+    spec = target.spec
     evidence = stats.evidence
     checked = stats.checked - set(target.ignore)
-    tried = [words for category, words in _FAULTS.items() if category in evidence.faults]
-    if evidence.has_lost_state:
-        tried.append("lost state")
-    if evidence.longest_outage_ns:
-        tried.append(f"an outage of {_format_outage(evidence.longest_outage_ns)}")
-    tried.append(f"one leader for {format_duration(evidence.longest_leadership_ns)}")
     assumed = [] if coverage else list(_list_limits(strictest_assumptions(spec, spec.parameters())))
     if not evidence.has_lost_state:
         assumed.append("no wiped disk")
-    allowed = []
-    if "exclusive_leadership" not in checked:
-        allowed.append("two leaders at once" + (", which happened" if evidence.has_overlap else ""))
-    elif coverage and any(violated == "exclusive_leadership" for violated, _ in coverage.unguaranteed):
-        allowed.append("two leaders at once under other faults, which happened")
     slowest = []
     if evidence.slowest_recovery_ns and checked & RECOVERY:
         slowest.append(f"{format_duration(evidence.slowest_recovery_ns)} with the default settings")
     parts = {
         "Held": list(_list_guarantees(spec, checked, coverage)),
         "Slowest recovery": slowest,
-        "Tried": tried,
+        "Tried": _list_tried(evidence),
         "Assumed with the default settings" if callable(spec.assumptions) else "Assumed": assumed,
-        "Allowed": allowed,
+        "Allowed": _list_allowed(evidence, checked, coverage),
         "Ignored": target.ignore,
         "Not varied": target.keep,
     }
     size = f"No counterexample in {stats}"
     if stats.work < WORK:
         size += f", only {max(1, 100 * stats.work // WORK)}% of the default search"
-    return " ".join([f"{size}.", *(f"{name}: {', '.join(items)}." for name, items in parts.items() if items)])
+    sentences = [f"{size}."]
+    for name, items in parts.items():
+        if items:
+            sentences.append(f"{name}: {', '.join(items)}.")
+    return " ".join(sentences)
+
+
+def _list_tried(evidence: Evidence) -> list[str]:
+    tried = [words for category, words in _FAULTS.items() if category in evidence.faults]
+    if evidence.has_lost_state:
+        tried.append("lost state")
+    if evidence.longest_outage_ns:
+        tried.append(f"an outage of {_format_outage(evidence.longest_outage_ns)}")
+    tried.append(f"one leader for {format_duration(evidence.longest_leadership_ns)}")
+    return tried
+
+
+def _list_allowed(evidence: Evidence, checked: Set[str], coverage: Coverage | None) -> list[str]:
+    """Return when two leaders would not have failed the search, since a reader may assume that they would."""
+    if "exclusive_leadership" not in checked:
+        return ["two leaders at once, which happened" if evidence.has_overlap else "two leaders at once"]
+    if coverage and any(violated == "exclusive_leadership" for violated, _ in coverage.unguaranteed):
+        return ["two leaders at once under other faults, which happened"]
+    return []
 
 
 def _format_outage(outage_ns: int) -> str:

@@ -32,12 +32,11 @@ def _is_processing_time(field: Field[Any]) -> bool:
 
 def timeouts_of(spec: ProtocolSpec, parameters: Any) -> list[int]:
     """Return the protocol's distinct durations of at least a millisecond, in nanoseconds."""
-    values = [
-        getattr(parameters, field.name)
-        for field in effective_fields(parameters)
-        if field.metadata["unit"].startswith("duration")
-    ]
-    durations = [ns for value in values for ns in (value if isinstance(value, tuple) else (value,))]
+    durations: list[int] = []
+    for field in effective_fields(parameters):
+        if field.metadata["unit"].startswith("duration"):
+            value = getattr(parameters, field.name)
+            durations += value if isinstance(value, tuple) else [value]  # a range has two ends
     durations.append(longest_timer(parameters))  # a timeout counted in ticks is not a duration setting
     if constant_ns := observe(spec).constant_ns:
         durations += [constant_ns // 10, constant_ns]  # its shorter constants are unknown

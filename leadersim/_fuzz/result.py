@@ -157,14 +157,18 @@ class FuzzResult(HasVerdict, Displayable):
     def command(self) -> str:
         """The command that continues the search, or that finds and shrinks the counterexample again."""
         arguments = ["leadersim", "fuzz", self.protocol, *map(path_argument, self.scenarios)]
-        for option, names in (("--keep", self.target.keep), ("--ignore", self.target.ignore)):
-            arguments += [option, ",".join(names)] if names else []
-        arguments += ["--lose-state"] if self.target.lose_state else []
-        arguments += ["--corpus", path_argument(self.corpus)] if self.corpus else []
-        arguments += ["--trust"] if self._needs_trust else []
-        return quoted(
-            [*arguments, "--from", str(self.first + (0 if self.counterexample else self.stats.cases))]
-        )
+        if self.target.keep:
+            arguments += ["--keep", ",".join(self.target.keep)]
+        if self.target.ignore:
+            arguments += ["--ignore", ",".join(self.target.ignore)]
+        if self.target.lose_state:
+            arguments.append("--lose-state")
+        if self.corpus:
+            arguments += ["--corpus", path_argument(self.corpus)]
+        if self._needs_trust:
+            arguments.append("--trust")
+        first = self.first if self.counterexample else self.first + self.stats.cases
+        return quoted([*arguments, "--from", str(first)])
 
     def as_dict(self) -> dict[str, Any]:
         """Return the result as `--json` prints it.
@@ -298,26 +302,32 @@ class FuzzResult(HasVerdict, Displayable):
         return Section("The scenario that fails", [Code(to_yaml(shown))])
 
     def _next_steps(self) -> list[NextStep]:
-        arguments = [path_argument(self.file or "FILE")]
         source = repr(str(self.file)) if self.file else "result.scenario"
+        is_step_file = has_steps(self.scenario)
+        function = "replay" if is_step_file else "run"
+        command = self._command_for_file("run")
+        advice = ""
+        if not command:
+            advice = 'For a command that replays it, define the spec in a module, and pass "module:SPEC".'
+        elif not self.file:
+            advice = "Copy the YAML above into a FILE."
+        steps = [NextStep("replay", advice, command, f"leadersim.{function}({source})")]
+        if not is_step_file:
+            command = self._command_for_file("explain")
+            steps.append(NextStep("why", command=command, call=f"leadersim.explain({source})"))
+        elif is_command_line():
+            advice = "With --verbose, the replay also shows every saved record and sent message."
+            steps.append(NextStep("next", advice))
+        return steps
+
+    def _command_for_file(self, verb: str) -> str:
+        """Return a command that reads the counterexample, or "" if only this process knows the protocol."""
+        if registry.is_local(self.protocol) and not is_command_line():
+            return ""
+        arguments = ["leadersim", verb, path_argument(self.file or "FILE")]
         if ":" in self.protocol or self._needs_trust:  # a scenario runs no code by itself
             arguments.append("--trust")
-        steps = [
-            NextStep(
-                "replay",
-                "" if self.file else "Copy the YAML above into a FILE.",
-                quoted(["leadersim", "run", *arguments]),
-                f"leadersim.{'replay' if has_steps(self.scenario) else 'run'}({source})",
-            )
-        ]
-        if registry.is_local(self.protocol) and not is_command_line():
-            text = 'For a command that replays it, define the spec in a module, and pass "module:SPEC".'
-            steps = [replace(steps[0], text=text, command="")]
-        if has_steps(self.scenario):
-            text = "With --verbose, the replay also shows every saved record and sent message."
-            return [*steps, NextStep("next", text)] if is_command_line() else steps
-        command = quoted(["leadersim", "explain", *arguments]) if steps[0].command else ""
-        return [*steps, NextStep("why", command=command, call=f"leadersim.explain({source})")]
+        return quoted(arguments)
 
     def _skipped(self) -> Iterator[Block]:
         if not self.skipped:

@@ -47,6 +47,7 @@ from leadersim._fuzz.steps.cases import StepCases, explore
 from leadersim._steps.replay import Replayer, load_steps
 from leadersim._sweep.pools import Pool
 from protocols import registry
+from protocols.api import ProtocolSpec
 from sim.attempt import EXCEPTION, Attempt
 from sim.engine.run_limits import OutOfTime, cpu_s, events, time_limit
 from sim.errors import UserError
@@ -117,6 +118,11 @@ class FuzzTarget:
     keep: tuple[str, ...] = ()
     ignore: tuple[str, ...] = ()
     lose_state: bool = False
+
+    @property
+    def spec(self) -> ProtocolSpec:
+        """The protocol, as the current process has it."""
+        return registry.get(self.protocol)
 
 
 @dataclass(slots=True)
@@ -354,10 +360,8 @@ def _run(target: FuzzTarget, trial: Trial, is_long: bool = False) -> CaseOutcome
         )
     if trial.source and (unchecked := _unchecked(trial, attempt)):
         return CaseOutcome(trial, finding, elections, unchecked, is_incomplete=True)
-    if trial.source and (
-        missed := [fault for fault in Facts(attempt.run).listed_faults if not (fault.hits or fault.random)]
-    ):
-        reason = f"this fault hit no node: {missed[0].name}"
+    if trial.source and (missed := _list_missed_faults(attempt)):
+        reason = f"this fault hit no node: {missed[0]}"
         return CaseOutcome(trial, finding, elections, reason, is_incomplete=True, may_be_fixed=True)
     if false_alarm:
         return CaseOutcome(trial, finding, elections, f"only its liveness check, which {false_alarm}")
@@ -368,6 +372,10 @@ def _run(target: FuzzTarget, trial: Trial, is_long: bool = False) -> CaseOutcome
     if is_long and finding is None:
         evidence |= Evidence(slowest_recovery_ns=measure_slowest_recovery(Facts(attempt.run)))
     return CaseOutcome(trial, finding, elections, end=end, evidence=evidence)
+
+
+def _list_missed_faults(attempt: Attempt) -> list[str]:
+    return [fault.name for fault in Facts(attempt.run).listed_faults if not (fault.hits or fault.random)]
 
 
 def _unchecked(trial: Trial, attempt: Attempt) -> str:
@@ -442,10 +450,8 @@ class FuzzSearch:
     def _find_unchecked(self) -> dict[str, str]:
         checked = self.stats.checked
         lacks = {name: lack for name, lack in self._unobserved.items() if name not in checked}
-        if (
-            not observe(registry.get(self.target.protocol)).has_terms
-            and "exclusive_leadership" not in checked
-        ):
+        has_terms = observe(self.target.spec).has_terms
+        if not has_terms and "exclusive_leadership" not in checked:
             # Each leadership gets a number of its own, so no invariant could see two leaders.
             lacks["election_safety"] = (
                 "a term in `host.lead`, or `exclusive_leadership=True` in its spec; "
@@ -470,7 +476,7 @@ class FuzzSearch:
 
     def _plan_long_cases(self, batch: int) -> list[Family]:
         """Return the recovery cases if they are due, and as many long cases as their share of work allows."""
-        if registry.get(self.target.protocol).is_hosted:  # their length needs a probe's rate of events
+        if self.target.spec.is_hosted:  # their length needs a probe's rate of events
             return []
         affordable = max(0, int(LONG * self.stats.work - self._long_work)) // LONG_EVENTS
         families = [Family(self.target, self.first, kind="recovery")] if batch == RECOVERY_BATCH else []
@@ -490,27 +496,29 @@ class FuzzSearch:
     def _families(self) -> Iterator[Family]:
         """Yield families without end."""
         target = self.target
+        spec = target.spec
         rng = Seed(self.first).stream("families")
         shipped = self.corpus.shipped(rng.copy())
-        generated = count(self.first, GROUP_SIZE)
-        executions = count(self.first, GROUP_SIZE)
-        spec = registry.get(target.protocol)
-        splits = count(self.first, GROUP_SIZE)
-        groups = STEP_FAMILIES if takes_steps(spec) else 0
+        # Each kind of test case is numbered separately.
+        scenario_numbers = count(self.first, GROUP_SIZE)
+        step_numbers = count(self.first, GROUP_SIZE)
+        split_numbers = count(self.first, GROUP_SIZE)
+        step_families = STEP_FAMILIES if takes_steps(spec) else 0
         for index in count():
             if index >= BATCH and rng.chance(SHIPPED) and (scenario := next(shipped, None)):
                 yield Family(target, self.first, scenario)
             else:
-                yield Family(target, next(generated))
-                for number in islice(executions, groups):
+                yield Family(target, next(scenario_numbers))
+                for number in islice(step_numbers, step_families):
                     yield Family(target, number, kind="steps")
                 if index % SPLIT_PERIOD == 1 and not spec.is_hosted:  # splits need a probe's failover time
-                    yield Family(target, next(splits), kind="splits")
+                    yield Family(target, next(split_numbers), kind="splits")
 
     def _take(self, outcome: CaseOutcome) -> Counterexample | None:
         """Count a test case, and return it if it is a counterexample."""
         stats = self.stats
         trial = outcome.trial
+        number = self.first + stats.cases
         if outcome.is_cut_short:
             reason = "The time ran out before it ended, so it is not counted."
             if outcome.finding is not None:
@@ -519,9 +527,8 @@ class FuzzSearch:
                     f"It failed ({outcome.finding.evidence}), but the time ran out before a longer deadline "
                     "was tried in full."
                 )
-            self.corpus.skip(trial.source or f"test case {self.first + stats.cases}", reason)
+            self.corpus.skip(trial.source or f"test case {number}", reason)
             return None
-        number = self.first + stats.cases
         if trial.source:
             self._take_file(trial.source, outcome)
         else:

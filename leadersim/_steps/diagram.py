@@ -8,7 +8,7 @@ from collections import Counter
 from collections.abc import Iterator
 from dataclasses import asdict, dataclass, field, fields, is_dataclass
 from functools import partial
-from itertools import groupby, takewhile
+from itertools import groupby
 from typing import Any
 
 from analysis.formatting import format_duration
@@ -253,18 +253,24 @@ class Diagram:
         arrivals = [self._arrivals[sent] for sent in own if sent.has_arrived]
         for kept in (row, *arrivals):
             kept.is_kept = True
-        if not (arrivals or self._verbose) and (is_stuck or row.is_idle):
+        if arrivals or self._verbose:
+            return
+        if is_stuck or row.is_idle:
             for label, alike in group_by(own, lambda sent: label_of(_get_content(sent))).items():
                 targets = join_words(sorted({sent.step.node for sent in alike}))
                 row.effects.append(f"{node} sends '{label}' to {targets}")
             if self._actions.get(row.number) != "recover":  # a recovery loses nothing
-                newest_first = (sent for sent in reversed(self._sent_in) if sent.step.source == node)
-                lost = list(takewhile(lambda sent: not sent.has_arrived, newest_first))
-                row.effects.append(
-                    f"its last {len(lost):,} messages do not arrive"
-                    if len(lost) > 1
-                    else "it does not arrive"
-                )
+                row.effects.append(self._describe_loss(node))
+
+    def _describe_loss(self, node: NodeId) -> str:
+        """Say how many messages a node has sent since the last one that arrived."""
+        lost = 0
+        for sent in reversed(self._sent_in):
+            if sent.step.source == node:
+                if sent.has_arrived:
+                    break
+                lost += 1
+        return f"its last {lost:,} messages do not arrive" if lost > 1 else "it does not arrive"
 
     def _show_stopped_timers(self) -> None:
         """Show the last firing of each timer that is no longer set. It may be why the nodes are stuck."""

@@ -29,11 +29,10 @@ def _explain_files(names: Sequence[str], as_json: bool) -> None:
     Raises:
         UserError: A file cannot be read, or none has a known message.
     """
-    found: list[Item] = [
-        asdict(occurrence.symptom) | {"file": name, "lines": occurrence.lines}
-        for name in names
-        for occurrence in symptoms_in_file(name, _read_log(name))
-    ]
+    found: list[Item] = []
+    for name in names:
+        for occurrence in symptoms_in_file(name, _read_log(name)):
+            found.append(asdict(occurrence.symptom) | {"file": name, "lines": occurrence.lines})
     if not found:
         if other_kind := mismatch(names[0], FileKind.LOG):
             raise UserError(f"{names[0]} {other_kind}")
@@ -44,20 +43,32 @@ def _explain_files(names: Sequence[str], as_json: bool) -> None:
     if as_json:
         sys.stdout.write(json_of(found))
         return
-    columns = [Column(), Column("first line", "number"), Column("count", "number"), Column()]
-    places = []
-    for name, items in group_by(found, itemgetter("file")).items():
-        rows = [
-            (each["name"], str(each["lines"][0]), str(len(each["lines"])), each["summary"]) for each in items
-        ]
-        heading = "Known messages" if name == "-" else f"Known messages in {name}"
-        places.append(Section(heading, [Table(columns, rows)]))
-    distinct = [*{item["name"]: item for item in found}.values()]
-    for index, item in enumerate(distinct):  # related symptoms share a remedy, which is given with the last
-        if any(item["remedy"] == later["remedy"] != "" for later in distinct[index + 1 :]):
-            distinct[index] = item | {"remedy": "", "table": (), "check": ""}
-    answers = [Answer(blocks=places), *(_symptom_details(item) for item in distinct)]
+    answers = [Answer(blocks=_list_places(found)), *map(_symptom_details, _without_repetitions(found))]
     sys.stdout.write("\n".join(map(rendered, answers)))
+
+
+def _list_places(found: Sequence[Item]) -> list[Section]:
+    """Return a table for each file, which says where its known messages are."""
+    columns = [Column(), Column("first line", "number"), Column("count", "number"), Column()]
+    sections = []
+    for name, items in group_by(found, itemgetter("file")).items():
+        rows = []
+        for item in items:
+            lines = item["lines"]
+            rows.append((item["name"], str(lines[0]), str(len(lines)), item["summary"]))
+        heading = "Known messages" if name == "-" else f"Known messages in {name}"
+        sections.append(Section(heading, [Table(columns, rows)]))
+    return sections
+
+
+def _without_repetitions(found: Sequence[Item]) -> list[Item]:
+    """Return each symptom once. Related symptoms share a remedy, which only the last of them keeps."""
+    distinct = list({item["name"]: item for item in found}.values())
+    for index, item in enumerate(distinct):
+        later_remedies = [later["remedy"] for later in distinct[index + 1 :]]
+        if item["remedy"] and item["remedy"] in later_remedies:
+            distinct[index] = item | {"remedy": "", "table": (), "check": ""}
+    return distinct
 
 
 def _read_log(name: str) -> str:

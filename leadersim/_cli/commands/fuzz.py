@@ -131,13 +131,14 @@ def fuzz(
         elapsed = format_value(round(elapsed_s), "seconds")
         return "shrinking a counterexample" if campaign.counterexample else f"{campaign.stats}, {elapsed}"
 
+    limits = SearchLimits(None if budget_ns is None else budget_ns / 1e9, cases)
     line = Line(progress, quiet)
     campaign.on_found = partial(_announce, line, quiet)
     stopped = ""
     codes = []
     try:
         with line:
-            campaign.run(SearchLimits(None if budget_ns is None else budget_ns / 1e9, cases), jobs, scheduler)
+            campaign.run(limits, jobs, scheduler)
     except KeyboardInterrupt as interruption:
         may_hang_elsewhere = ":" in protocol and jobs != 1 and not campaign.counterexample
         stopped = _interrupted(interruption, may_hang_elsewhere)
@@ -169,7 +170,8 @@ def _announce(line: Line, quiet: bool, found: Counterexample) -> None:
 
 def _saved(result: FuzzResult, outs: Sequence[Path]) -> FuzzResult:
     """Save the counterexample. The answer names the first file, and the others are copies of that."""
-    for copy in outs[1:] if result.counterexample else ():
+    copies = outs[1:] if result.counterexample else ()
+    for copy in copies:
         try:
             result.write(copy)
             say(f"wrote {copy}")
@@ -178,11 +180,10 @@ def _saved(result: FuzzResult, outs: Sequence[Path]) -> FuzzResult:
     try:
         return result._saved(outs[0] if outs else None)
     except UserError as error:
-        warn(
-            f"{error}; the counterexample is printed instead"
-            if result.counterexample and not result.file
-            else str(error)
-        )
+        if result.counterexample and not result.file:
+            warn(f"{error}; the counterexample is printed instead")
+        else:
+            warn(str(error))
         return result
 
 

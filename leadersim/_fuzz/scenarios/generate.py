@@ -119,6 +119,10 @@ class SampledConfig:
         hold_times = fields_of_kind(self.parameters, "hold_time")
         return any(getattr(self.parameters, field.name) for field in hold_times)
 
+    def estimate_failover_ns(self, rng: Stream) -> float:
+        """Return the measured failover time or, if the probe saw no failover, one of the longest timeouts."""
+        return self.probed.failover_ns or rng.choice(sorted(self.timeouts)[-3:])
+
     def phase_durations(
         self, rng: Stream, steps: int, quiescent: bool, recovers: bool
     ) -> tuple[float, float, float, float]:
@@ -127,15 +131,19 @@ class SampledConfig:
         The phases are sized to fit into half of `steps` engine steps, which leaves the other half for clients
         and faults. Without `recovers` there is no recovery phase, and without `quiescent` no steady phase.
         """
-        measured = self.probed.failover_ns
-        timeouts = self.timeouts
-        failover = measured or rng.choice(sorted(timeouts)[-3:])
+        failover = self.estimate_failover_ns(rng)
         affordable = 0.5 * steps / self.probed.steps_per_ns if self.probed.steps_per_ns else 1e18
-        within = (8 * failover if measured else 2 * sum(timeouts)) + 20 * self.latency_ns
-        if quiescent:  # every timer must have expired before the steady phase begins
-            within = max(within, 2 * sum(timeouts))
-        within = min(within, 1e18 if quiescent else 0.5 * affordable) if recovers else 0
-        steady = min(10 * max(timeouts), affordable) if quiescent and not self.resigns else 0
+        within: float = 0
+        if recovers:
+            all_timers = 2 * sum(self.timeouts)
+            within = 8 * failover if self.probed.failover_ns else all_timers
+            within += 20 * self.latency_ns
+            if quiescent:  # every timer must have expired before the steady phase begins
+                within = max(within, all_timers)
+            within = min(within, 1e18 if quiescent else 0.5 * affordable)
+        steady: float = 0
+        if quiescent and not self.resigns:
+            steady = min(10 * max(self.timeouts), affordable)
         span = min(failover * log_uniform(rng, 5, 30), max(3 * failover, affordable - within - steady))
         return failover, max(span, 20 * self.latency_ns + 100_000), within, steady
 
@@ -164,7 +172,8 @@ class CaseGenerator:
         self.stream_name = f"hunt {name}"  # changing this name changes every test case
         self.spec = registry.get(name)
         self.sampler = ParameterSampler(self.spec, keep)
-        self._log = keeps_log(self.spec)
+        self._keeps_log = keeps_log(self.spec)
+        self._has_servers = len(self.spec.roles) > 1  # apart from the contenders
         self._group = lru_cache(maxsize=1)(self._draw_group)
 
     def reset_caches(self) -> None:
@@ -201,17 +210,17 @@ class CaseGenerator:
         """Return split case `number`. These are numbered apart from the others, and need `max(STEPS)`."""
         rng = Seed(number).stream(f"{self.stream_name} split")
         config = self._sample_config(rng, False, True, None)
-        failover = config.probed.failover_ns or rng.choice(sorted(config.timeouts)[-3:])
+        failover = config.estimate_failover_ns(rng)
         span = FAILOVERS_PER_SPLIT_CASE * failover
         case = self._header(number, span) | self._cluster(rng, config, failover, 0, True)
-        if not self._log:  # the invariants need no clients to see two leaders
+        if not self._keeps_log:  # the invariants need no clients to see two leaders
             case.pop("workload", None)
         split = recurring_split(rng, self._context(config, failover, span))
         return case | {"clocks": self._opposed_clocks(rng, config), "faults": [split]}
 
     def long_case(self, number: int, ignore: Collection[str] = ()) -> dict[str, Any]:
         """Return long case `number`. These are numbered apart from the others too, and need `STEPS_MAX`."""
-        choices = list_long_cases(self.long_case_assumptions, has_servers=len(self.spec.roles) > 1)
+        choices = list_long_cases(self.long_case_assumptions, has_servers=self._has_servers)
         fault, then = choices[number % CASES_PER_SEED % len(choices)]
         return self._build_long_case(number, fault, then, ignore)
 
@@ -238,10 +247,9 @@ class CaseGenerator:
 
         cluster = self._cluster(rng, config, timeout_ns, within_ns, True)
         cluster.pop("workload", None)
-        # In this time, any drift would take a wall clock beyond its bound.
-        cluster["clocks"] = (
-            self._opposed_clocks(rng, config) if config.tolerates.clock_error_ns is None else {}
-        )
+        # In this time, any drift would take a wall clock beyond its bound, if it has one.
+        may_drift = config.tolerates.clock_error_ns is None
+        cluster["clocks"] = self._opposed_clocks(rng, config) if may_drift else {}
 
         faults = [] if fault is CALM else [{"at": us(start_ns), **fault, "for": us(long_ns)}]
         context = self._context(config, timeout_ns, end_ns)
@@ -300,14 +308,12 @@ class CaseGenerator:
             count = rng.randrange(0, 2)
         else:
             count = round(log_uniform(rng, 1, 10))
-        ending = (
-            rng.choice(self._endings(config.tolerates, config.parameters))
-            if steady and not is_opening
-            else {}
-        )
-        case = self._header(
-            number, within if is_opening else span, within * (3 if ending else 1), steady=steady
-        )
+        ending: Fragment = {}
+        if steady and not is_opening:
+            ending = rng.choice(self._endings(config.tolerates, config.parameters))
+        heal_at = within if is_opening else span
+        deadline = 3 * within if ending else within
+        case = self._header(number, heal_at, deadline, steady=steady)
         case |= self._cluster(rng, config, min(config.timeouts), within, quiescent)
         self._end(case, ending)
         if is_opening:
@@ -344,7 +350,7 @@ class CaseGenerator:
             self._end(case, rng.choice(group.endings))
         context = replace(group.context, span_ns=span)
         case["faults"] = [*group.cluster["faults"], *targeted_faults(rng, context, group.profile)]
-        if within and self._log and "workload" in case and rng.chance(0.25):
+        if within and self._keeps_log and "workload" in case and rng.chance(0.25):
             case["liveness"].pop("isolate", None)
             case["liveness"].pop("settle", None)
             case["liveness"]["crash"] = "clients"  # new entries can repair a replica that is stuck
@@ -355,17 +361,17 @@ class CaseGenerator:
         recovers = rng.chance(0.55)
         normal = self._sample_config(rng, False, recovers, None)
         slow = self._slowed(rng, normal)
-        failover = max(slow.probed.failover_ns or rng.choice(sorted(slow.timeouts)[-3:]), 4 * slow.latency_ns)
+        failover = max(slow.estimate_failover_ns(rng), 4 * slow.latency_ns)
         within = 5 * failover + 20 * normal.latency_ns if recovers else 0
         context = self._context(slow, failover, FAILOVERS_PER_CASE * failover)
         # If liveness is checked, the slow network must be a fault, so that healing ends it.
         config = normal if recovers else slow
-        time_scale = failover * (log_uniform(rng, 0.2, 1) if self._log else 1)
+        time_scale = failover * (log_uniform(rng, 0.2, 1) if self._keeps_log else 1)
         cluster = self._cluster(rng, config, time_scale, within, False)
         cluster["faults"] = churn(rng, context) + ([bad_network(rng, context)] if recovers else [])
         if rng.chance(0.3):  # without clients all logs stay equal, so any server can be elected
             cluster.pop("workload", None)
-        elif self._log and rng.chance(0.3):
+        elif self._keeps_log and rng.chance(0.3):
             cluster["faults"].append(lost_replies(rng, context))
             workload = cluster["workload"]
             workload["deadline"] = us(max(duration(workload["deadline"]), 6 * failover))
@@ -408,7 +414,7 @@ class CaseGenerator:
         """Add one of the `_endings` to a test case, in place."""
         if ending:
             case["liveness"] |= ending
-            if not self._log:  # a fenced store may insist on a term that only the dead nodes know
+            if not self._keeps_log:  # a fenced store may insist on a term that only the dead nodes know
                 case.pop("workload", None)
 
     def _header(self, number: int, span: float, within: float = 0, **phases: float) -> Fragment:
@@ -426,8 +432,6 @@ class CaseGenerator:
         }
 
     def _context(self, config: SampledConfig, failover: float, span: float) -> FaultContext:
-        victims = self._victims(config.tolerates)
-        has_service = len(self.spec.roles) > 1
         return FaultContext(
             config.timeouts,
             config.latency_ns,
@@ -435,8 +439,8 @@ class CaseGenerator:
             failover,
             config.tolerates,
             config.probed.admin_commands,
-            victims,
-            has_service,
+            self._victims(config.tolerates),
+            self._has_servers,
             config.probed.uses_tcp,
         )
 
@@ -448,9 +452,9 @@ class CaseGenerator:
         if within:  # no election succeeds if saving a vote takes longer than the election timeout
             fsync = min(fsync, 0.1 * min(config.timeouts))
         # The kubelet's back-off of up to five minutes would outlast any recovery deadline.
-        supervisor = (
-            {"nodes": {"restart": us(min(config.timeouts))}} if self.spec.restart == "kubelet" else {}
-        )
+        supervisor = {}
+        if self.spec.restart == "kubelet":
+            supervisor["nodes"] = {"restart": us(min(config.timeouts))}
         cluster = {
             "protocol": {"name": self.name, **self.sampler.to_settings(config.parameters)},
             **supervisor,
@@ -466,7 +470,7 @@ class CaseGenerator:
     @cached_property
     def _has_workload(self) -> bool:
         """False for a protocol without fencing tokens, whose late writes any external store would accept."""
-        if self._log or self.spec.replication:
+        if self._keeps_log or self.spec.replication:
             return True
         return can_be_fenced(self.name, 50 * sum(timeouts_of(self.spec, self.sampler.default)))
 
@@ -551,7 +555,7 @@ class CaseGenerator:
         ppm = largest_drift_ppm(config.tolerates, DEFAULT_DRIFT_PPM)
         slow = f"-{ppm}ppm"
         fast = f"{ppm}ppm"
-        if len(self.spec.roles) > 1 and rng.chance(0.6):  # a lease then outlasts its expiry at the servers
+        if self._has_servers and rng.chance(0.6):  # a lease then outlasts its expiry at the servers
             return {"drift": {"contenders": slow, "servers": fast}}
         nodes = group_of(self.spec, config.parameters).contenders
         return {"drift": {"all": fast, **{node: slow for node in nodes if rng.chance(0.5)}}}
@@ -563,14 +567,14 @@ class CaseGenerator:
         # A low rate leaves steps for more elections. A high rate makes the logs of two leaders diverge.
         gap_ns = time_scale * (log_uniform(rng, 0.05, 1) if rng.chance(0.6) else log_uniform(rng, 1, 40))
         if within:  # recovery requires a served request, so several must fit before the deadline
-            busy = 5 * (latency + fsync) if self._log else 0
+            busy = 5 * (latency + fsync) if self._keeps_log else 0
             gap_ns = min(max(gap_ns, within / 300, busy), within / 10)
         rate = f"{max(1, round(60e9 / gap_ns))}/min"
         timeout = max(latency * 4, time_scale * log_uniform(rng, 0.2, 2))
         loyal = rng.chance(0.6) and not within  # clients must find the new leader if liveness is checked
         if self.spec.replication:
             return {"name": "database-primary", "rate": rate, "loyal": loyal}
-        if not self._log:
+        if not self._keeps_log:
             # Releasing the lock after each job gives about seven times as many leaderships.
             if not quiescent and rng.chance(0.3):
                 held = us(gap_ns)

@@ -7,7 +7,7 @@ faults and of the run, because faults much shorter or longer than a failover exe
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -15,7 +15,7 @@ from leadersim._cases.editing import Case
 from leadersim._cases.oracle import run_case
 from leadersim._fuzz.scenarios.random_faults import us
 from leadersim._run.loading import from_dict
-from protocols.api import ChangeMembers, TransferLeadership
+from protocols.api import ChangeMembers, Process, TransferLeadership
 from sim.cluster.cluster import Cluster
 from sim.cluster.topology import Topology
 from sim.engine.garbage_collection import quiet_collector
@@ -92,17 +92,23 @@ def _measure_failover(cluster: Cluster, silent: bool) -> tuple[int, int]:
 
 
 def _admin_commands(cluster: Cluster) -> tuple[str, ...]:
+    """Return the commands of an administrator that the protocol supports."""
+    contenders = [cluster.nodes[node].process for node in cluster.group.contenders]
+    servers = [cluster.nodes[node].process for node in cluster.group.servers]
     commands = []
-    for role, nodes in (("leader", cluster.group.contenders), ("service leader", cluster.group.servers)):
-        processes = [cluster.nodes[node].process for node in nodes]
-        if all(process and TransferLeadership in process.handlers for process in processes):
-            commands.append(f"transfer {role}")
-    contending = [cluster.nodes[node].process for node in cluster.group.contenders]
-    if all(process and ChangeMembers in process.handlers for process in contending):
+    if _all_handle(contenders, TransferLeadership):
+        commands.append("transfer leader")
+    if _all_handle(servers, TransferLeadership):
+        commands.append("transfer service leader")
+    if _all_handle(contenders, ChangeMembers):
         commands.append("members")
-    if all(hasattr(process, "campaign") for process in contending):
+    if all(hasattr(process, "campaign") for process in contenders):
         commands.append("campaign")
     return tuple(commands)
+
+
+def _all_handle(processes: Sequence[Process | None], message: type) -> bool:
+    return all(process and message in process.handlers for process in processes)
 
 
 def can_be_fenced(protocol: str, duration_ns: int) -> bool:

@@ -54,6 +54,11 @@ class FaultContext:
     has_service: bool  # whether the contenders are clients of separate servers
     uses_tcp: bool = False  # whether contenders and servers have connections
 
+    @property
+    def allows_any_delay(self) -> bool:
+        """Whether a fault may hold messages back, because the protocol assumes no bound on their delay."""
+        return self.tolerates.delay_ns is None
+
     def duration(self, rng: Stream) -> str:
         """Return a random fault duration on the scale of the failover time or of one of the timeouts."""
         if rng.chance(0.5):
@@ -118,7 +123,7 @@ def _reset(rng: Stream, context: FaultContext, target: str) -> Fragment:
 
 
 def _mode(rng: Stream, context: FaultContext) -> Fragment:
-    held = context.tolerates.delay_ns is None and rng.chance(0.4)
+    held = context.allows_any_delay and rng.chance(0.4)
     return {"mode": "hold"} if held else {}
 
 

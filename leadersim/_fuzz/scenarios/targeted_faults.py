@@ -111,7 +111,7 @@ def outage(rng: Stream, context: FaultContext, target: str) -> Fragment:
     """Return a fault that makes the target unavailable for about one to three failover times."""
     duration = _around(context.failover_ns * log_uniform(rng, 0.8, 3))
     lasting: Fragment = {"for": duration}
-    if context.tolerates.delay_ns is None and rng.chance(0.4):
+    if context.allows_any_delay and rng.chance(0.4):
         lasting["mode"] = "hold"
     kinds: list[Fragment] = [
         {"partition": [[target], ["others"]], **lasting},
@@ -124,7 +124,7 @@ def outage(rng: Stream, context: FaultContext, target: str) -> Fragment:
         kinds.append({"stop": target, "for": duration})
     if context.tolerates.pause_ns is None:
         kinds.append({"pause": target, "for": duration})
-    if context.tolerates.delay_ns is None:
+    if context.allows_any_delay:
         kinds += [_overtaken(rng, context, target)] * 2
     return rng.choice(kinds)
 
@@ -185,7 +185,7 @@ def _message_fault(rng: Stream, context: FaultContext, message: str, is_rare: bo
     """Return a fault that drops, delays or duplicates the messages of one class."""
     by = {"uniform": ["0s", us(context.failover_ns * log_uniform(rng, 0.2, 4))]}
     kinds: list[Fragment] = [{"loss": rng.choice(("20%", "50%"))}, {"loss": "100%" if is_rare else "50%"}]
-    if context.tolerates.delay_ns is None:
+    if context.allows_any_delay:
         kinds.append({"reorder": {"probability": rng.choice(("10%", "50%")), "by": by}, "fifo": False})
         kinds.append({"latency": _around(context.failover_ns * log_uniform(rng, 0.1, 0.7))})
         kinds += [{"reorder": {"probability": "100%", "by": by}, "duplicate": "100%", "fifo": False}] * 2

@@ -25,6 +25,8 @@ from sim.steps.observation import observe
 from sim.steps.recovery import RECOVER, must_recover, recover
 
 Move = Callable[[NodeId], None]
+Chooser = Callable[[], NodeId]
+"""Chooses the node to which a move is applied."""
 
 EVENTS = (
     "led", "service_led", "followed", "campaigned", "vote_granted", "leader_known", "appended", "committed",
@@ -180,7 +182,7 @@ class StepScheduler:
         elif not self._is_delayed(work):
             self._take(work.step)
 
-    def _draw_moves(self) -> tuple[list[tuple[Move, Callable[[], NodeId]]], list[float]]:
+    def _draw_moves(self) -> tuple[list[tuple[Move, Chooser]], list[float]]:
         """Return the moves, each with the function that chooses its node, and their cumulative weights."""
         rng = self._rng
         leader = self._leader
@@ -188,13 +190,13 @@ class StepScheduler:
         victim = self._victim
         faults = rng.choice((0.05, 0.15, 0.5))
         elections = rng.choice((0.1, 0.3, 1))  # some bugs need a leader that lasts
-        needed: list[tuple[Move, Callable[[], NodeId], float]] = [
+        needed: list[tuple[Move, Chooser, float]] = [
             (self._follower_timer, anyone, 4 * elections),
             (self._timer, leader, 4),
             (self._heal, anyone, 3 * faults),
             (self._restart_all, anyone, 3 * faults),
         ]
-        optional: list[tuple[Move, Callable[[], NodeId], float]] = [
+        optional: list[tuple[Move, Chooser, float]] = [
             (self._timer, anyone, 2 * elections),
             (self._wait, anyone, 1),
             (self._release, victim, 3),
@@ -223,7 +225,7 @@ class StepScheduler:
         if any(machine.tcp.programs for machine in self._execution.machines.values()):
             optional.append((self._disconnect, victim, 3 * faults))
             self._reactions.append(self._disconnect)
-        commands: list[tuple[Action, Move, Callable[[], NodeId], float]] = [
+        commands: list[tuple[Action, Move, Chooser, float]] = [
             ("request", partial(self._request, "put"), leader, 5),
             ("request", partial(self._request, "get"), leader, 3),
             ("request", self._retry, leader, 1.5),
@@ -237,6 +239,7 @@ class StepScheduler:
             if any(self._execution.supports(node, action) for node in self._nodes):
                 optional.append((move, target, weight))
                 self._reactions.append(move)
+        # Each execution has its own mix of moves, and does without some of the optional ones.
         weights = [weight * rng.choice((0.5, 1, 2)) for _, _, weight in needed]
         weights += [weight * rng.choice((0, 0.3, 1, 1, 3)) for _, _, weight in optional]
         return [(move, target) for move, target, _ in needed + optional], list(accumulate(weights))
@@ -369,13 +372,19 @@ class StepScheduler:
 
     def _fire_until(self, until_ns: int, nodes: Sequence[NodeId]) -> bool:
         """Fire the timers that are due by a true time. Return False if there are too many."""
-        execution = self._execution
         for _ in range(TIMERS_MAX):
-            timer = execution.next_timer(nodes)
-            if timer is None or execution.machines[timer[0]].due[timer[1]] > until_ns:
+            if self._find_timer_due(until_ns, nodes) is None:
                 return True
             self._fire_next(nodes)
         return False
+
+    def _find_timer_due(self, until_ns: float, nodes: Sequence[NodeId]) -> tuple[NodeId, str] | None:
+        """Return the node and the name of the next timer of these nodes, if it is due by a time."""
+        timer = self._execution.next_timer(nodes)
+        if timer is None:
+            return None
+        node, name = timer
+        return timer if self._execution.machines[node].due[name] <= until_ns else None
 
     def _wait(self, _: NodeId) -> None:
         execution = self._execution
@@ -455,14 +464,13 @@ class StepScheduler:
 
     def _run_until(self, until_ns: float) -> bool:
         """Let all that the partition allows happen in order. Return False if that takes too many turns."""
-        execution = self._execution
         for _ in range(LEASE_TURNS):
             self._turn += 1
             if self._ready:
                 self._do_oldest_work()
                 continue
-            timer = execution.next_timer(self._nodes)
-            if timer is None or execution.machines[timer[0]].due[timer[1]] > until_ns:
+            timer = self._find_timer_due(until_ns, self._nodes)
+            if timer is None:
                 return True
             self._take(Step("timer", *timer))
         return False

@@ -295,7 +295,9 @@ class _StepShrinker:
         candidate = complexity(self._cases.written(execution))
         if candidate > self.complexity:
             return False
-        self.execution, self.complexity, self._items = execution, candidate, list(_items_of(execution))
+        self._items = list(_items_of(execution))
+        self.execution = execution
+        self.complexity = candidate
         return True
 
 

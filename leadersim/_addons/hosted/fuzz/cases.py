@@ -36,7 +36,6 @@ from leadersim._fuzz.scenarios.long_faults import (
 )
 from leadersim._fuzz.scenarios.random_faults import FaultContext, Fragment, any_fault, log_uniform
 from leadersim._fuzz.search import FuzzTarget
-from protocols import registry
 from protocols.api import MS, SECOND, Assumptions, ProtocolSpec
 from protocols.api.spec import Peers
 from sim.faults.triggers import REQUEST_SENT, RecordedRequest, begins_like
@@ -120,13 +119,18 @@ class ServiceCases:
         """Return the number of distinct requests in the run of `to_record`, and the cases for them."""
         chosen = distinct([each for each in recorded if each.role and each.sent_ns < self._recorded_ns])
         # The first isolation outlasts the lease. The second may end while the holder still works.
-        long_ns, short_ns = (whole_seconds(leases * self.lease_ns) for leases in (1.6, 0.6))
+        long_ns = whole_seconds(1.6 * self.lease_ns)
+        short_ns = whole_seconds(0.6 * self.lease_ns)
         faults = [("reply", 0), ("request", 0), ("reply", long_ns), ("reply", short_ns)]
         if any("pause" in each.tolerated for each in recorded):
             # Two leaders show only if the successor holds the lock when the pause ends, so try two lengths.
             faults += [("pause", whole_seconds(1.1 * self.lease_ns)), ("pause", long_ns)]
-        cases = (self._at(each, recorded, *fault) for fault in faults for each in chosen)
-        return len(chosen), [case for case in cases if case is not None]
+        cases = []
+        for kind, duration_ns in faults:
+            for request in chosen:
+                if case := self._at(request, recorded, kind, duration_ns):
+                    cases.append(case)
+        return len(chosen), cases
 
     def _at(
         self, request: RecordedRequest, recorded: Sequence[RecordedRequest], kind: str, duration_ns: int
@@ -233,7 +237,7 @@ class ServiceCases:
 
     @property
     def _spec(self) -> ProtocolSpec:
-        return registry.get(self.target.protocol)
+        return self.target.spec
 
     @property
     def crash_ns(self) -> int:

@@ -127,16 +127,20 @@ class ElectionFaults:
 
 def _contest_at_start(case: Case) -> Case:
     """Move the faults to the first election, which needs no failure of a leader."""
-    kept = (fault for fault in case["faults"] if "when" in fault or not {"crash", "pause"} & fault.keys())
-    return case | {"faults": [fault | {"at": "0s"} if "at" in fault else fault for fault in kept]}
+    faults = []
+    for fault in case["faults"]:
+        starts_election = "when" not in fault and ("crash" in fault or "pause" in fault)
+        if not starts_election:
+            faults.append(fault | {"at": "0s"} if "at" in fault else fault)
+    return case | {"faults": faults}
 
 
 def _without_power_failures(case: Case) -> Case:
     """Make each power failure a crash. One that remains then shows that an `fsync` is missing."""
-    faults = [
-        {"crash" if key == "power_off" else key: value for key, value in fault.items()}
-        for fault in case["faults"]
-    ]
+    new_keys = {"power_off": "crash"}
+    faults = []
+    for fault in case["faults"]:
+        faults.append({new_keys.get(key, key): value for key, value in fault.items()})
     return case | {"faults": faults}
 
 

@@ -13,6 +13,7 @@ from leadersim._addons.hosted.fuzz.search import request_of
 from leadersim._fuzz.service_results import Coverage, Event, Failure
 from protocols.api import SECOND
 from sim.faults import fault_name
+from sim.faults.triggers import RecordedRequest
 from sim.interface import is_command_line
 from sim.monitors.programs import OF_TERMS
 from sim.syntax.yaml_document import to_yaml
@@ -94,7 +95,7 @@ def _describe_events(events: Sequence[Event]) -> Iterator[tuple[int, str]]:
                 case Started():
                     restarted.append(event.node)
                 case Message():
-                    sent = f"{event.source} sent at {event.sent_at_ns / SECOND:.3f} s"
+                    sent = f"{event.source} sent at {_format_time(event.sent_at_ns)}"
                     yield at_ns, f"{event.target} received `{event.label}`, which {sent}"
                 case BecameLeader(has_token=True):
                     yield at_ns, f"{event.node} became the leader of term {event.term}"
@@ -131,38 +132,53 @@ def _advice(failure: Failure, coverage: Coverage) -> str:
 
 
 def _in_full(failure: Failure, coverage: Coverage) -> Iterator[Block]:
+    yield _summary_table(failure)
+    if failure.events:
+        yield _events_table(failure.events)
+    if advice := _advice(failure, coverage):
+        yield Paragraph(advice, minor=True)
+    if struck := failure.struck:
+        yield _requests_table(failure.requests, struck)
+        if struck.line:
+            yield Paragraph(f"The fault struck the marked request, from {struck.line}.", minor=True)
+    if detail := failure.findings[0].detail:
+        yield Code(detail.rstrip())
+    if failure.file is None:  # the screen is then the only copy
+        yield Code(to_yaml(failure.scenario))
+
+
+def _summary_table(failure: Failure) -> Table:
+    """Return the violation and its faults, one exception of each class, and the logged errors."""
     main, *others = failure.findings
     logged = [finding for finding in others if finding.code == "error-logged"]
     exceptions = [finding for finding in others if finding not in logged]
-    rows = [["result", main.text], ["faults", _faults(failure)]]
     by_class = group_by(exceptions, lambda finding: finding.fields["exception"])
-    rows += [["also", first.text] for first, *_ in list(by_class.values())[:EXCEPTIONS_MAX]]
+    rows = [["result", main.text], ["faults", _faults(failure)]]
+    for alike in list(by_class.values())[:EXCEPTIONS_MAX]:
+        rows.append(["also", alike[0].text])
     rows += [["log", finding.text] for finding in logged]
-    rows += [["file", str(failure.file)]] if failure.file else []
-    yield Table([Column(), Column()], rows)
-    if failure.events:
-        shown = _abridge(failure.events)
-        rows = [[f"{at_ns / SECOND:.3f} s", text] for at_ns, text in _describe_events(shown)]
-        heading = (
-            "events" if len(shown) == len(failure.events) else f"{len(shown)} of {len(failure.events)} events"
-        )
-        yield Table([Column("", "number"), Column(heading)], rows)
-    if advice := _advice(failure, coverage):
-        yield Paragraph(advice, minor=True)
-    if failure.struck is not None:
-        rows = [
-            [f"{each.sent_ns / SECOND:.3f} s", ">" if each is failure.struck else "", each.text]
-            for each in failure.requests
-        ]
-        yield Table(
-            [Column("", "number"), Column(), Column(f"requests of {failure.struck.node}", "brief")], rows
-        )
-        if failure.struck.line:
-            yield Paragraph(f"The fault struck the marked request, from {failure.struck.line}.", minor=True)
-    if main.detail:
-        yield Code(main.detail.rstrip())
-    if failure.file is None:  # the screen is then the only copy
-        yield Code(to_yaml(failure.scenario))
+    if failure.file:
+        rows.append(["file", str(failure.file)])
+    return Table([Column(), Column()], rows)
+
+
+def _events_table(events: Sequence[Event]) -> Table:
+    shown = _abridge(events)
+    heading = "events" if len(shown) == len(events) else f"{len(shown)} of {len(events)} events"
+    rows = [[_format_time(at_ns), text] for at_ns, text in _describe_events(shown)]
+    return Table([Column("", "number"), Column(heading)], rows)
+
+
+def _requests_table(requests: Sequence[RecordedRequest], marked: RecordedRequest) -> Table:
+    rows = []
+    for request in requests:
+        mark = ">" if request is marked else ""
+        rows.append([_format_time(request.sent_ns), mark, request.text])
+    return Table([Column("", "number"), Column(), Column(f"requests of {marked.node}", "brief")], rows)
+
+
+def _format_time(at_ns: int) -> str:
+    return f"{at_ns / SECOND:.3f} s"
 
 
 def not_failures(coverage: Coverage) -> Iterator[Section]:

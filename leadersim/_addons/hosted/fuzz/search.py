@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from analysis.findings import find_main_reason
+from analysis.render import Finding
 from analysis.result import Result
 from analysis.verdict import Verdict
 from leadersim._addons.hosted.fuzz.cases import SIZES, ServiceCases, whole_seconds
@@ -108,10 +109,14 @@ class CaseRun:
 
     def struck(self) -> RecordedRequest | None:
         """Return the first request that a fault has struck, if the requests were recorded."""
-        at_requests = (each for each in self.of(FaultStarted) if request_of(self.case["faults"][each.fault]))
-        faults = {(each.at_ns, *each.targets) for each in at_requests}
-        sent_then = (each for each in self.requests if (each.sent_ns, each.node) in faults)
-        return next((each for each in sent_then if begins_like(each.text, self.command)), None)
+        injections = set()
+        for started in self.of(FaultStarted):
+            if request_of(self.case["faults"][started.fault]):
+                injections.add((started.at_ns, *started.targets))
+        for request in self.requests:
+            if (request.sent_ns, request.node) in injections and begins_like(request.text, self.command):
+                return request
+        return None
 
     def has_failed(self, property_name: str) -> bool:
         """Return whether the run fails for a violation of this property."""
@@ -168,7 +173,9 @@ def run_case(case: Case, with_requests: bool = False) -> CaseRun:
 
 def try_case(job: tuple[Case, bool, float]) -> CaseRun:
     """Run a test case within some CPU seconds, in a worker. What cannot be simulated ends only this case."""
-    (case, with_requests, limit_s), started_s, counted = job, cpu_s(), events()
+    case, with_requests, limit_s = job
+    started_s = cpu_s()
+    counted = events()
     try:
         with time_limit(limit_s):
             return run_case(case, with_requests)
@@ -198,7 +205,7 @@ class ServiceSearch:
         """Run the user's files, the faults at requests and random scenarios, until a limit is reached."""
         finished = set()
         expect = only_guarantees(self.target.ignore)
-        self.coverage.peers = registry.get(self.target.protocol).peers
+        self.coverage.peers = self.target.spec.peers
         for trial in self.corpus.own():
             case = trial.case | {"expect": expect}
             if list(self._judged([case], trial.source)) and trial.source:
@@ -216,45 +223,57 @@ class ServiceSearch:
     def _search(self) -> None:
         if self._is_over:
             return
-        coverage = self.coverage
-        spec = registry.get(self.target.protocol)
+        spec = self.target.spec
         cases = ServiceCases(self.target, self.first, max(spec.times_ns))
         # If this case fails or is refused, so would be every other.
         with time_limit(self._allowed_s):
             plain = run_case(cases.without_faults(), with_requests=True)
         if not self._take(plain) or plain.causes():
             return
-        undisturbed_ns = cases.crash_ns
-        takeover_ns = _longest_takeover_ns(plain)
-        # Peers whose leaders may overlap have no lease, and their timers are often far below the default.
-        has_lease = spec.peers is None or "exclusive_leadership" in plain.checked
-        coverage.is_lease_measured = takeover_ns > cases.lease_ns or not has_lease
-        lease_ns = whole_seconds(max(takeover_ns, 1)) if coverage.is_lease_measured else cases.lease_ns
-        cases = replace(cases, lease_ns=lease_ns, takeover_ns=takeover_ns)
-        coverage.lease_s = cases.lease_ns / SECOND
-        # If the crash fails too, the requests that precede it can still be tested.
-        recorded = [each for each in plain.requests if each.sent_ns < undisturbed_ns]
-        crashed = list(self._judged([cases.to_record()], with_requests=True))
-        if crashed and not crashed[0].causes():
-            recorded = crashed[0].requests
-        # A deadline may be stated only after the first requests.
-        guarantees = [each.tolerated for each in recorded if each.role]
-        coverage.tolerated = guarantees[-1] if guarantees else spec.tolerates
-        coverage.requests, planned = cases.at_requests(recorded)
-        # If the crash could not be judged, the requests of a takeover are unknown, so the search cannot pass.
-        coverage.planned = len(planned) if crashed else len(planned) + 1
-        for _ in self._judged(planned):
-            coverage.tried += 1
+        # These requests precede the crash, and so can be tested even if the crash fails too.
+        undisturbed = [each for each in plain.requests if each.sent_ns < cases.crash_ns]
+        cases = self._fit_to_lease(cases, plain)
+        planned = self._try_requests(cases, undisturbed)
         # The recovery cases strike no request, so they would list a known failure under a second cause.
         if not self.failures and not self._is_over:
             self._try_recovery_cases(cases)
         self._is_random = True
         has_tried_long = False
         for _ in self._judged(self._random_cases(cases, planned)):
-            coverage.random += 1
+            self.coverage.random += 1
             if self.stats.work >= LONG_AFTER and not has_tried_long:
                 has_tried_long = True
                 self._try_long_faults(cases, plain)
+
+    def _fit_to_lease(self, cases: ServiceCases, plain: CaseRun) -> ServiceCases:
+        """Scale the faults by the declared lease, or by the takeovers of `plain` if those took longer."""
+        takeover_ns = _longest_takeover_ns(plain)
+        # Peers whose leaders may overlap have no lease, and their timers are often far below the default.
+        has_lease = self.coverage.peers is None or "exclusive_leadership" in plain.checked
+        lease_ns = cases.lease_ns
+        if takeover_ns > lease_ns or not has_lease:
+            self.coverage.is_lease_measured = True
+            lease_ns = whole_seconds(max(takeover_ns, 1))
+        self.coverage.lease_s = lease_ns / SECOND
+        return replace(cases, lease_ns=lease_ns, takeover_ns=takeover_ns)
+
+    def _try_requests(self, cases: ServiceCases, undisturbed: list[RecordedRequest]) -> list[Case]:
+        """Record a run with a crash, and try each fault at each of its requests. Return these test cases."""
+        coverage = self.coverage
+        recorded = undisturbed
+        crashed = list(self._judged([cases.to_record()], with_requests=True))
+        if crashed and not crashed[0].causes():
+            recorded = crashed[0].requests
+        # A deadline may be stated only after the first requests.
+        guarantees = [each.tolerated for each in recorded if each.role]
+        coverage.tolerated = guarantees[-1] if guarantees else self.target.spec.tolerates
+        coverage.requests, planned = cases.at_requests(recorded)
+        coverage.planned = len(planned)
+        if not crashed:  # it had no verdict, so the requests of a takeover are unknown, and nothing may pass
+            coverage.planned += 1
+        for _ in self._judged(planned):
+            coverage.tried += 1
+        return planned
 
     def _try_recovery_cases(self, cases: ServiceCases) -> None:
         """Run the recovery cases. They come on top of the budget, so they displace no other test case."""
@@ -334,30 +353,36 @@ class ServiceSearch:
             if self.coverage.peers:
                 stats.work += START_WORK * len(ran.of(Started))
             stats.elections += len(ran.of(BecameLeader))
-        if verdict is None or not (verdict.ok or ran.causes()):
-            problem = (
-                ran.problem if verdict is None else str(find_main_reason(verdict.checks, verdict.findings))
-            )
-            self.corpus.skip(source or f"test case {number}", problem)
+        name = source or f"test case {number}"
+        if verdict is None:
+            self.corpus.skip(name, ran.problem)
+            return False
+        causes = ran.causes()
+        if not (verdict.ok or causes):
+            self.corpus.skip(name, str(find_main_reason(verdict.checks, verdict.findings)))
             return False
         if verdict.ok and self.corpus.is_cached(source):
             return True
         stats.checked.update(ran.checked)
         stats.evidence |= collect_evidence(ran.records)
-        if self.coverage.peers and any(led.has_token for led in ran.of(BecameLeader)):
-            self.coverage.has_terms = True
-        uncounted = (
-            r
-            for r in ran.of(Violated)
-            if not (ran.has_failed(r.property) or r.property in self.target.ignore)
-        )
-        for key in dict.fromkeys((r.property, r.broken_assumption) for r in uncounted):
-            self.coverage.unguaranteed[key] += 1
-            self.coverage.examples.setdefault(key, ran.case)
-        self.coverage.exceptions.update({r.exception: 1 for r in ran.of(ProcessRaised) if not r.fatal})
-        for cause in ran.causes():
+        self._add_to_coverage(ran)
+        for cause in causes:
             self._add(ran, cause, number, source)
         return True
+
+    def _add_to_coverage(self, ran: CaseRun) -> None:
+        """Note what a test case showed without failing for it. Each thing counts once for each test case."""
+        coverage = self.coverage
+        if coverage.peers and any(elected.has_token for elected in ran.of(BecameLeader)):
+            coverage.has_terms = True
+        unguaranteed = []
+        for violation in ran.of(Violated):
+            if not (ran.has_failed(violation.property) or violation.property in self.target.ignore):
+                unguaranteed.append((violation.property, violation.broken_assumption))
+        for key in dict.fromkeys(unguaranteed):
+            coverage.unguaranteed[key] += 1
+            coverage.examples.setdefault(key, ran.case)
+        coverage.exceptions.update({error.exception: 1 for error in ran.of(ProcessRaised) if not error.fatal})
 
     def _add(self, ran: CaseRun, cause: Cause, number: int, source: Path | None) -> None:
         """Count a failure under its cause, and examine the first of each."""
@@ -369,10 +394,10 @@ class ServiceSearch:
         started_s = cpu_s()
         is_of_election = self.coverage.peers is not None and cause.property in _OF_ELECTIONS
         with suppress(OutOfTime), time_limit(self.limits.overtime_s):
-            ran, cause = _reduced(ran.case, cause, shrinks=source is None)
+            ran, cause = _replay_and_simplify(ran.case, cause, shrinks=source is None)
             if source is None and is_of_election:
-                ran, cause = _shrunk(ran, cause)
-        failure = _failure(ran, cause, number, source)
+                ran, cause = _shrink_election(ran, cause)
+        failure = _make_failure(ran, cause, number, source)
         self.failures.append(failure)
         if is_of_election:
             with suppress(OutOfTime), time_limit(self.limits.overtime_s):
@@ -383,17 +408,19 @@ class ServiceSearch:
 def _longest_takeover_ns(ran: CaseRun) -> int:
     """Return the longest wait for a leader after the start or after one was killed."""
     start, *later = ran.records
-    changes = [
-        start,
-        *(r for r in later if type(r) is BecameLeader or (type(r) is Crashed and r.cause == "crash")),
-    ]
-    waits_ns = (
-        after.at_ns - before.at_ns for before, after in pairwise(changes) if type(before) is not BecameLeader
-    )
-    return ceil(max(waits_ns, default=0) / MS) * MS
+    changes = [start]
+    for record in later:
+        is_killed = type(record) is Crashed and record.cause == "crash"
+        if is_killed or type(record) is BecameLeader:
+            changes.append(record)
+    longest_ns = 0
+    for before, after in pairwise(changes):
+        if type(before) is not BecameLeader:
+            longest_ns = max(longest_ns, after.at_ns - before.at_ns)
+    return ceil(longest_ns / MS) * MS
 
 
-def _reduced(case: Case, cause: Cause, shrinks: bool) -> tuple[CaseRun, Cause]:
+def _replay_and_simplify(case: Case, cause: Cause, shrinks: bool) -> tuple[CaseRun, Cause]:
     """Replay a failing case with its requests and, if it `shrinks`, without needless faults or time."""
     ran = run_case(case, with_requests=True)
     if cause not in ran.causes():
@@ -403,11 +430,13 @@ def _reduced(case: Case, cause: Cause, shrinks: bool) -> tuple[CaseRun, Cause]:
         violation = run_case(shorter).causes().get(cause)
         return None if violation is None else violation.at_ns
 
-    if shrinks and "liveness" in case:
+    if not shrinks:
+        return ran, cause
+    if "liveness" in case:
         shorter = heal_sooner(case, fails, duration(case["liveness"]["within"]))
         if shorter is not case:
             ran = run_case(shorter, with_requests=True)
-    for index in reversed(range(len(case["faults"]) if shrinks else 0)):
+    for index in reversed(range(len(case["faults"]))):
         with suppress(UserError):
             simpler = run_case(without_faults(ran.case, index), with_requests=True)
             for other in simpler.causes():
@@ -416,9 +445,10 @@ def _reduced(case: Case, cause: Cause, shrinks: bool) -> tuple[CaseRun, Cause]:
     return ran, cause
 
 
-def _shrunk(ran: CaseRun, cause: Cause) -> tuple[CaseRun, Cause]:
+def _shrink_election(ran: CaseRun, cause: Cause) -> tuple[CaseRun, Cause]:
     """Return the simplest run found in which peers violate the same property, even if the time runs out."""
-    simplest, peers = (ran, cause), registry.get(ran.case["protocol"]["name"]).peers
+    simplest = ran, cause
+    peers = registry.get(ran.case["protocol"]["name"]).peers
     assert peers is not None
     nodes = role_sizes(ran.case)["nodes"]
     fewest = min(nodes, *SIZES) if peers.takes_nodes else nodes
@@ -448,53 +478,70 @@ def _shrunk(ran: CaseRun, cause: Cause) -> tuple[CaseRun, Cause]:
     return simplest
 
 
-def _failure(ran: CaseRun, cause: Cause, number: int, source: Path | None) -> Failure:
-    assert ran.verdict is not None
+def _make_failure(ran: CaseRun, cause: Cause, number: int, source: Path | None) -> Failure:
     violation = ran.causes()[cause]
-    metric = VIOLATION_PREFIX + cause.property
-    findings = [each for each in ran.verdict.findings if each.metric == metric]
-    if cause.property == "uncaught_exception":
-        tracebacks = {r.traceback for r in ran.of(ProcessRaised) if (r.exception, r.place) == cause.places}
-        findings = [each for each in findings if each.detail in tracebacks][:1]
-    else:
-        findings += [each for each in ran.verdict.findings if "exception" in each.fields]
-    findings += [each for each in ran.verdict.findings if each.code == "error-logged"]
     description = f"A regression test for a bug in which {cause.property} is violated: {violation.evidence}"
     scenario = ran.case | {"description": description}
     scenario.pop("preconditions", None)  # a fix may remove the request that the fault is aimed at
     struck = ran.struck()
-    around = []
-    if struck is not None:
-        own = [each for each in ran.requests if each.node == struck.node]
-        around = own[max(0, own.index(struck) - SHOWN_BEFORE) : own.index(struck) + 1 + SHOWN_AFTER]
-        # The client's repetition of the request often does the damage, and follows a new handshake.
-        later = own[own.index(struck) + 1 :]
-        around += [each for each in later if each.text == struck.text][:1]
-        around = list(dict.fromkeys(around))
-    return Failure(cause, violation, number, scenario, tuple(findings), tuple(around), struck, source)
+    around = () if struck is None else _requests_around(struck, ran.requests)
+    return Failure(cause, violation, number, scenario, _findings_about(cause, ran), around, struck, source)
+
+
+def _findings_about(cause: Cause, ran: CaseRun) -> tuple[Finding, ...]:
+    """Return the findings that report a violation, then the exceptions and logged errors of its run."""
+    assert ran.verdict is not None
+    findings = ran.verdict.findings
+    violations = [each for each in findings if each.metric == VIOLATION_PREFIX + cause.property]
+    logged = [each for each in findings if each.code == "error-logged"]
+    if cause.property == "uncaught_exception":
+        return (*_with_traceback_of(cause, ran, violations)[:1], *logged)
+    exceptions = [each for each in findings if "exception" in each.fields]
+    return (*violations, *exceptions, *logged)
+
+
+def _with_traceback_of(cause: Cause, ran: CaseRun, findings: list[Finding]) -> list[Finding]:
+    """Return the findings about one uncaught exception. Any others in the run are causes of their own."""
+    tracebacks = {
+        each.traceback for each in ran.of(ProcessRaised) if (each.exception, each.place) == cause.places
+    }
+    return [finding for finding in findings if finding.detail in tracebacks]
+
+
+def _requests_around(struck: RecordedRequest, requests: list[RecordedRequest]) -> tuple[RecordedRequest, ...]:
+    """Return a request with its neighbours from the same node, and with its first repetition."""
+    own = [each for each in requests if each.node == struck.node]
+    index = own.index(struck)
+    around = own[max(0, index - SHOWN_BEFORE) : index + 1 + SHOWN_AFTER]
+    # The client's repetition of the request often does the damage, and follows a new handshake.
+    repetitions = [each for each in own[index + 1 :] if each.text == struck.text]
+    return tuple(dict.fromkeys(around + repetitions[:1]))
 
 
 def _events_before(violation: Violated, case: Case) -> tuple[Event, ...]:
     """Return the faults and elections before a violation, and the last messages to each of its leaders."""
     run = simulate(from_dict(case), case["seed"], trace="full", digest=False, echo=False)
-    received = [each for each in run.details if type(each) is Message and each.type in ("Data", "Datagram")]
+    delivered = []
+    for each in run.details:
+        if type(each) is Message and each.type in ("Data", "Datagram") and each.outcome == "delivered":
+            delivered.append(each)
     before = run.records[: run.records.index(violation)]
     latest = {record.node: record for record in before if type(record) is BecameLeader}
     events: list[Event] = []
     for record in before:
         if type(record) is BecameLeader:
             if record.node in violation.nodes and record is latest[record.node]:
-                own = (each for each in received if each.target == record.node and each.at_ns <= record.at_ns)
-                events += _last_messages([each for each in own if each.outcome == "delivered"])
+                events += _last_messages(delivered, record)
             events.append(record)
         elif isinstance(record, FaultStarted | Started) and _is_disturbance(record):
             events.append(record)
     return tuple(sorted(events, key=lambda event: event.at_ns))
 
 
-def _last_messages(delivered: list[Message]) -> list[Message]:
-    """Return the last message and the distinct ones that came with it, since any may have decided."""
-    recent = (each for each in delivered if delivered[-1].at_ns - each.at_ns <= VOTES_SPAN_NS)
+def _last_messages(delivered: list[Message], elected: BecameLeader) -> list[Message]:
+    """Return the last message to a new leader, and those that came with it, since any may have decided."""
+    own = [each for each in delivered if each.target == elected.node and each.at_ns <= elected.at_ns]
+    recent = [each for each in own if own[-1].at_ns - each.at_ns <= VOTES_SPAN_NS]
     return list({(each.source, each.label): each for each in recent}.values())[-VOTES_MAX:]
 
 
