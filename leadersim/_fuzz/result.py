@@ -99,6 +99,7 @@ class FuzzResult(HasVerdict, Displayable):
     failures: tuple[Failure, ...] = ()
     coverage: Coverage | None = None
     _needs_trust: bool = False  # whether `scenarios` use code or data of their own
+    _outs: tuple[Path, ...] = ()  # the files that were named for a counterexample, even if none was found
     _timeline: Sequence[Block] = ()  # of a counterexample that is a scenario
     _pass_text: str = ""  # written by the process that searched, since the caller may have another spec
     _notes: tuple[Finding, ...] = ()  # on which code was searched
@@ -167,6 +168,8 @@ class FuzzResult(HasVerdict, Displayable):
             arguments += ["--corpus", path_argument(self.corpus)]
         if self._needs_trust:
             arguments.append("--trust")
+        for out in self._outs:
+            arguments += ["-o", path_argument(out)]
         first = self.first if self.counterexample else self.first + self.stats.cases
         return quoted([*arguments, "--from", str(first)])
 

@@ -146,7 +146,7 @@ def fuzz(
     except SweepLost as lost:
         stopped = str(lost)
         codes = [Exit.INCOMPLETE]
-    result = campaign.result()
+    result = replace(campaign.result(), _outs=outs)
     if stopped and campaign.counterexample:
         stopped += " while shrinking: the counterexample fails, but is larger than it needs to be"
     result = _saved(result, outs)

@@ -328,10 +328,12 @@ def test_settings_that_are_kept_do_not_change() -> None:
 
 @pytest.mark.slow
 def test_the_continue_command_repeats_the_options(capsys: pytest.CaptureFixture[str]) -> None:
-    options = ["--keep", "nodes,ttl", "--ignore", "token_order"]
+    options = ["--keep", "nodes,ttl", "--ignore", "token_order", "-o", "a.yaml", "-o", "b.yaml"]
 
-    assert status(["fuzz", "lock-server", "--cases", "2", "--jobs", "1", *options]) == 3
-    assert capsys.readouterr().out.endswith(f"leadersim fuzz lock-server {' '.join(options)} --from 2\n")
+    assert status(["fuzz", "lock-server", "--cases", "2", "--jobs", "1", "--json", *options]) == 3
+    command = json.loads(capsys.readouterr().out)["continue"]
+    assert command == f"leadersim fuzz lock-server {' '.join(options)} --from 2"
+    assert leadersim.fuzz("bully", cases=1, out="a.yaml").command == "leadersim fuzz bully -o a.yaml --from 1"
 
 
 def test_a_property_to_ignore_must_exist() -> None:
