@@ -74,9 +74,9 @@ def find_main_reason(
     checks: Sequence[CheckResult], findings: Sequence[Finding], total: int = 1
 ) -> Finding | None:
     """Return the finding with which a verdict is shown, or None if all checks are ok."""
-    harms = {check.name for check in checks if check.outcome == "failed" and check.kind == "harm"}
-    for finding in findings:  # they begin with the gravest harm
-        if finding.metric in harms:
+    failed = {check.name for check in checks if check.outcome == "failed" and check.kind == "harm"}
+    for finding in findings:  # they begin with the gravest problem
+        if finding.metric in failed:
             return finding
     worst = min(checks, key=lambda check: OUTCOMES.index(check.outcome))
     return None if worst.outcome == "ok" else explain_check(worst, findings, total)
@@ -102,7 +102,7 @@ def _find_all(metrics: Metrics) -> Iterator[Finding]:
     yield from _find_exceeded_clock_bounds(facts)
     if facts.overload is None:  # an overload explains why a cluster does not recover
         yield from _recovery(metrics)
-    yield from _find_limits(facts)
+    yield from _find_caveats(facts)
 
 
 # Safety ---------------------------------------------------------------------------------------------
@@ -143,22 +143,31 @@ def _find_lost_commit(facts: Facts) -> Iterator[Finding]:
 
 
 def _find_lost_state(facts: Facts) -> Iterator[Finding]:
-    """Yield the first loss of stored state, if harm followed it and the protocol is not blamed for that."""
+    """Yield the losses of stored state, if damage followed and the protocol is not to blame for it."""
     losses = facts.of(StateLost)
-    violations = facts.of(Violated)
-    if not losses or losses[0].must_be_tolerated or not all(each.broken_assumption for each in violations):
+    if not losses or losses[0].must_be_tolerated:
         return
-    # A split brain that another fault has caused, such as a later pause, is not the loss's.
-    harms_ns = [
-        *(each.at_ns for each in violations if each.property in LOST_COMMIT | {"election_safety"}),
-        *(each.at_ns for each in facts.of(AnomalyDetected) if each.anomaly == "updates_lost"),
-        *(each.from_ns for each in facts.split_brain if each.fault is None or each.fault.loses_state),
-        *(outage.to_ns for outage in facts.outages if not outage.recovered),
-    ]
-    if any(at_ns >= losses[0].at_ns for at_ns in harms_ns):
-        yield Finding(
-            "state-lost", {"events": list(dict.fromkeys(loss.event for loss in losses))[:LOSSES_MAX]}
-        )
+    if not all(violation.broken_assumption for violation in facts.of(Violated)):
+        return
+    if any(at_ns >= losses[0].at_ns for at_ns in _list_damage_ns(facts)):
+        events = list(dict.fromkeys(loss.event for loss in losses))
+        yield Finding("state-lost", {"events": events[:LOSSES_MAX]})
+
+
+def _list_damage_ns(facts: Facts) -> Iterator[int]:
+    """Yield the time of each problem that lost state can cause."""
+    for violation in facts.of(Violated):
+        if violation.property in LOST_COMMIT | {"election_safety"}:
+            yield violation.at_ns
+    for anomaly in facts.of(AnomalyDetected):
+        if anomaly.anomaly == "updates_lost":
+            yield anomaly.at_ns
+    for incident in facts.split_brain:
+        if incident.fault is None or incident.fault.loses_state:  # and not, say, a later pause
+            yield incident.from_ns
+    for outage in facts.outages:
+        if not outage.recovered:
+            yield outage.to_ns
 
 
 def _exceptions(facts: Facts) -> Iterator[Finding]:
@@ -194,19 +203,21 @@ def _find_logged_errors(facts: Facts) -> Iterator[Finding]:
 
 def _anomalies(metrics: Metrics) -> Iterator[Finding]:
     """Yield the harm that the terms of the leaders and the workload show."""
+    facts = metrics.facts
     counts = {metric: count for metric in ANOMALY_CODES if (count := metrics[metric])}
     for metric, count in counts.items():
+        code = ANOMALY_CODES[metric]
         fields = {"count": count}
-        if ANOMALY_CODES[metric] == "late-job":
+        if code == "late-job":
             fields["delay"] = metrics["anomalies.late_start.max"] or 0
-        elif ANOMALY_CODES[metric] == "early-job":
+        elif code == "early-job":
             fields["advance"] = metrics["anomalies.early_start.max"] or 0
-        if metric == "stale_reads" and any(reads.may_be_stale for reads in metrics.facts.of(ReadsChecked)):
+        if metric == "stale_reads" and any(reads.may_be_stale for reads in facts.of(ReadsChecked)):
             yield Finding("declared-stale-read", fields, metric=metric)
-        elif ANOMALY_CODES[metric] == "critical-sections-overlap" and metrics.facts.start.fenced:
+        elif code == "critical-sections-overlap" and facts.start.fenced:
             yield Finding("fenced-sections-overlap", fields, metric=metric)
         else:
-            yield Finding(ANOMALY_CODES[metric], fields, metric=metric)
+            yield Finding(code, fields, metric=metric)
     if not counts and (count := metrics["anomalies"]):
         yield Finding("anomaly", {"count": count}, metric="anomalies")
 
@@ -280,7 +291,8 @@ def _recovery(metrics: Metrics) -> Iterator[Finding]:
     if metrics["recovery_timeouts"]:
         fields = {"bound": facts.start.recovery_bound_ns / SECOND}
         yield Finding("recovery-overdue", fields, metric="recovery_timeouts", detail=_describe_waits(facts))
-    first_ns, last = facts.first_leader_ns, facts.timeline.moments[-1]
+    first_ns = facts.first_leader_ns
+    last = facts.timeline.moments[-1]
     was_late = first_ns is not None and first_ns > facts.start.duration_ns
     if facts.start.warm_up_ns and first_ns is not None and first_ns > 0:
         yield Finding("warm-up-too-short", {"duration": first_ns / SECOND})
@@ -295,10 +307,10 @@ def _recovery(metrics: Metrics) -> Iterator[Finding]:
             yield Finding("quorum-lost")
     elif 0 < last.reached < 1:
         yield Finding("clients-cut-off", {"share": 1 - last.reached})
-    if (was_late or is_down) and (
-        reason := facts.timeline.blocked_reason or _describe_missing_promotion(facts)
-    ):
-        yield Finding("failover-impossible", {"reason": reason})
+    if was_late or is_down:
+        reason = facts.timeline.blocked_reason or _describe_missing_promotion(facts)
+        if reason:
+            yield Finding("failover-impossible", {"reason": reason})
 
 
 def _describe_missing_promotion(facts: Facts) -> str:
@@ -328,11 +340,11 @@ def _describe_waits(facts: Facts) -> str:
     return places and f"Where the program waits at the end of the run with seed {facts.start.seed}:\n{places}"
 
 
-# The limits of the figures --------------------------------------------------------------------------
+# Caveats on the results -----------------------------------------------------------------------------
 
 
-def _find_limits(facts: Facts) -> Iterator[Finding]:
-    """Yield what limits the figures: known deviations, faults that did little, and harm that goes unseen."""
+def _find_caveats(facts: Facts) -> Iterator[Finding]:
+    """Yield the known limitations of the model, faults that did little, and outages that may go unseen."""
     yield from map(model_limit, facts.end.deviations)
     for note in facts.end.notes:
         yield Finding("fault-effect", {"notice": note})

@@ -175,11 +175,9 @@ def fill_lines(
 
 def capitalise(text: str) -> str:
     """Begin a sentence with a capital, unless its first word may be the name of a setting or a program."""
-    return (
-        text[0].upper() + text[1:]
-        if text.startswith(("the ", "a ", "this ", "no ", "with ", "every "))
-        else text
-    )
+    if text.startswith(("the ", "a ", "this ", "no ", "with ", "every ")):
+        return text[0].upper() + text[1:]
+    return text
 
 
 def _size(size_bytes: float) -> str:
@@ -224,8 +222,17 @@ def setting_name(path: str, faults: Iterable[Mapping[str, Any]]) -> str:
     if section != "faults" or not keys:
         return " ".join(keys) or section
     index, *keys = keys
-    struck = {(str(row["fault"]), row["action"]) for row in faults if row["action"]}
-    own = {action for fault, action in struck if fault == index}
-    others = {action for fault, action in struck if fault != index}
-    subject = min(own) if len(own) == 1 and own.isdisjoint(others) else f"fault {index}"
-    return " ".join([subject, *(_TIMING.get(key, key) for key in keys if key != subject)])
+    own = set()
+    others = set()
+    for row in faults:
+        if not row["action"]:  # it never occurred
+            continue
+        if str(row["fault"]) == index:
+            own.add(row["action"])
+        else:
+            others.add(row["action"])
+    subject = f"fault {index}"
+    if len(own) == 1 and own.isdisjoint(others):
+        subject = own.pop()
+    words = [_TIMING.get(key, key) for key in keys if key != subject]
+    return " ".join([subject, *words])

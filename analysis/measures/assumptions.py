@@ -30,24 +30,25 @@ class BoundHeld:
 
 def bounds(records: Sequence[Record]) -> list[BoundHeld]:
     """Return the limits that the protocol assumes or `must_tolerate:` sets, with the measured values."""
-    return [_judge_bound(record) for record in records if type(record) is BoundMeasured]
+    return [_compare_bound(record) for record in records if type(record) is BoundMeasured]
 
 
-def _judge_bound(record: BoundMeasured) -> BoundHeld:
+def _compare_bound(record: BoundMeasured) -> BoundHeld:
     unit, scale = _UNITS[record.bound]
-    assumed, must_tolerate = (
-        None if limit is None else limit / scale for limit in (record.assumed, record.must_tolerate)
-    )
-    beyond = 0 if record.assumed is None else max(0, record.measured - record.assumed)
-    measured = record.measured / scale
+    assumed = None
+    exceeded_by = None
+    if record.assumed is not None:
+        assumed = record.assumed / scale
+        if record.measured > record.assumed:
+            exceeded_by = (record.measured - record.assumed) / scale
     return BoundHeld(
         record.bound,
         unit,
         assumed,
-        must_tolerate,
-        measured,
+        None if record.must_tolerate is None else record.must_tolerate / scale,
+        record.measured / scale,
         record.worst_of,
-        beyond / scale or None,
+        exceeded_by,
         record.property,
         join_words(record.others),
     )

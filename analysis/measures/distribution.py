@@ -35,7 +35,9 @@ def format_observed(observed: Observed | None, unit: str = "seconds") -> str:
 def longest_of(observations: Iterable[Observed | None]) -> Observed | None:
     """Return the maximum. It is censored if any observation is, since that one may have been the longest."""
     known = [observed for observed in observations if observed is not None]
-    return Observed(max(known).value, any(observed.censored for observed in known)) if known else None
+    if not known:
+        return None
+    return Observed(max(known).value, any(observed.censored for observed in known))
 
 
 @dataclass(slots=True)

@@ -46,25 +46,25 @@ class Campaigns:
         self._candidacy_ns = {(r.node, r.term): r.at_ns for r in reversed(self._campaigned)}
         self._first_in_term_ns = {r.term: r.at_ns for r in reversed(self._campaigned)}
 
-    def phases(self, onset_ns: int, old: Leader, new: Leader) -> Phases:
+    def phases(self, failed_ns: int, old: Leader, new: Leader) -> Phases:
         """Return the phases of the election in which `new` replaced `old`."""
         elapsed_ns = self._timeline.electable_ns
         elected_ns = new.since_ns
         announced_ns = answered_ns = None
         if (new.node, new.term) != (old.node, old.term):  # both are recorded only once for each term
-            announced_ns = _delay(self._announced, onset_ns, new.term)
-            answered_ns = _delay(self._answered, onset_ns, new.term)
+            announced_ns = _delay(self._announced, failed_ns, new.term)
+            answered_ns = _delay(self._answered, failed_ns, new.term)
         winning_ns = self._candidacy_ns.get((new.node, new.term))
         if winning_ns is None or not old.since_ns <= winning_ns <= elected_ns:
             return Phases(
-                elapsed_ns(onset_ns, elected_ns), announced_ns=announced_ns, answered_ns=answered_ns
+                elapsed_ns(failed_ns, elected_ns), announced_ns=announced_ns, answered_ns=answered_ns
             )
-        # A candidacy may have begun before the onset.
-        winning_ns = max(winning_ns, onset_ns)
-        first_ns = min(winning_ns, onset_ns + (_delay(self._campaigned, onset_ns, old.term + 1) or 0))
+        # A candidacy may have begun before the leader failed.
+        winning_ns = max(winning_ns, failed_ns)
+        first_ns = min(winning_ns, failed_ns + (_delay(self._campaigned, failed_ns, old.term + 1) or 0))
         last_round_ns = max(first_ns, min(winning_ns, self._first_in_term_ns[new.term]))
         return Phases(
-            detection_ns=elapsed_ns(onset_ns, first_ns),
+            detection_ns=elapsed_ns(failed_ns, first_ns),
             failed_rounds_ns=elapsed_ns(first_ns, last_round_ns),
             candidacy_ns=elapsed_ns(last_round_ns, winning_ns),
             votes_ns=elapsed_ns(winning_ns, elected_ns),

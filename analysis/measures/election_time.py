@@ -2,21 +2,22 @@
 
 Every election that replaces a leader is a *change*, even if the same node wins. Three instants time it:
 
-      onset                              elected          effective
+     failure                             elected          effective
     n1 crashes       n2 times out        n2 wins          n2 commits
     ----+-----------------+-----------------+-----------------+---->
         |<--------- election time --------->|                 |
         |<------------------ failover time ------------------>|
 
-The *onset* is when a fault impaired the old leader, or it was asked to leave, or else its last contact with
-the servers that it needs. The clock thus starts with the failure and not when somebody notices it, as in
-Ongaro's dissertation (§9.4). It keeps running while the election is *blocked*, as when no majority is up.
+The *failure* starts when a fault impaired the old leader, or it was asked to leave, or else at its last
+contact with the servers that it needs. Tables call this instant `onset`. The clock thus starts with the
+failure and not when somebody notices it, as in Ongaro's dissertation (§9.4). It keeps running while the
+election is *blocked*, as when no majority is up.
 
 If the run ends first, the time until then is kept as a lower bound: it is *censored*. To leave such a change
 out would make the protocol that never recovers look like the fastest.
 
-The timeline says who replaced whom, `onset` finds the first instant, and `election_phases` tells where the
-time went.
+The timeline says who replaced whom, `failure_start` finds the first instant, and `election_phases` tells
+where the time went.
 """
 
 from __future__ import annotations
@@ -40,36 +41,42 @@ def find_leader_changes(
     records: Sequence[Record], timeline: Timeline, history: FaultHistory
 ) -> Iterator[LeaderChange]:
     """Yield the changes that began by `FaultHistory.counted_until_ns`, in time order."""
-    onsets = FailureStartFinder(records, timeline, history)
+    finder = FailureStartFinder(records, timeline, history)
     campaigns = Campaigns(records, timeline)
     for replacement in timeline.replacements:
         old, new, lost_ns = replacement
-        onset = onsets.find(replacement)
-        if onset.at_ns > history.counted_until_ns:
+        failure = finder.find(replacement)
+        failed_ns = failure.at_ns
+        if failed_ns > history.counted_until_ns:
             continue  # a run is extended only to finish what has begun
 
         # The end of the run stands in for an instant that never came.
-        elected_ns = new.since_ns if new else timeline.to_ns
-        effective_ns = _find_first_effective_ns(timeline, new) if new else None
+        elected_ns = timeline.to_ns
+        effective_ns = None
+        phases = Phases()
+        if new:
+            elected_ns = new.since_ns
+            effective_ns = _find_first_effective_ns(timeline, new)
+            phases = campaigns.phases(failed_ns, old, new)
         to_ns = timeline.to_ns if effective_ns is None else effective_ns
-        election_ns = elected_ns - onset.at_ns
-        failover_ns = to_ns - onset.at_ns
+        election_ns = elected_ns - failed_ns
+        failover_ns = to_ns - failed_ns
 
-        # Clients can lose a leader before the onset, as when its disk stalls before it crashes.
-        from_ns = _find_last_effective_ns(timeline, old, onset.at_ns)
+        # Clients can lose a leader before it fails, as when its disk stalls before it crashes.
+        from_ns = _find_last_effective_ns(timeline, old, failed_ns)
         yield LeaderChange(
             old,
             new,
             election=Observed(election_ns / SECOND, censored=new is None),
             failover=Observed(failover_ns / SECOND, censored=effective_ns is None),
-            blocked_ns=election_ns - timeline.electable_ns(onset.at_ns, elected_ns),
-            phases=campaigns.phases(onset.at_ns, old, new) if new else Phases(),
-            onset_ns=onset.at_ns,
-            last_contact_ns=onsets.find_last_contact_ns(replacement),
-            from_last_contact=onset.from_last_contact,
-            planned=onset.planned,
-            fault=onset.fault,
-            cause=history.name_cause(onset.fault, lost_ns),
+            blocked_ns=election_ns - timeline.electable_ns(failed_ns, elected_ns),
+            phases=phases,
+            onset_ns=failed_ns,
+            last_contact_ns=finder.find_last_contact_ns(replacement),
+            from_last_contact=failure.from_last_contact,
+            planned=failure.planned,
+            fault=failure.fault,
+            cause=history.name_cause(failure.fault, lost_ns),
             from_ns=from_ns,
             to_ns=to_ns,
             downtime_ns=measure_downtime_ns(timeline, from_ns, to_ns),
@@ -104,21 +111,21 @@ class LeaderChange:
     new: Leader | None  # None if the run ended first
 
     # How long it took
-    election: Observed  # the seconds from the onset until `new` was elected
-    failover: Observed  # the seconds from the onset until `new` or a later leader was effective
+    election: Observed  # the seconds from the failure until `new` was elected
+    failover: Observed  # the seconds from the failure until `new` or a later leader was effective
     blocked_ns: int  # the part of the election time in which nobody could be elected
     phases: Phases  # the other parts
 
     # How it began
-    onset_ns: int  # when the clock started
+    onset_ns: int  # the start of the failure
     last_contact_ns: int  # when `old` lost contact with the servers that it needs
-    from_last_contact: bool  # whether that had to serve as the onset
+    from_last_contact: bool  # whether that had to serve as the start of the failure
     planned: bool  # whether it is a handover, after a graceful stop or a leadership transfer
     fault: FaultStarted | None  # the cause, if it is known
     cause: str  # the name of the fault, or "none" or "unknown"
 
     # What it cost the clients
-    from_ns: int  # the onset, or when `old` stopped being effective if that was earlier
+    from_ns: int  # `onset_ns`, or when `old` stopped being effective if that was earlier
     to_ns: int  # the end of the failover time
     downtime_ns: int  # between these two
 

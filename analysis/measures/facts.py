@@ -127,34 +127,32 @@ class Facts:
         """The occurrences of faults whose harm only requests or writes can show, such as loss or latency."""
         # No request waits for the disk of a server that only elects, so no workload would show more of it.
         electors = set(self.start.election_servers) - {*self.start.contenders, *self.start.resources}
-        struck = [
-            span
-            for span in self.faults
-            if not (span.start.missed or (span.start.category == "disk" and span.hits_only(electors)))
-        ]
         # A primary that has lost its replicas can keep its role, and refuse all writes.
         may_refuse = self.start.replication and not self.has_workload
-        return [
-            span
-            for span in struck
-            if not span.is_visible_without_requests or (may_refuse and span.can_impair)
-        ]
+        unseen = []
+        for span in self.faults:
+            fault = span.start
+            if fault.missed or (fault.category == "disk" and span.hits_only(electors)):
+                continue
+            if not span.is_visible_without_requests or (may_refuse and span.can_impair):
+                unseen.append(span)
+        return unseen
 
     @property
     def may_miss_outages(self) -> bool:
         """Whether requests and writes were too rare to show the harm of a fault such as loss or latency."""
+        end_ns = self.availability.to_ns
         lengths_ns = [span.to_ns - span.from_ns for span in self.unseen_faults]
         if self.start.background_faults:
-            lengths_ns.append(self.availability.to_ns)
+            lengths_ns.append(end_ns)
         if self.start.resources:  # a clock that has gone wrong shows only in the jobs that are due afterwards
-            clocks = (
-                span for span in self.faults if span.start.category == "clock" and not span.start.missed
-            )
-            lengths_ns += [self.availability.to_ns - span.from_ns for span in clocks]
+            for span in self.faults:
+                if span.start.category == "clock" and not span.start.missed:
+                    lengths_ns.append(end_ns - span.from_ns)
         count = self.run.tally.ended or self.run.writes_accepted
         if not (lengths_ns and count):
             return bool(lengths_ns)
-        return self.availability.to_ns / count > max(min(lengths_ns), self.start.client_timeout_ns)
+        return end_ns / count > max(min(lengths_ns), self.start.client_timeout_ns)
 
     @cached_property
     def client_history(self) -> linearizability.Decision:

@@ -1,17 +1,17 @@
-"""The onset of a leader change: when its clock starts, and which fault is its cause.
+"""When a leader's failure starts, from which its election time counts, and which fault is the cause.
 
 The first of these rules that applies decides:
 
-1. A fault impaired the leader, as a crash, a pause or a partition does. The onset is when it did so.
-2. The leader was asked to leave, as by a transfer, or its lock was deleted. The onset is the request.
-3. The liveness check crashed the leader, without any fault. The onset is the crash.
-4. Nothing marks the failure, as under packet loss. The onset is the leader's last contact with the servers
-   that it needs, or the start of the fault if that is later.
+1. A fault impaired the leader, as a crash, a pause or a partition does. The failure starts at that time.
+2. The leader was asked to leave, as by a transfer, or its lock was deleted. It starts with the request.
+3. The liveness check crashed the leader, without any fault. It starts with the crash.
+4. Nothing marks the failure, as under packet loss. It starts at the leader's last contact with the servers
+   that it needs, or at the start of the fault if that is later.
 
 The first two rules also give the cause. Under the last, a fault is named only if it is the single suspect.
 Beside a fault that slows the servers down, the failure of a standby is no suspect.
 
-    what happens to a leader that loses its role at 40 s    rule   onset
+    what happens to a leader that loses its role at 40 s    rule   start
     it is cut off at 30 s, after a last contact at 25 s     1      30 s
     a transfer is requested at 10 s                         2      10 s
     the same, and it is cut off at 20 s                     1      20 s
@@ -50,57 +50,71 @@ class FailureStart(NamedTuple):
 
 
 class FailureStartFinder:
-    """Finds the onsets of the leader changes of one run."""
+    """Finds the start of the failure behind each leader change of one run."""
 
     def __init__(self, records: Sequence[Record], timeline: Timeline, history: FaultHistory) -> None:
         self._start = get_start(records)
         self._timeline = timeline
         self._history = history
-        contacts = (record for record in records if type(record) is LastContact)
-        self._contacts = {(contact.at_ns, contact.node): contact for contact in contacts}
-        self._deletions = [record for record in records if type(record) is LockDeleted]
+        self._contacts: dict[tuple[int, str], LastContact] = {}
+        self._deletions: list[LockDeleted] = []
+        self._stalls: list[WriteStalled] = []
         # Only a stall of the protocol's own log shows that the leader has lost touch with its quorum.
         uses_log = not (self._start.resources or self._start.replication)
-        self._stalls = [record for record in records if type(record) is WriteStalled] if uses_log else []
+        for record in records:
+            if type(record) is LastContact:
+                self._contacts[record.at_ns, record.node] = record
+            elif type(record) is LockDeleted:
+                self._deletions.append(record)
+            elif type(record) is WriteStalled and uses_log:
+                self._stalls.append(record)
 
     def find(self, replacement: Replacement) -> FailureStart:
-        """Return the onset of a replacement."""
+        """Return when the leader that was replaced had failed, and why."""
         old, _, lost_ns = replacement
-        onset = self._apply_rules(replacement)
-        if onset.fault:
+        failure = self._apply_rules(replacement)
+        direct_cause = failure.fault
+        if direct_cause:
             # Stopping the servers on which a leader depends is not a handover.
-            return onset._replace(planned=onset.fault.planned and old.node in onset.fault.targets)
-        if not onset.from_last_contact:
-            return onset
+            return failure._replace(planned=direct_cause.planned and old.node in direct_cause.targets)
+        if not failure.from_last_contact:
+            return failure
         # If a leader was lost before the first fault, later losses need not be due to faults either.
         if not self._history.has_hit(self._timeline.replacements[0].lost_ns):
-            return onset
-        fault = self._history.find_suspect_of_loss(old.node, onset.at_ns, lost_ns)
-        if fault and self._was_over(fault, old, onset.at_ns):
+            return failure
+        silent_ns = failure.at_ns
+        fault = self._history.find_suspect_of_loss(old.node, silent_ns, lost_ns)
+        if fault and self._was_over(fault, old, silent_ns):
             fault = None
-        struck_ns = self._history.find_earliest_cause_ns(old.node, onset.at_ns, lost_ns)
-        if struck_ns > onset.at_ns:  # until then, the leader was only between two heartbeats
-            return FailureStart(struck_ns, fault)
-        return onset._replace(fault=fault)
+        cause_ns = self._history.find_earliest_cause_ns(old.node, silent_ns, lost_ns)
+        if cause_ns > silent_ns:  # until then, the leader was only between two heartbeats
+            return FailureStart(cause_ns, fault)
+        return failure._replace(fault=fault)
 
     def find_last_contact_ns(self, replacement: Replacement) -> int:
         """Return when the old leader lost contact with the servers that it needs, and never got over it."""
-        contact = self._contacts.get((replacement.lost_ns, replacement.old.node))
+        contact = self._get_last_contact(replacement)
         if contact is None:  # an exception has ended the run
             return replacement.lost_ns
         fatal = (from_ns for from_ns, to_ns in contact.silences if not self._has_survived(to_ns, contact))
         return min([contact.contact_ns, *fatal])
 
+    def _get_last_contact(self, replacement: Replacement) -> LastContact | None:
+        return self._contacts.get((replacement.lost_ns, replacement.old.node))
+
     def _apply_rules(self, replacement: Replacement) -> FailureStart:
         old, new, lost_ns = replacement
         impairment = self._timeline.impairments.latest(old.node, lost_ns)
-        request = self._find_deletion(old, lost_ns) or self._find_request_to_leave(old, lost_ns)
+        recent_ns = max(old.since_ns, lost_ns - self._start.recovery_bound_ns)
+        request = self._find_deletion(old, recent_ns, lost_ns)
+        if request is None:
+            request = self._find_request_to_leave(old, recent_ns, lost_ns)
         if impairment and impairment.fault and self._explains_loss(impairment, replacement, request):
             # Rule 1. A node that is cut off at 2 s, and still elected at 5 s, fails as a leader at 5 s.
-            onset = FailureStart(max(impairment.from_ns, old.since_ns), impairment.fault)
+            failure = FailureStart(max(impairment.from_ns, old.since_ns), impairment.fault)
             elected_ns = new.since_ns if new else self._timeline.to_ns
             faults = self._history.select_started(old.since_ns, lost_ns)
-            return _resolve_overlap(onset, impairment, old, elected_ns, faults)
+            return _resolve_overlap(failure, impairment, old, elected_ns, faults)
         if request:  # rule 2
             return FailureStart(request.at_ns, request)
         if impairment and impairment.from_ns == lost_ns:  # rule 3
@@ -122,7 +136,7 @@ class FailureStartFinder:
             return False
         if replacement.lost_ns - to_ns > min(to_ns - impairment.from_ns, self._start.recovery_bound_ns):
             return False
-        contact = self._contacts.get((replacement.lost_ns, replacement.old.node))
+        contact = self._get_last_contact(replacement)
         has_recovered = contact is not None and self._has_survived(to_ns, contact)
         return not has_recovered
 
@@ -134,7 +148,7 @@ class FailureStartFinder:
 
         For a leader that is cut off from 10 s to 30 s, and deposed at 45 s:
 
-            in contact again                       survived   onset
+            in contact again                       survived   start
             never                                  no         10 s
             from 30 s to 31 s                      no         10 s
             from 30 s to 40 s                      yes        40 s
@@ -160,20 +174,18 @@ class FailureStartFinder:
         span = next(span for span in spans if span.start is fault)
         return span.is_in_timeline and span.to_ns < max(leader.since_ns, contact_ns - self._start.timer_ns)
 
-    def _find_request_to_leave(self, leader: Leader, lost_ns: int) -> FaultStarted | None:
-        """Return the last fault within the recovery bound that asked a leader to leave, if any."""
-        recent_ns = max(leader.since_ns, lost_ns - self._start.recovery_bound_ns)
+    def _find_request_to_leave(self, leader: Leader, recent_ns: int, lost_ns: int) -> FaultStarted | None:
+        """Return the last fault since `recent_ns` that asked a leader to leave, if any."""
         recent = self._history.select_started(recent_ns, lost_ns)
         return next((span.start for span in reversed(recent) if _asks_to_leave(span.start, leader)), None)
 
-    def _find_deletion(self, leader: Leader, lost_ns: int) -> FaultStarted | None:
+    def _find_deletion(self, leader: Leader, recent_ns: int, lost_ns: int) -> FaultStarted | None:
         """Return the fault that deleted a leader's lock, unless the leader has taken it again.
 
         No record shows that. It is assumed once the recovery bound has passed, or if a fault that can
         silence the leader has struck at least the protocol's longest timer after the deletion. A deletion at
         11 s thus remains the cause if packet loss begins at 15 s, but not if it begins at 16 s.
         """
-        recent_ns = max(leader.since_ns, lost_ns - self._start.recovery_bound_ns)
         for deletion in reversed(self._deletions):
             if deletion.node != leader.node or not recent_ns <= deletion.at_ns <= lost_ns:
                 continue
@@ -197,34 +209,38 @@ class FailureStartFinder:
 
 
 def _resolve_overlap(
-    onset: FailureStart, impairment: Impairment, old: Leader, elected_ns: int, faults: Sequence[FaultSpan]
+    failure: FailureStart, impairment: Impairment, old: Leader, elected_ns: int, faults: Sequence[FaultSpan]
 ) -> FailureStart:
-    """Return the onset of an impairment that one fault began, and a second one may have prolonged.
+    """Return the start of a failure that one fault began, and a second one may have prolonged.
 
     The first fault explains an election that follows its end by no more than its own duration, as in
-    `_explains_loss`. Otherwise the onset is the start of the second fault, if only one qualifies.
+    `_explains_loss`. Otherwise the failure starts with the second fault, if only one qualifies.
 
     For a leader that is paused from 10 s to 14 s, and crashes at 12 s:
 
-        successor elected   onset   cause
+        successor elected   start   cause
         at 18 s             10 s    the pause
         at 19 s             12 s    the crash
     """
-    first = next((span for span in faults if span.start is onset.fault), None)
+    first = next((span for span in faults if span.start is failure.fault), None)
     if first is None or not impairment.lasts_until(first.to_ns + 1):
-        return onset
-    if elected_ns - first.to_ns <= first.to_ns - onset.at_ns:
-        return onset
-    overlapping = [span for span in faults if onset.at_ns <= span.from_ns <= first.to_ns < span.to_ns]
-    candidates = [span for span in overlapping if span.can_impair]
+        return failure
+    if elected_ns - first.to_ns <= first.to_ns - failure.at_ns:
+        return failure
+
+    candidates = []
+    for span in faults:
+        outlasts_first = failure.at_ns <= span.from_ns <= first.to_ns < span.to_ns
+        if outlasts_first and span.can_impair:
+            candidates.append(span)
     if not candidates:  # the leader stayed down by itself, as after a full disk
-        return onset
+        return failure
     if len(candidates) > 1:
         candidates = [span for span in candidates if old.node in span.start.targets]
     if len(candidates) != 1 or candidates[0].start.intermittent:
-        return FailureStart(onset.at_ns, None)
-    second = FailureStart(candidates[0].from_ns, candidates[0].start)
-    return _resolve_overlap(second, impairment, old, elected_ns, faults)
+        return FailureStart(failure.at_ns, None)
+    second = candidates[0].start
+    return _resolve_overlap(FailureStart(second.at_ns, second), impairment, old, elected_ns, faults)
 
 
 def _asks_to_leave(fault: FaultStarted, leader: Leader) -> bool:

@@ -97,32 +97,40 @@ class ListedFault:
 
     fault: int
     name: str
-    action: str
-    category: str
-    random: bool
-    at_once: bool
-    occurrences: int
-    hits: int
-    last_ns: int | None
+    action: str = ""
+    category: str = ""
+    random: bool = False
+    at_once: bool = False
+    occurrences: int = 0
+    hits: int = 0
+    last_ns: int | None = None
 
 
 def list_faults(start: RunStarted, occurrences: Sequence[FaultStarted]) -> Iterator[ListedFault]:
     """Yield each entry of the scenario's `faults:`, and then any other fault that occurred."""
-    struck: dict[int, list[FaultStarted]] = {index: [] for index in range(len(start.faults))}
+    by_index: dict[int, list[FaultStarted]] = {index: [] for index in range(len(start.faults))}
     for record in occurrences:
-        struck.setdefault(record.fault, []).append(record)
-    for index, records in struck.items():
-        yield ListedFault(
-            index,
-            name=start.faults[index] if index < len(start.faults) else records[0].noun,
-            action=records[0].action if records else "",
-            category=records[0].category if records else "",
-            random=index in start.random_faults or any(record.random for record in records),
-            at_once=any(record.at_once for record in records),
-            occurrences=len(records),
-            hits=sum(not record.missed for record in records),
-            last_ns=records[-1].at_ns if records else None,
-        )
+        by_index.setdefault(record.fault, []).append(record)
+    for index, records in by_index.items():
+        yield _sum_up_fault(start, index, records)
+
+
+def _sum_up_fault(start: RunStarted, index: int, records: Sequence[FaultStarted]) -> ListedFault:
+    name = start.faults[index] if index < len(start.faults) else records[0].noun
+    is_random = index in start.random_faults or any(record.random for record in records)
+    if not records:
+        return ListedFault(index, name, random=is_random)
+    return ListedFault(
+        index,
+        name,
+        action=records[0].action,
+        category=records[0].category,
+        random=is_random,
+        at_once=any(record.at_once for record in records),
+        occurrences=len(records),
+        hits=sum(not record.missed for record in records),
+        last_ns=records[-1].at_ns,
+    )
 
 
 class FaultHistory:

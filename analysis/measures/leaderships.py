@@ -41,13 +41,14 @@ def find_leaderships(records: Sequence[Record]) -> list[Leadership]:
     for record in records:
         if not isinstance(record, (BecameLeader, LostLeadership, Crashed)):
             continue
-        led = current.get(record.node)
+        node = record.node
+        led = current.get(node)
         if led and not (type(record) is BecameLeader and record.term == led.term):
             reason = record.reason if type(record) is LostLeadership else "new term"
-            ended_by = "crash" if (record.node, record.at_ns) in crashes else reason
+            ended_by = "crash" if (node, record.at_ns) in crashes else reason
             found.append(Leadership(led.node, led.term, led.at_ns, record.at_ns, ended_by))
-            del current[record.node]
+            del current[node]
         if type(record) is BecameLeader:
-            current.setdefault(record.node, record)
+            current.setdefault(node, record)
     found += [Leadership(led.node, led.term, led.at_ns, records[-1].at_ns, "end") for led in current.values()]
     return sorted(found, key=lambda leadership: (leadership.from_ns, leadership.term, leadership.node))

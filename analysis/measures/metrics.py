@@ -15,7 +15,6 @@ count those.
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
@@ -26,7 +25,7 @@ from analysis.measures import linearizability
 from analysis.measures.distribution import Observed, longest_of
 from analysis.measures.facts import Facts
 from analysis.measures.outages import find_recovery_timeouts
-from analysis.measures.timeline import Interval, overlap_ns, total_ns
+from analysis.measures.timeline import Interval, Timeline, overlap_ns, total_ns
 from protocols.api import SECOND
 from sim.trace.expectation import VIOLATION_PREFIX, MetricInfo, MetricUnit
 from sim.trace.records import (
@@ -251,7 +250,7 @@ def leader_changes(facts: Facts) -> Value:
     return sum(change.new is not None for change in facts.leader_changes)
 
 
-# Split brain, and its harm -----------------------------------------------------------------------
+# Split brain, and its damage ---------------------------------------------------------------------
 
 
 @metric("split_brain_time", unit="seconds", censored=True, keeps_value=True, harm="split_brain_incidents")
@@ -329,9 +328,11 @@ def same_term(facts: Facts) -> Value:
     # A lock that was created anew repeats its tokens, which matters only to a store that checks them.
     start = facts.start
     is_only_token = start.servers != start.contenders and not start.has_fenced_store
-    claims = {(led.rank if is_only_token else led.term, led.node) for led in facts.of(BecameLeader)}
-    leaders_by_term = Counter(term for term, _ in claims)
-    return sum(count > 1 for count in leaders_by_term.values())
+    leaders_by_term: dict[object, set[str]] = {}
+    for elected in facts.of(BecameLeader):
+        term = elected.rank if is_only_token else elected.term
+        leaders_by_term.setdefault(term, set()).add(elected.node)
+    return sum(len(leaders) > 1 for leaders in leaders_by_term.values())
 
 
 # Requests and messages ---------------------------------------------------------------------------
@@ -375,19 +376,24 @@ def early_faults(facts: Facts) -> Value:
     Nor does one count that an election triggered, since it has waited for its leader.
     """
     first_ns = facts.first_leader_ns
-    starts = [fault.at_ns for fault in facts.of(FaultStarted) if fault.at_ns > facts.start.at_ns]
-    elections = {led.at_ns for led in facts.of(BecameLeader)}
-    starts = [at_ns for at_ns in starts if at_ns not in elections]
-    return len(starts) if first_ns is None else sum(at_ns < first_ns for at_ns in starts)
+    elections_ns = {elected.at_ns for elected in facts.of(BecameLeader)}
+    count = 0
+    for fault in facts.of(FaultStarted):
+        is_before_leader = first_ns is None or fault.at_ns < first_ns
+        if is_before_leader and fault.at_ns > facts.start.at_ns and fault.at_ns not in elections_ns:
+            count += 1
+    return count
 
 
 @metric("split_votes", unit="count", is_main=False)
 def split_votes(facts: Facts) -> Value:
     """Terms that had several candidates after the warm-up, and no winner."""
-    campaigns = {(campaign.term, campaign.node) for campaign in facts.of(Campaigned) if campaign.at_ns >= 0}
-    candidates = Counter(term for term, _ in campaigns)
-    won = {led.term for led in facts.of(BecameLeader)}
-    return sum(count > 1 and term not in won for term, count in candidates.items())
+    won = {elected.term for elected in facts.of(BecameLeader)}
+    candidates_by_term: dict[int, set[str]] = {}
+    for campaign in facts.of(Campaigned):
+        if campaign.at_ns >= 0 and campaign.term not in won:
+            candidates_by_term.setdefault(campaign.term, set()).add(campaign.node)
+    return sum(len(candidates) > 1 for candidates in candidates_by_term.values())
 
 
 @metric("leaderships", unit="count", is_main=False)
@@ -430,7 +436,9 @@ def accepted_writes(facts: Facts) -> Value:
 @metric("anomalies", unit="count", is_main=False)
 def anomalies(facts: Facts) -> Value:
     """Anomalies of all kinds that the workload counted at its resource, including lost writes."""
-    return sum(anomaly.amount for anomaly in facts.of(AnomalyDetected)) if facts.anomaly_totals else None
+    if not facts.anomaly_totals:
+        return None
+    return sum(anomaly.amount for anomaly in facts.of(AnomalyDetected))
 
 
 ANOMALIES: dict[str, MetricInfo] = {
@@ -511,22 +519,26 @@ _declare_gaps(
 @metric("gaps.with_majority", unit="seconds", keeps_value=True, is_main=False)
 def gaps_with_majority(facts: Facts) -> Measurement:
     """Time without an effective leader in which one could be elected."""
-    time_ns = sum(facts.timeline.electable_ns(*gap) for gap in _drop_warm_up(facts.timeline.gaps))
-    return Observed(time_ns / SECOND, facts.timeline.ends_in(facts.timeline.gaps))
+    return _sum_over_gaps(facts.timeline, facts.timeline.electable_ns)
 
 
 @metric("gaps.no_majority", unit="seconds", keeps_value=True, is_main=False)
 def gaps_without_majority(facts: Facts) -> Measurement:
     """Time without an effective leader in which none could be elected."""
-    time_ns = sum(overlap_ns(facts.timeline.blocked, *gap) for gap in _drop_warm_up(facts.timeline.gaps))
-    return Observed(time_ns / SECOND, facts.timeline.ends_in(facts.timeline.gaps))
+    return _sum_over_gaps(facts.timeline, partial(overlap_ns, facts.timeline.blocked))
+
+
+def _sum_over_gaps(timeline: Timeline, measure_ns: Callable[[int, int], int]) -> Observed:
+    time_ns = sum(measure_ns(*gap) for gap in _drop_warm_up(timeline.gaps))
+    return Observed(time_ns / SECOND, censored=timeline.ends_in(timeline.gaps))
 
 
 # Details: clients --------------------------------------------------------------------------------
 
 
 def _read_tally(counter: str, facts: Facts) -> Value:
-    return int(getattr(facts.run.tally, counter)) if facts.run.tally.ended else None
+    tally = facts.run.tally
+    return int(getattr(tally, counter)) if tally.ended else None
 
 
 for _name, _counter, _doc in (
@@ -542,9 +554,10 @@ for _name, _counter, _doc in (
 @metric("operations.interval", unit="seconds", is_main=False)
 def request_interval(facts: Facts) -> Value:
     """Mean time between two commands of one client, which is the resolution of downtime."""
-    if not facts.run.tally.ended:
+    commands = facts.run.tally.ended
+    if not commands:
         return None
-    return facts.availability.to_ns * len(facts.start.clients) / facts.run.tally.ended / SECOND
+    return facts.availability.to_ns * len(facts.start.clients) / commands / SECOND
 
 
 def _measure_latency(percent: int, facts: Facts) -> Value:

@@ -61,7 +61,8 @@ class Outage:
     def main_parts(self) -> list[tuple[OutageReason, int]]:
         """The `parts` of over a tenth of the downtime, if together they account for most of it."""
         notable = [(reason, part_ns) for reason, part_ns in self.parts if 10 * part_ns > self.downtime_ns]
-        return notable if 2 * sum(part_ns for _, part_ns in notable) > self.downtime_ns else []
+        notable_ns = sum(part_ns for _, part_ns in notable)
+        return notable if 2 * notable_ns > self.downtime_ns else []
 
 
 def find_outages(
@@ -79,9 +80,8 @@ def find_outages(
         first = bisect_left(changes, from_ns, key=attrgetter("to_ns"))
         during = changes[first : bisect_right(changes, latest_ns, lo=first, key=attrgetter("from_ns"))]
         is_within = any(to_ns <= change.to_ns + margin_ns for change in during)
-        causes = (change.fault for change in during if change.fault)
-        fault = next((cause for cause in causes if cause.at_ns <= latest_ns), None)
-        fault = fault or timeline.first_harmful_fault(from_ns, latest_ns)
+
+        fault = _find_direct_cause(timeline, during, from_ns, latest_ns)
         was_healthy = was_healthy and history.has_hit(latest_ns)
         if fault is None and not during and was_healthy:
             fault = history.find_suspect(from_ns, latest_ns) or history.find_lone_clock_fault(latest_ns)
@@ -90,19 +90,32 @@ def find_outages(
             meanwhile = history.select_started(from_ns, during[-1].to_ns)
             if any(span.start.fault != fault.fault for span in meanwhile):
                 fault = None
-        whole_downtime_ns = measure_downtime_ns(timeline, from_ns, to_ns)
+
+        unserved = 1.0
+        if to_ns > from_ns:
+            unserved = measure_downtime_ns(timeline, from_ns, to_ns) / (to_ns - from_ns)
         reasons = measure_downtime_by_reason(timeline, from_ns, min(to_ns, start.duration_ns))
         yield Outage(
             from_ns,
             to_ns,
             recovered=end_ns is not None,
-            unserved=whole_downtime_ns / (to_ns - from_ns) if to_ns > from_ns else 1.0,
+            unserved=unserved,
             downtime_ns=reasons.total(),
             fault=fault,
             cause=history.name_cause(fault, latest_ns),
             leader_change=is_within,
             parts=tuple((reason, part_ns) for reason, part_ns in reasons.most_common() if reason),
         )
+
+
+def _find_direct_cause(
+    timeline: Timeline, changes: Sequence[LeaderChange], from_ns: int, latest_ns: int
+) -> FaultStarted | None:
+    """Return the fault behind an outage's leader changes, or else the first that left clients unserved."""
+    for change in changes:
+        if change.fault and change.fault.at_ns <= latest_ns:
+            return change.fault
+    return timeline.first_harmful_fault(from_ns, latest_ns)
 
 
 @dataclass(slots=True)
@@ -161,14 +174,15 @@ def find_recovery_timeouts(
     start: RunStarted, timeline: Timeline, faults: Sequence[FaultSpan]
 ) -> Iterator[Interval]:
     """Yield each period of at least the recovery bound with no effective leader, and no fault to blame."""
+    bound_ns = start.recovery_bound_ns
     others = [span for span in faults if not span.is_in_timeline and not span.start.missed]
     for since, to in timeline.unobstructed:
-        if to - since < start.recovery_bound_ns:
+        if to - since < bound_ns:
             continue
         for span in others:
             if span.to_ns > max(since, span.from_ns) and span.from_ns < to:
-                if span.from_ns - since >= start.recovery_bound_ns:
+                if span.from_ns - since >= bound_ns:
                     yield since, span.from_ns
                 since = span.to_ns
-        if to - since >= start.recovery_bound_ns:
+        if to - since >= bound_ns:
             yield since, to

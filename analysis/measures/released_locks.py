@@ -40,13 +40,14 @@ def find_releases(records: Sequence[Record]) -> dict[tuple[int, str], LockReleas
         allowed_ns += USUAL_WAITS * _measure_usual_wait_ns(records, waits)
     releases = {}
     for held_ns, released, acquired_ns in waits:
-        due_ns = released.at_ns + allowed_ns
+        at_ns = released.at_ns
+        due_ns = at_ns + allowed_ns
         if start.schedule_ns and not start.clients:
             # The next run is due a whole number of intervals after this one began.
-            due_ns = released.at_ns + (held_ns - released.at_ns) % start.schedule_ns + start.client_timeout_ns
+            due_ns = at_ns + (held_ns - at_ns) % start.schedule_ns + start.client_timeout_ns
         elif (records[-1].at_ns if acquired_ns is None else acquired_ns) > due_ns:
-            due_ns = released.at_ns
-        releases[released.at_ns, released.node] = LockRelease(released.at_ns, due_ns, acquired_ns)
+            due_ns = at_ns
+        releases[at_ns, released.node] = LockRelease(at_ns, due_ns, acquired_ns)
     return releases
 
 

@@ -65,14 +65,15 @@ class Succession:
 
     def _note_election(self, led: BecameLeader) -> None:
         """Record that a node considers itself leader."""
+        node = led.node
         old = self._incumbent
-        before = self.leaders.get(led.node)
+        before = self.leaders.get(node)
         # A leader may announce itself again, as in Bully. That does not end its leadership. Nor does the
         # restart of one that is still cut off, which leads again at once if it needs no votes.
-        if old is not None and old.node == led.node and self._cluster.is_impaired(led.node):
+        if old is not None and old.node == node and self._cluster.is_impaired(node):
             before = old
-        new = Leader(led.node, led.term, before.since_ns if before else led.at_ns)
-        self.leaders[led.node] = new
+        new = Leader(node, led.term, before.since_ns if before else led.at_ns)
+        self.leaders[node] = new
         if old is not None and old.node != new.node and self._is_rival(led, old):
             return
         if old is not None and before is None and not self._has_won_too(new, old):

@@ -109,9 +109,7 @@ class _Replay:
         self._succession = Succession(self._cluster, releases)  # who replaced whom
         self._effects = FaultEffects(self._cluster, self._measure_reach)  # which fault did what
         self._late = LateRequests(records)  # whose requests take too long
-        self._rivals: dict[
-            LeadershipClaim, None
-        ] = {}  # the leaders that have met another in the current instant
+        self._rivals: dict[LeadershipClaim, None] = {}  # the leaders that met another in this instant
         # No record marks the time at which a late request is sent, or the next holder of a lock is due.
         due_ns = (release.due_ns for release in releases.values() if release.due_ns <= self._end_ns)
         self.silent_changes_ns = {*self._late.times_ns, *due_ns}
@@ -125,11 +123,10 @@ class _Replay:
             self._effects.apply(record)
             has_changed |= self._cluster.apply(record)
             # A leader that wakes up can begin a write before it reads the message that deposes it.
-            if (
-                type(record) in (BecameLeader, Resumed, LeadershipChecked)
-                and len(leaders := self._list_leaders()) > 1
-            ):
-                self._rivals |= dict.fromkeys(leaders)
+            if type(record) in (BecameLeader, Resumed, LeadershipChecked):
+                leaders = self._list_leaders()
+                if len(leaders) > 1:
+                    self._rivals |= dict.fromkeys(leaders)
         self._effects.end_instant(at_ns)
         self._late.advance(at_ns)
         return has_changed

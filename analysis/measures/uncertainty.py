@@ -4,7 +4,7 @@
     |#######|----------------------------########|###########|   a paused leader, a write on its way
     0   first leader                         `duration`     end
 
-`analysis.checks` leaves a limit unknown if it holds for the observed value, but not for the worst one.
+`analysis.checks` leaves an expectation unknown if it holds for the observed value, but not for the worst one.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ NO_FIX: Fix = {}
 
 _WORST_SERVICE = {"outages": inf, "longest_outage": inf, "downtime": inf, "availability": 0}
 """The metrics of the service that clients received, each with its worst possible value."""
-_HARMS_TO_A_STORE = ("stale_writes", "lost_writes")
+_PROBLEMS_OF_A_STORE = ("stale_writes", "lost_writes")
 _COUNTS_OF_DOWNTIME = ("anomalies.jobs_missed", "operations.fail", "operations.info")
 """What an outage adds to for as long as it lasts, but is counted only within the duration."""
 _COUNTS_OF_EXCLUSION = ("violations", "violations.exclusive_leadership")
@@ -49,36 +49,39 @@ class Uncertainty(NamedTuple):
     fields: Mapping[str, object] | None = None  # of the finding; None for the name, limit and value
 
 
-def find_doubts(metrics: Metrics, name: str, observed: Observed, limit: float) -> Iterator[Uncertainty]:
-    """Yield each reason why a metric could be worse than observed. A fix gives it time to reach `limit`."""
+def find_uncertainties(
+    metrics: Metrics, name: str, observed: Observed, threshold: float
+) -> Iterator[Uncertainty]:
+    """Yield why a metric could be worse than observed. A fix gives it time to reach `threshold`."""
     facts = metrics.facts
-    harm = METRICS[name].harm if name in METRICS else ""
+    value = observed.value
+    problem = METRICS[name].harm if name in METRICS else ""
     is_anomaly = name.startswith(ANOMALY_PREFIX)
     obstacles = [reads.obstacle for reads in facts.of(ReadsChecked) if reads.obstacle]
     if name == "stale_reads" and obstacles:
         yield Uncertainty("reads-not-checked", fields={"reason": obstacles[0]})
     elif observed.censored:
-        yield Uncertainty("expectation-undecided", fix=_lengthen(facts, limit))
+        yield Uncertainty("expectation-undecided", fix=_lengthen(facts, threshold))
     if name in _WORST_SERVICE:
-        yield from _doubt_service(facts, name, observed.value, limit)
-    yield from _doubt_waits(facts, name, observed.value)
+        yield from _find_unseen_downtime(facts, name, value, threshold)
+    yield from _find_unseen_waits(facts, name, value)
     if name in _COUNTS_OF_DOWNTIME:
-        yield from _doubt_count(facts, observed.value)
-    is_of_workload = harm in _HARMS_TO_A_STORE or is_anomaly
+        yield from _extrapolate_count(facts, value)
+    is_of_workload = problem in _PROBLEMS_OF_A_STORE or is_anomaly
     is_of_exclusion = name in _COUNTS_OF_EXCLUSION and "exclusive_leadership" in facts.end.checked
     is_of_split_brain = name in METRICS and METRICS[name].grows_in_split_brain
     if facts.timeline.paused_leaders and (is_of_workload or is_of_exclusion or is_of_split_brain):
         yield Uncertainty("ended-too-early", fix=_let_old_leader_return(facts), fields={})
-    if is_of_workload and observed.value and facts.ends_in_split_brain and not facts.start.has_fenced_store:
+    if is_of_workload and value and facts.ends_in_split_brain and not facts.start.has_fenced_store:
         so_far_s = (facts.duration_ns - facts.split_brain[-1].from_ns) / SECOND
-        yield Uncertainty("harm-unfinished", fix=_lengthen(facts, 2 * so_far_s * limit / observed.value))
+        yield Uncertainty("harm-unfinished", fix=_lengthen(facts, 2 * so_far_s * threshold / value))
     if is_of_workload and facts.start.resources:
-        yield from _doubt_writes(metrics, observed.value)
+        yield from _find_unseen_writes(metrics, value)
     if is_anomaly:
-        yield from _doubt_clocks(facts, name, observed.value)
+        yield from _find_untested_drift(facts, name, value)
 
 
-def _doubt_service(facts: Facts, name: str, value: float, limit: float) -> Iterator[Uncertainty]:
+def _find_unseen_downtime(facts: Facts, name: str, value: float, threshold: float) -> Iterator[Uncertainty]:
     period_s = facts.availability.period_ns / SECOND
     delay_s = measure_delay_s(facts)
     if delay_s:
@@ -93,14 +96,14 @@ def _doubt_service(facts: Facts, name: str, value: float, limit: float) -> Itera
     if name == "downtime":
         overrun_s = _measure_overrun_s(facts)
         if overrun_s is None:
-            yield Uncertainty("downtime-unfinished", fix=_lengthen(facts, limit))
+            yield Uncertainty("downtime-unfinished", fix=_lengthen(facts, threshold))
         elif overrun_s:
-            yield Uncertainty("downtime-unfinished", value + delay_s + overrun_s, _lengthen(facts, limit))
+            yield Uncertainty("downtime-unfinished", value + delay_s + overrun_s, _lengthen(facts, threshold))
     if facts.may_miss_outages:
         yield Uncertainty("needs-workload", _WORST_SERVICE[name], _add_requests(facts))
 
 
-def _doubt_waits(facts: Facts, name: str, value: float) -> Iterator[Uncertainty]:
+def _find_unseen_waits(facts: Facts, name: str, value: float) -> Iterator[Uncertainty]:
     """Yield how long clients may have waited unseen, in a fault such as latency that replaced no leader."""
     if name not in TIMES_OF_REPLACEMENT or not facts.may_miss_outages:
         return
@@ -111,7 +114,7 @@ def _doubt_waits(facts: Facts, name: str, value: float) -> Iterator[Uncertainty]
             yield Uncertainty("needs-workload", max(value, length_s), _add_requests(facts))
 
 
-def _doubt_count(facts: Facts, count: float) -> Iterator[Uncertainty]:
+def _extrapolate_count(facts: Facts, count: float) -> Iterator[Uncertainty]:
     """Yield what a count would be if it had kept its pace for the rest of the last outage."""
     counted_s = facts.availability.downtime_ns / SECOND
     overrun_s = _measure_overrun_s(facts)
@@ -121,7 +124,7 @@ def _doubt_count(facts: Facts, count: float) -> Iterator[Uncertainty]:
         yield Uncertainty("downtime-unfinished", worst, _lengthen(facts, 0))
 
 
-def _doubt_writes(metrics: Metrics, value: float) -> Iterator[Uncertainty]:
+def _find_unseen_writes(metrics: Metrics, value: float) -> Iterator[Uncertainty]:
     facts = metrics.facts
     if count := metrics["at_end.pending_writes"]:
         yield Uncertainty("stale-writes-pending", fix=_let_old_leader_return(facts), fields={"count": count})
@@ -130,25 +133,26 @@ def _doubt_writes(metrics: Metrics, value: float) -> Iterator[Uncertainty]:
     if not (metrics["accepted_writes"] or metrics["rejected_writes"]):
         yield Uncertainty("nothing-written", fields={})
     if not (facts.stale_writes or facts.start.fenced) and was_replaced_while_absent(facts):
-        work = {"workload.work": facts.start.longest_work} if facts.start.longest_work else {}
+        longest_work = facts.start.longest_work
+        work = {"workload.work": longest_work} if longest_work else {}
         yield Uncertainty(
             "spared-by-timing", fix={**work, **_shorten_isolations(facts), "seeds": 20}, fields={}
         )
 
 
-def _doubt_clocks(facts: Facts, name: str, value: float) -> Iterator[Uncertainty]:
+def _find_untested_drift(facts: Facts, name: str, value: float) -> Iterator[Uncertainty]:
+    is_count = name in _COUNTS_OF_A_FAST_LEADER
+    if not is_count and name != "anomalies.early_start.max":
+        return
     # What the leader's clock would have gained, had it been fast by the bound of the drift instead of slow.
     # This is an upper bound: the warm-up counts only with NTP, of which the records know nothing.
     start = facts.start
     gain_s = start.drift_bound_ppb * 1e-9 * (start.warm_up_ns + start.duration_ns) / SECOND
     fix = {"clocks.drift": f"{{contenders: {start.drift_bound_ppb / 1000:g}ppm}}"}
-    if gain_s > _NEGLIGIBLE_GAIN_S and name == "anomalies.early_start.max":
-        yield Uncertainty("needs-fast-leader", value + gain_s, fix)
-    elif gain_s > _NEGLIGIBLE_GAIN_S and name in _COUNTS_OF_A_FAST_LEADER:
-        yield Uncertainty("needs-fast-leader", inf, fix)
-    if name in ("anomalies.early_start.max", *_COUNTS_OF_A_FAST_LEADER):
-        for index in start.worst_case_drifts:
-            yield Uncertainty("needs-fast-leader", inf, {f"faults.{index}.node": "leader"})
+    if gain_s > _NEGLIGIBLE_GAIN_S:
+        yield Uncertainty("needs-fast-leader", inf if is_count else value + gain_s, fix)
+    for index in start.worst_case_drifts:
+        yield Uncertainty("needs-fast-leader", inf, {f"faults.{index}.node": "leader"})
 
 
 # Metrics without a value ----------------------------------------------------------------------------
@@ -172,17 +176,20 @@ def explain_unmeasured(facts: Facts, name: str) -> Uncertainty:
 def has_leader_survived(metrics: Metrics) -> bool:
     """Return whether there was a leader, it was put to a test, and it never had to be replaced."""
     facts = metrics.facts
-    first_ns = metrics.facts.first_leader_ns
+    first_ns = facts.first_leader_ns
     if first_ns is None or facts.leader_changes or facts.was_stopped or metrics["not_recovered"]:
         return False
-    if facts.start.random_faults:  # those need not strike in every run
+    if facts.start.random_faults:  # those need not occur in every run
         return True
     # A node that crashes before the first election tests no leader, but packet loss from the start does.
-    struck = [span for span in facts.faults if not (span.start.missed or span.is_repair)]
-    return any((span.from_ns if span.is_in_timeline else span.to_ns) >= first_ns for span in struck)
+    for span in facts.faults:
+        tested_ns = span.from_ns if span.is_in_timeline else span.to_ns
+        if tested_ns >= first_ns and not (span.start.missed or span.is_repair):
+            return True
+    return False
 
 
-def doubt_survival(facts: Facts) -> Uncertainty | None:
+def question_survival(facts: Facts) -> Uncertainty | None:
     """Return why a leader that kept its role through a fault may not have served its clients, or None."""
     if facts.may_miss_outages and any(fault.hits for fault in facts.listed_faults):
         return Uncertainty("needs-workload", fix=_add_requests(facts))
@@ -194,12 +201,12 @@ def doubt_survival(facts: Facts) -> Uncertainty | None:
 
 def decide_recovery(facts: Facts) -> Fix:
     """Return what decides a run that ended in an outage. To end a fault sooner would change the question."""
-    demand: Fix = {"expect.not_recovered": "0"}
+    expectation: Fix = {"expect.not_recovered": "0"}
     if facts.was_stopped or not facts.end.last_repair_ns:
-        return demand
+        return expectation
     longer: Fix = {"duration": ceil(facts.end.last_repair_ns / SECOND)}
     # Of several faults, the one that causes the outage may be permanent, and waiting alone would not decide.
-    return {**longer, **demand} if len(_find_lasting_faults(facts)) > 1 else longer
+    return {**longer, **expectation} if len(_find_lasting_faults(facts)) > 1 else longer
 
 
 def _let_old_leader_return(facts: Facts) -> Fix:
@@ -232,7 +239,7 @@ def _find_lasting_faults(facts: Facts) -> dict[int, int]:
     begun_ns: dict[int, int] = {}
     for span in facts.faults:
         fault = span.start
-        hits = facts.interruptions_by(span.start)
+        hits = facts.interruptions_by(fault)
         was_restarted = bool(hits) and all(hit.to_ns is not None for hit in hits)
         is_over = span.was_undone or was_restarted or fault.at_once or fault.missed
         if not is_over and fault.fault < len(facts.start.faults):  # `liveness:` has faults without an entry
@@ -240,9 +247,9 @@ def _find_lasting_faults(facts: Facts) -> dict[int, int]:
     return begun_ns
 
 
-def let_strike(facts: Facts, fault: int, limited: Sequence[str]) -> Fix:
-    """Return what gives a random fault its chance: five strikes in a run, or else more runs."""
-    if limited:  # a limit on availability, say, is meant for the stated rate
+def let_occur(facts: Facts, fault: int, with_threshold: Sequence[str]) -> Fix:
+    """Return what gives a random fault its chance: five occurrences in a run, or else more runs."""
+    if with_threshold:  # a threshold on availability, say, is meant for the stated rate
         return {"seeds": 100}
     return {f"faults.{fault}.rate": f"{ceil(5 * 3600 * SECOND / facts.start.duration_ns)}/h"}
 
