@@ -7,6 +7,7 @@ from dataclasses import dataclass
 
 from analysis.formatting import setting_name
 from analysis.grouping import group_by
+from analysis.measures.columns import Row
 from analysis.summary.summary import Summary
 from analysis.summary.varied import NOT_VARIED, SETTINGS, VariedNumber
 from sim.trace.wording import join_words
@@ -59,21 +60,27 @@ class Dimension:
 
 def dimensions(summaries: Sequence[Summary]) -> list[Dimension]:
     """Return the scenario, the protocol and each varied setting, even those that have only one value."""
-    found = [
-        Dimension("scenario", "", {summary: summary.scenario for summary in summaries}, {}),
-        Dimension("protocol", "", {summary: summary.protocol for summary in summaries}, {}),
-    ]
-    faults = [row for summary in summaries for row in summary.rows("faults")]
-    for path in dict.fromkeys(path for summary in summaries for path in summary.varied):
-        text_of = {summary: summary.varied.get(path, NOT_VARIED) for summary in summaries}
-        numbers = {}
-        if all(
-            path in summary.numbers and type(summary.numbers[path].value) is not bool for summary in summaries
-        ):
-            numbers = {text: summary.numbers[path] for summary, text in text_of.items()}
-        name = "" if path == SETTINGS else setting_name(path, faults)
-        found.append(Dimension(path, name, text_of, numbers))
-    return found
+    scenario = Dimension("scenario", "", {summary: summary.scenario for summary in summaries}, {})
+    protocol = Dimension("protocol", "", {summary: summary.protocol for summary in summaries}, {})
+    faults: list[Row] = []
+    paths: list[str] = []
+    for summary in summaries:
+        faults += summary.rows("faults")
+        paths += summary.varied
+    settings = [_build_setting(path, summaries, faults) for path in dict.fromkeys(paths)]
+    return [scenario, protocol, *settings]
+
+
+def _build_setting(path: str, summaries: Sequence[Summary], faults: Sequence[Row]) -> Dimension:
+    name = "" if path == SETTINGS else setting_name(path, faults)
+    text_of = {summary: summary.varied.get(path, NOT_VARIED) for summary in summaries}
+    numbers = {}
+    for summary, text in text_of.items():
+        number = summary.numbers.get(path)
+        if number is None or type(number.value) is bool:  # so the values are not all quantities
+            return Dimension(path, name, text_of, {})
+        numbers[text] = number
+    return Dimension(path, name, text_of, numbers)
 
 
 def find_varied_dimensions(summaries: Sequence[Summary]) -> list[Dimension]:

@@ -55,7 +55,8 @@ def per_run(runs: Runs, metric: str) -> Spread | None:
     is_censored = bool(runs.lower_bounds(metric))
     if not values:
         return None
-    lowest, highest = min(values), max(values)
+    lowest = min(values)
+    highest = max(values)
     low, high = _get_interval(runs.mean(metric)) or (lowest, highest)
     interval = max(low, lowest), min(high, highest)  # or an availability could exceed 100%
     return Spread(Observed(fmean(values), is_censored), lowest, Observed(highest, is_censored), interval)

@@ -11,12 +11,13 @@ from analysis.formatting import (
     format_count,
     setting_name,
 )
-from analysis.measures.columns import AT_LEAST
+from analysis.measures.columns import AT_LEAST, Row
 from analysis.measures.election_time import TIMES
 from analysis.plots.style import truncate
+from analysis.summary.summary import Summary
 from analysis.summary.varied import cells, setting_column
-from analysis.sweep import Sweep, Variants, is_sweep, read_sweep, report_missing_runs
-from analysis.tables.per_run import Source, items
+from analysis.sweep import Sweep, Variants, is_sweep, read_sweep
+from analysis.tables.per_run import Source, SourceItem, items
 
 _SELF_EVIDENT = ("scenario", "protocol", "cause", Variants.COLUMN)
 """The columns whose values need no name in a label."""
@@ -30,22 +31,25 @@ class Captions:
     """
 
     def __init__(self, source: Source) -> None:
-        self.source = [
-            read_sweep(item) if isinstance(item, Path) and is_sweep(item) else item for item in items(source)
-        ]
+        self.source = [_load_if_sweep(item) for item in items(source)]
         self._sweeps = [item for item in self.source if isinstance(item, Sweep)]
-        summaries = [summary for sweep in self._sweeps for summary in sweep.summaries]
-        self._faults = [row for summary in summaries for row in summary.rows("faults")]
+        self._faults: list[Row] = []
         self._paths: dict[str, str] = {}
         self._texts: dict[tuple[str, str], str] = {}
         self._units: dict[str, str] = {}
-        for summary in summaries:
-            for path, number in summary.numbers.items():
-                self._units[setting_column(path)] = number.unit
-            columns = cells(summary.varied, summary.numbers).items()
-            for (column, cell), (path, text) in zip(columns, summary.varied.items(), strict=True):
-                self._paths[column] = path
-                self._texts[column, str(cell)] = text
+        for sweep in self._sweeps:
+            for summary in sweep.summaries:
+                self._learn_settings(summary)
+
+    def _learn_settings(self, summary: Summary) -> None:
+        """Note how the user wrote the varied settings of a configuration, which a table no longer shows."""
+        self._faults += summary.rows("faults")
+        for path, number in summary.numbers.items():
+            self._units[setting_column(path)] = number.unit
+        columns = cells(summary.varied, summary.numbers).items()
+        for (column, cell), (path, text) in zip(columns, summary.varied.items(), strict=True):
+            self._paths[column] = path
+            self._texts[column, str(cell)] = text
 
     def name(self, column: str) -> str:
         """Return the name of a column of the table of runs, such as "pause duration"."""
@@ -71,7 +75,7 @@ class Captions:
         """Yield a sentence for each reason why runs have none of `metrics`, the first of which it names."""
         for sweep in self._sweeps:
             if sweep.unfinished:
-                yield report_missing_runs(sweep.summary.runs, sweep.planned).text
+                yield sweep._missing_runs.text
         # A table that was made by hand may lack any of these columns.
         values = runs.filter([name + bound for name in metrics for bound in ("", AT_LEAST)])
         absent = runs[values.isna().all(axis=1).to_numpy()]
@@ -92,3 +96,10 @@ class Captions:
                 )
         elif others:
             yield f"Left out of {quantity}: {others:,} of {total}, which did not measure it."
+
+
+def _load_if_sweep(item: SourceItem) -> SourceItem:
+    """Load a saved sweep. Saved runs stay on disk, so that only one at a time is in memory."""
+    if isinstance(item, Path) and is_sweep(item):
+        return read_sweep(item)
+    return item

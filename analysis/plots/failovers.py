@@ -80,21 +80,16 @@ def failover_cdf(
     """
     if not isinstance(metric, str) or metric not in TIMES:
         raise UserError(f"metric {metric!r} is not one of {', '.join(TIMES)}")
-    which, planned = TIMES[metric]
     captions = Captions(source)
     changes = per_run.table(captions.source, "leader_changes")
-    table = changes[changes["planned"] == planned].reset_index(drop=True)
+    table = changes[changes["planned"] == TIMES[metric].planned].reset_index(drop=True)
     has_runs = not any(isinstance(part, pd.DataFrame) for part in captions.source)
     runs = per_run.runs(captions.source) if has_runs else changes
     keys = group_columns(runs if by is None else table, by)
     of_run = [key for key in keys if key in run_columns(runs)]
 
-    plotted = {captions.label(of_run, key) for key, _ in group_rows(table, of_run)}
-    absent = [
-        captions.label(of_run, key)
-        for key, _ in group_rows(runs, of_run)
-        if captions.label(of_run, key) not in plotted
-    ]
+    plotted = _label_groups(table, of_run, captions)
+    absent = [label for label in _label_groups(runs, of_run, captions) if label not in plotted]
 
     # Faults of different scenarios can have the same index.
     if by is None and (len(by_line(rows_of(table))) > 1 or table["cause"].nunique() > 1):
@@ -105,16 +100,24 @@ def failover_cdf(
             keys.append("fault")
     curves = {}
     for key, rows in group_rows(table, keys):
-        times = rows[f"{which}_time"]
-        lower_bounds = rows[f"{which}_time{AT_LEAST}"]
-        observed = map(Observed, times.fillna(lower_bounds), times.isna())
-        curves[captions.label(keys, key)] = Distribution(
-            metric, "seconds", {i: [o] for i, o in enumerate(observed)}
-        )
+        curves[captions.label(keys, key)] = _collect_times(rows, metric)
     if curves:
-        curves |= {name: Distribution(metric, "seconds") for name in absent}
+        for name in absent:  # the legend still names them
+            curves[name] = Distribution(metric, "seconds")
     ax = cdf(curves, metric.replace("_", " "), ax)
     return footnote(ax, captions.describe_omissions(runs, metric) if has_runs else ())
+
+
+def _label_groups(table: pd.DataFrame, columns: list[str], captions: Captions) -> list[str]:
+    return [captions.label(columns, key) for key, _ in group_rows(table, columns)]
+
+
+def _collect_times(changes: pd.DataFrame, metric: str) -> Distribution:
+    """Return one of `TIMES` for these leader changes. One that had not ended has only its lower bound."""
+    column = f"{TIMES[metric].which}_time"
+    times = changes[column]
+    observations = map(Observed, times.fillna(changes[column + AT_LEAST]), times.isna())
+    return Distribution(metric, "seconds", {i: [observed] for i, observed in enumerate(observations)})
 
 
 @apply_style
@@ -129,35 +132,50 @@ def cdf(
     if not curves:
         return placeholder(ax, "\n".join([f"no {quantity} was measured", *notes]))
     earlier_lines = len(ax.get_lines())  # the user's own, which the legend leaves out
-    ended = [[value for value, censored in row.observations if not censored] for row in curves.values()]
+    ended = [_list_ended(row) for row in curves.values()]
     longest = max((values[-1] for values in ended if values), default=0)
-    is_log = any(0 < values[len(values) // 2] * LOG_RATIO < longest for values in ended if values)
-    left = min(value for values in ended for value in values if value) / 1.5 if is_log else 0
-    right = longest * (1.5 if is_log else 1.05) or 1
+    scale, left, right = _choose_axis(ended, longest)
     for number, ((name, row), values) in enumerate(zip(curves.items(), ended, strict=True)):
-        if not (count := len(row.observations)):
+        count = len(row.observations)
+        if not count:
             ax.plot([], [], " ", label=f"{name}: none in any run")
             continue
+        # The curve rises by one step at each value, and then runs on to the right edge.
         y = np.append(np.arange(len(values) + 1), len(values)) / count
-        median, most = (row.format(row.percentile(percentile)) for percentile in ("p50", "max"))
-        counted = (
-            f", {count - len(values):,} of {count:,} not recovered"
-            if len(values) < count
-            else f" (n = {count:,})"
-        )
-        text = f"{name}: median {median}, max {most}{counted}"
-        ax.step([left, *values, right], y, where="post", label=text, **line_style(number))
+        label = f"{name}: {_describe_curve(row, len(values), count)}"
+        ax.step([left, *values, right], y, where="post", label=label, **line_style(number))
     for note in notes:
         ax.plot([], [], " ", label=note)
     ax.set_ylim(-0.03, 1.03)
     ax.yaxis.set_major_formatter("{x:.0%}")
-    ax.set(xscale="log" if is_log else "linear", xlim=(left, right), xlabel=f"{quantity} (s)")
+    ax.set(xscale=scale, xlim=(left, right), xlabel=f"{quantity} (s)")
     ax.set_ylabel("cumulative fraction")
     ax.xaxis.set_major_formatter("{x:g}")
     if not longest:
         ax.set_xticks([])
     legend_below(ax, ax.get_lines()[earlier_lines:])
     return ax
+
+
+def _list_ended(row: Distribution) -> list[float]:
+    """Return the durations that ended within their run, in ascending order."""
+    return [value for value, censored in row.observations if not censored]
+
+
+def _choose_axis(ended: Sequence[Sequence[float]], longest: float) -> tuple[str, float, float]:
+    """Return the scale of the x axis for the sorted durations of each curve, and its two ends."""
+    medians = [values[len(values) // 2] for values in ended if values]
+    if any(0 < median * LOG_RATIO < longest for median in medians):
+        shortest = min(value for values in ended for value in values if value)
+        return "log", shortest / 1.5, longest * 1.5
+    return "linear", 0, longest * 1.05 or 1
+
+
+def _describe_curve(row: Distribution, ended: int, count: int) -> str:
+    text = f"median {row.format(row.percentile('p50'))}, max {row.format(row.percentile('max'))}"
+    if ended < count:
+        return f"{text}, {count - ended:,} of {count:,} not recovered"
+    return f"{text} (n = {count:,})"
 
 
 # Failover phases ---------------------------------------------------------------------------------

@@ -47,6 +47,7 @@ from analysis.plots.style import (
     truncate,
 )
 from analysis.render.lanes import LaneSegment, first_anomalies, outages, parts, roles, strikes
+from analysis.render.lanes.data import Period
 from analysis.tables.per_run import Source, sweeps
 from protocols.api import SECOND
 from sim.errors import UserError
@@ -158,6 +159,11 @@ def _seconds(at_ns: int) -> float:
     return max(0, at_ns) / SECOND
 
 
+def _locate(period: Period) -> tuple[float, float]:
+    """Return the two ends of a period on the time axis."""
+    return _seconds(period.from_ns), _seconds(period.to_ns)
+
+
 def _label(noun: str, duration_ns: int, has_ended: bool) -> list[str]:
     """Return a long and a short label, such as "outage 2.1 s" and "2.1 s"."""
     duration = format_observed(Observed(duration_ns / SECOND, censored=not has_ended))
@@ -170,7 +176,7 @@ def _build_fault_rows(facts: Facts) -> Iterator[_Row]:
         bars = []
         for fault in faults:
             nodes = truncate(", ".join(fault.nodes), 40)
-            bars.append(Bar(_seconds(fault.from_ns), _seconds(fault.to_ns), grey(0.22), [nodes]))
+            bars.append(Bar(*_locate(fault), grey(0.22), [nodes]))
         yield _Row(truncate(name, 60), bars)
 
 
@@ -221,7 +227,7 @@ def _build_service_row(metrics: Metrics) -> _Row:
         noun = "partial outage" if outage.is_partial else "outage"
         color = grey(QUIET if outage.is_partial else SOFT)
         labels = _label(noun, outage.duration_ns, outage.recovered)
-        bars.append(Bar(_seconds(outage.from_ns), _seconds(outage.to_ns), color, labels))
+        bars.append(Bar(*_locate(outage), color, labels))
     return _Row("service", bars, total)
 
 
@@ -232,7 +238,7 @@ def _build_split_brain_row(facts: Facts) -> _Row:
     bars = []
     for incident in incidents:
         labels = _label("split brain for", incident.duration_ns, incident.recovered)
-        bars.append(Bar(_seconds(incident.from_ns), _seconds(incident.to_ns), ANOMALY, labels))
+        bars.append(Bar(*_locate(incident), ANOMALY, labels))
     return _Row("split brain", bars, format_count(len(incidents), "incident"), is_unsafe=True)
 
 
@@ -279,7 +285,7 @@ def _draw_behind_nodes(ax: Axes, faults: Sequence[_Row], nodes: int, facts: Fact
         starts_s = [bar.from_s for bar in row.bars]
         ax.vlines(starts_s, y, top + nodes, color=grey(QUIET), linewidth=0.6, zorder=0.2)
     for incident in facts.split_brain:
-        period_s = [_seconds(incident.from_ns), _seconds(incident.to_ns)]
+        period_s = _locate(incident)
         ax.fill_between(period_s, top, top + nodes, fc=tint(ANOMALY, 0.3), ec=ANOMALY, lw=0.8, zorder=0.4)
 
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Hashable
+
 from matplotlib.axes import Axes
 
 from analysis.plots.captions import Captions
@@ -66,12 +68,7 @@ def message_cost(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
     labels = [captions.label(keys, key) for key, _ in groups]
     ax = axes_or_new(ax, 10 + measure_rows_em(labels, gap_em=1.8) + 1.5 * len(notes))
     try:
-        sent = per_run.table(captions.source, "messages")
-        kinds = sent["type"].where(
-            sent["type"].isin(sent["type"].value_counts().index[:MAX_MESSAGE_TYPES]), "others"
-        )
-        by_group = group_rows(sent.assign(type=kinds), group_columns(sent, keys))
-        fractions = {key: rows["type"].value_counts(normalize=True).to_dict() for key, rows in by_group}
+        fractions = _measure_fractions_by_type(captions.source, keys)
     except UserError:  # the runs have no full traces
         fractions = {}
     names = dict.fromkeys(kind for by_type in fractions.values() for kind in by_type)
@@ -87,3 +84,13 @@ def message_cost(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
     ax.set_xlabel("messages per simulated second")
     legend_below(ax, [swatch(str(kind), *style) for kind, style in styles.items()])
     return footnote(ax, notes)
+
+
+def _measure_fractions_by_type(source: Source, keys: list[str]) -> dict[object, dict[Hashable, float]]:
+    """Return for each group of runs which fraction of its messages had each type."""
+    sent = per_run.table(source, "messages")
+    types = sent["type"]
+    most_frequent = types.value_counts().index[:MAX_MESSAGE_TYPES]
+    shown_types = types.where(types.isin(most_frequent), "others")
+    groups = group_rows(sent.assign(type=shown_types), group_columns(sent, keys))
+    return {key: rows["type"].value_counts(normalize=True).to_dict() for key, rows in groups}

@@ -41,7 +41,7 @@ from analysis.plots.style import (
 from analysis.tables.across_runs import configuration_columns, group_rows
 from analysis.tables.per_run import Source, require
 
-_HARMS = {"split_brain_time": "split brain", "lost_writes": "lost writes"}
+_PROBLEMS = {"split_brain_time": "split brain", "lost_writes": "lost writes"}
 """The metrics that are shown beside availability, because they can raise it, and their names in a plot."""
 _UNSAFE = "UNSAFE"
 _UNFINISHED = "unfinished"
@@ -178,12 +178,12 @@ class _Cell:
 
 
 def _summarise(runs: pd.DataFrame, metric: str, unit: str, column: int, row: int) -> _Cell:
-    """Return the mean of a cell, and what it hides: harm that raises availability, and missing values."""
+    """Return the mean of a cell, and what it hides: problems that raise availability, and missing values."""
     remarks = []
     if metric in ("availability", "downtime"):
         if "unsafe" in runs and runs["unsafe"].any():
             remarks.append(_UNSAFE)
-        remarks += [words for name, words in _HARMS.items() if name in runs and (runs[name] > 0).any()]
+        remarks += [words for name, words in _PROBLEMS.items() if name in runs and (runs[name] > 0).any()]
 
     mean = np.nan
     if runs.filter([metric + AT_LEAST]).notna().any(axis=None):

@@ -109,25 +109,34 @@ def draw_bars(figure: Figure, panels: Sequence[Panel], cases: Sequence[Case]) ->
         for middle in middles[::2]:
             ax.axhspan(middle - height / 2, middle + height / 2, color=grey(FAINT / 2), lw=0, zorder=0)
         ax.set(title=panel.title, xlabel=panel.axis_label, ylim=(height * len(cases), 0))
-        # The values stand to the right of the bars.
-        if panel.is_fraction:
-            ax.set(xlim=(0, 1.45), xticks=[0, 0.5, 1])
-            ax.xaxis.set_major_formatter("{x:.0%}")
-        else:
-            room = 2.1 if panel.spread is split_brain_time else 1.35
-            ax.set_xlim(0, room * max(ax.dataLim.x1, 0) or 1)
-            ax.locator_params(axis="x", nbins=4)
+        _leave_room_for_values(ax, panel)
         ax.grid(False)
         ax.yaxis.set_visible(ax is axes[0])
     axes[0].set_yticks(list(labels), list(labels.values()))
     axes[0].tick_params(axis="y", length=0)
-    widest_px = max(label.get_window_extent().width for label in axes[0].get_yticklabels())
-    indent = em(1.5) + widest_px * 72 / figure.dpi
+    _name_cases(axes[0], cases, middles)
+
+
+def _leave_room_for_values(ax: Axes, panel: Panel) -> None:
+    """Extend the x axis, because the values stand to the right of the bars."""
+    if panel.is_fraction:
+        ax.set(xlim=(0, 1.45), xticks=[0, 0.5, 1])
+        ax.xaxis.set_major_formatter("{x:.0%}")
+    else:
+        room = 2.1 if panel.spread is split_brain_time else 1.35
+        ax.set_xlim(0, room * max(ax.dataLim.x1, 0) or 1)
+        ax.locator_params(axis="x", nbins=4)
+
+
+def _name_cases(ax: Axes, cases: Sequence[Case], middles: Sequence[float]) -> None:
+    """Write the name of each case to the left of the labels of its bars."""
+    widest_px = max(label.get_window_extent().width for label in ax.get_yticklabels())
+    indent = em(1.5) + widest_px * 72 / ax.figure.dpi
     for middle, case in zip(middles, cases, strict=True):
         is_ambiguous = any(other.title == case.title and other.scenario != case.scenario for other in cases)
         name = truncate(case.scenario if is_ambiguous else case.title, 60)
-        text = literal(fill(escape(add_settings(name, case.settings)), 24, max_lines=height))
-        axes[0].annotate(
+        text = literal(fill(escape(add_settings(name, case.settings)), 24, max_lines=count_rows(case)))
+        ax.annotate(
             text, (0, middle), (-indent, 0), textcoords="offset points",
             ha="right", va="center", weight="bold",
         )  # fmt: skip

@@ -11,7 +11,7 @@ from collections import Counter
 from collections.abc import Sequence
 from operator import attrgetter
 
-from analysis.formatting import format_duration
+from analysis.formatting import format_count, format_duration
 from analysis.measures.facts import Facts
 from analysis.measures.interruptions import Interruption
 from sim.trace.records import (
@@ -23,6 +23,7 @@ from sim.trace.records import (
     LockDeleted,
     Paused,
     Started,
+    WriteReachedStore,
 )
 from sim.trace.wording import join_words, name_nodes, name_parts, were, with_article
 
@@ -59,6 +60,16 @@ def describe_fault(fault: FaultStarted, facts: Facts) -> str:
             nodes = tuple(node for node in fault.targets if node in started)
             return f"{targeted}, which started {name_nodes(nodes)}"
     return fault.event
+
+
+def name_fault(fault: FaultStarted) -> str:
+    """Return the user's name for a fault, or else its kind, such as "partition"."""
+    return fault.description or fault.noun
+
+
+def describe_accepted(writes: Sequence[WriteReachedStore], facts: Facts) -> str:
+    """Return a clause for some writes to one store, such as "the store accepted 2 writes"."""
+    return f"{facts.start.store_name(writes[0].resource)} accepted {format_count(len(writes), 'write')}"
 
 
 def _list_deleted_locks(fault: FaultStarted, facts: Facts) -> list[str]:

@@ -69,10 +69,12 @@ def _blocks(blocks: Sequence[Block], level: int) -> Iterator[str]:
 
 
 def _table(table: Table) -> str:
-    rows = [
-        [_escape(column.title) for column in table.columns],
-        ["--:" if column.kind == "number" else ":--" for column in table.columns],
-    ]
+    titles = []
+    alignments = []
+    for column in table.columns:
+        titles.append(_escape(column.title))
+        alignments.append("--:" if column.kind == "number" else ":--")
+    rows = [titles, alignments]
     for first, *others in table.rows:
         indent = "&emsp;" if first.startswith(" ") else ""
         rows.append([indent + _escape(first), *map(_escape, others)])

@@ -99,14 +99,17 @@ class Answer:
     def listed(self) -> list[Finding]:
         """The findings that are shown in a list, which leaves out hidden details and repetitions."""
         deciding = self.conclusion.finding if self.conclusion else None
-        shown = (f for f in self.findings if self.verbose or f.severity is not Severity.DETAIL)
-        return [finding for finding in shown if finding != deciding and finding.code not in self.tabulated]
+        return [each for each in self._shown if each != deciding and each.code not in self.tabulated]
 
     @property
     def details(self) -> list[Code]:
         """The further lines of the findings that are shown, such as tracebacks."""
-        shown = (f for f in self.findings if self.verbose or f.severity is not Severity.DETAIL)
-        return [Code(detail) for detail in dict.fromkeys(f.detail.rstrip() for f in shown) if detail]
+        distinct = dict.fromkeys(finding.detail.rstrip() for finding in self._shown)
+        return [Code(detail) for detail in distinct if detail]
+
+    @property
+    def _shown(self) -> list[Finding]:
+        return [each for each in self.findings if self.verbose or each.severity is not Severity.DETAIL]
 
     def as_dict(self) -> dict[str, Any]:
         """Return the `findings`, and under `text` what a screen shows, as JSON values."""

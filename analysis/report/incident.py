@@ -35,10 +35,10 @@ from analysis.render import (
     NextStep,
     Paragraph,
     Section,
-    Severity,
     Table,
 )
 from analysis.render.downtime import downtime_of, remarks_on
+from analysis.render.faults import describe_accepted, name_fault
 from analysis.replay_command import ReplayCommand
 from analysis.summary.events import events_table
 from analysis.summary.runs import anomaly_title
@@ -52,7 +52,7 @@ _HARMS = (
     *ANOMALY_CODES.values(), "anomaly", "fenced-sections-overlap", "fenced-split-brain",
     "declared-stale-read", "split-brain-at-end",
 )  # fmt: skip
-"""The findings that report harm, besides those that are unsafe or errors."""
+"""The findings that report damage, besides those that are unsafe or errors."""
 _NOTES_ON_DOWNTIME = (
     "quorum-lost", "failover-impossible", "leader-never-served", "first-leader-disturbed",
     "only-leadership-measured", "rare-requests",
@@ -105,7 +105,7 @@ def incident_page(
         command: The command that repeats the run, if there is one.
     """
     metrics = picture.metrics
-    facts = picture.metrics.facts
+    facts = metrics.facts
     findings = answer.findings
     happened = events_table(facts, _EVENTS_MAX, brief=True)
     happened = happened or [Paragraph("No fault struck, and no leader was replaced.")]
@@ -118,7 +118,7 @@ def incident_page(
     blocks = [
         Section("What happened", happened),
         Section("For how long", [*_downtime(metrics), *_notes(findings, _NOTES_ON_DOWNTIME)]),
-        Section("What was harmed", [*_harm(metrics, findings), *_notes(findings, _NOTES_ON_HARM)]),
+        Section("What was harmed", [*_describe_damage(metrics, findings), *_notes(findings, _NOTES_ON_HARM)]),
         Section("What would have prevented it", prevention),
         Section(
             "Details for engineers",
@@ -139,7 +139,7 @@ def incident_page(
 def _qualifies_the_page(finding: Finding) -> bool:
     """Return whether a finding is a warning about this run, rather than about what else might happen."""
     is_hypothetical = finding.is_broken_rule or finding.code == "safety-not-guaranteed"
-    return finding.is_serious and not (_is_harm(finding) or is_hypothetical)
+    return finding.is_serious and not (_reports_damage(finding) or is_hypothetical)
 
 
 def _conclusion(verdict: Conclusion, metrics: Metrics, analysis: IncidentAnalysis | None) -> Conclusion:
@@ -179,18 +179,20 @@ def _notes(findings: Sequence[Finding], codes: Sequence[str]) -> list[Paragraph]
 
 def _downtime(metrics: Metrics) -> Iterator[Block]:
     facts = metrics.facts
-    outages = metrics.facts.outages
+    outages = facts.outages
+    measured = facts.availability
     if metrics["availability"] is None:
         yield Paragraph("The downtime was not measured.")
         return
-    period = f"from {_time(facts.availability.from_ns, facts)} to {_time(facts.availability.to_ns, facts)}"
-    if not facts.availability.downtime_ns and not outages:
+    period = f"from {_time(measured.from_ns, facts)} to {_time(measured.to_ns, facts)}"
+    if not measured.downtime_ns and not outages:
         yield Paragraph(f"There was no downtime {period}.")
         return
-    total = f"The downtime was {format_duration(facts.availability.downtime_ns)}"
-    if outages and not outages[-1].recovered:
-        total = f"The downtime was at least {format_duration(facts.availability.downtime_ns)}"
+    downtime = format_duration(measured.downtime_ns)
+    total = f"The downtime was {downtime}"
     if outages:
+        if not outages[-1].recovered:
+            total = f"The downtime was at least {downtime}"
         total += f", in {format_count(len(outages), 'outage')}"
     share = format_time_share(metrics["availability"])
     if facts.has_workload:
@@ -211,25 +213,25 @@ def _downtime(metrics: Metrics) -> Iterator[Block]:
 
 def _cause(outage: Outage) -> str:
     if outage.fault:
-        return outage.fault.description or outage.fault.noun
+        return name_fault(outage.fault)
     return "no fault" if outage.cause == "none" else outage.cause
 
 
 # What was harmed ------------------------------------------------------------------------------------
 
 
-def _is_harm(finding: Finding) -> bool:
-    return finding.severity in (Severity.UNSAFE, Severity.ERROR) or finding.code in _HARMS
+def _reports_damage(finding: Finding) -> bool:
+    return finding.verdict == "fail" or finding.code in _HARMS
 
 
-def _harm(metrics: Metrics, findings: Sequence[Finding]) -> Iterator[Block]:
+def _describe_damage(metrics: Metrics, findings: Sequence[Finding]) -> Iterator[Block]:
     facts = metrics.facts
-    harms = [_in_own_names(finding, metrics) for finding in findings if _is_harm(finding)]
+    sentences = [_in_own_names(finding, metrics) for finding in findings if _reports_damage(finding)]
     if share := metrics["failed_writes"]:
         timeout = format_duration(facts.start.client_timeout_ns)
         failed = "failed, were lost" if metrics["lost_writes"] else "failed"
-        harms.append(f"{format_share(share)} of the writes {failed} or took over {timeout}.")
-    yield from map(Paragraph, dict.fromkeys(harms) or ["No harm was found, apart from any downtime."])
+        sentences.append(f"{format_share(share)} of the writes {failed} or took over {timeout}.")
+    yield from map(Paragraph, dict.fromkeys(sentences) or ["No harm was found, apart from any downtime."])
     titles = {"split_brain_time": "split brain (two leaders that act at once)"} | {
         name: anomaly_title(name) for name in ANOMALY_CODES
     }
@@ -258,9 +260,7 @@ def _in_own_names(finding: Finding, metrics: Metrics) -> str:
     if finding.code == "stale-write" and facts.stale_writes:
         writes = facts.stale_writes
         nodes = join_words(list(dict.fromkeys(write.node for write in writes)))
-        accepted = (
-            f"{facts.start.store_name(writes[0].resource)} accepted {format_count(len(writes), 'write')}"
-        )
+        accepted = describe_accepted(writes, facts)
         return capitalise(f"{accepted} from {nodes}, which had already been replaced as leader.")
     is_overlap = finding.fields.get("property") == "exclusive_leadership"
     if facts.split_brain and (is_overlap or finding.code == "split-brain"):
@@ -279,7 +279,7 @@ def _without_search(
     facts: Facts, findings: Sequence[Finding], command: ReplayCommand | None
 ) -> Iterator[Block]:
     """Yield the command that searches for a remedy. One that was not tried may not help, so none is named."""
-    if not facts.outages and not any(map(_is_harm, findings)):
+    if not facts.outages and not any(map(_reports_damage, findings)):
         yield Paragraph("This run had no outage, and no harm whose cause could be searched for.")
         return
     text = "No change was tested for this page."

@@ -92,17 +92,18 @@ def _comparison(sweep: Sweep, comparison: Comparison, svg: bytes | None) -> Answ
     """Return the table and the plot, followed by a folded section for each row."""
     names = {summary: comparison.name(summary) for summary in sweep.summaries}
     worst = sorted(names, key=lambda summary: rank_of(summary.status))[:MAX_CONFIGURATIONS]
-    rows = [
-        Section(name, list(_describe_row(sweep, summary, summary in worst)), folded=True)
-        for summary, name in names.items()
-        if summary.runs
-    ]
+    rows = []
+    for summary, name in names.items():
+        if summary.runs:
+            rows.append(Section(name, list(_describe_row(sweep, summary, summary in worst)), folded=True))
+
     answer = sweep._answer()
     subject = list(answer.subject)
     blocks = list(answer.blocks)
     if len({summary.scenario for summary in names}) == 1:
         subject += _faults(sweep.summaries)
-        blocks += [block if isinstance(block, Section) else _fold(block) for block in _distributions(names)]
+        for block in _distributions(names):
+            blocks.append(block if isinstance(block, Section) else _fold(block))
     else:
         described = {summary.scenario: summary.description for summary in names if summary.description}
         if described:
@@ -204,19 +205,7 @@ def _distributions(names: Mapping[Summary, str]) -> Iterator[Plot | Section]:
 
     Failover times are folded away where they hardly differ from the election times.
     """
-    figures: dict[str, dict[str, Distribution]] = {}
-    left_out: dict[tuple[str, str], str] = {}
-    for summary, name in names.items():
-        for row in summary.by_fault if summary.runs > 1 else ():
-            title = f"{row.label}: {row.cause}" if name else row.label
-            title = title[:1].upper() + title[1:]
-            curve = name or row.cause
-            figures.setdefault(title, {})[curve] = row
-            if absent := summary.runs - row.runs:
-                total = format_count(summary.runs, "run")
-                left_out[title, curve] = (
-                    f"{curve}: {absent:,} of {total} left out, which did not measure this"
-                )
+    figures, left_out = _group_curves(names)
     is_failover_slow = any(map(has_slow_failover, names))
     for title, curves in figures.items():
         if all(observed.censored for row in curves.values() for observed in row.observations):
@@ -227,7 +216,31 @@ def _distributions(names: Mapping[Summary, str]) -> Iterator[Plot | Section]:
             title = f"{title} (the first {MAX_CURVES} of {len(curves):,})"
         plot = _plot(title, plots.cdf(shown, "duration", notes=notes))
         is_failover = any(row.metric == "failover_time" for row in curves.values())
-        yield _fold(plot) if is_failover and not is_failover_slow else plot
+        if is_failover and not is_failover_slow:
+            yield _fold(plot)
+        else:
+            yield plot
+
+
+def _group_curves(
+    names: Mapping[Summary, str],
+) -> tuple[dict[str, dict[str, Distribution]], dict[tuple[str, str], str]]:
+    """Return the curves by the title of their figure and their name, and a note for any that lacks runs."""
+    figures: dict[str, dict[str, Distribution]] = {}
+    left_out = {}
+    for summary, name in names.items():
+        if summary.runs <= 1:
+            continue
+        total = format_count(summary.runs, "run")
+        for row in summary.by_fault:
+            title = f"{row.label}: {row.cause}" if name else row.label
+            title = title[:1].upper() + title[1:]
+            curve = name or row.cause
+            figures.setdefault(title, {})[curve] = row
+            if absent := summary.runs - row.runs:
+                note = f"{curve}: {absent:,} of {total} left out, which did not measure this"
+                left_out[title, curve] = note
+    return figures, left_out
 
 
 def _results(run: Result) -> list[Block]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
+from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from itertools import pairwise
@@ -19,11 +20,13 @@ from analysis.measures.outages import Outage
 from analysis.render import Block, Column, Paragraph, Table
 from analysis.render.downtime import downtime_of, remarks_on
 from analysis.render.faults import (
+    describe_accepted,
     describe_cut,
     describe_fault,
     describe_interruption,
     find_untold_cuts,
     is_told_by,
+    name_fault,
 )
 from analysis.render.finding import violation_code
 from analysis.render.lanes import first_anomalies
@@ -46,7 +49,7 @@ from sim.trace.wording import join_words
 _NEGLIGIBLE = 0.2
 """Times that differ by less than this fraction are not both shown."""
 _ALIKE_MAX = 3
-"""How many events of one harm outweigh all others. More would crowd out the faults that led to them."""
+"""How many events of one problem outweigh all others. More would crowd out the faults that led to them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,13 +72,13 @@ def events_table(facts: Facts, limit: int | None, brief: bool = False) -> list[B
         return []
     most_serious = sorted(range(len(found)), key=lambda index: -found[index].weight)[:limit]
     shown = [found[index] for index in sorted(most_serious)]
+    time_of_day_ns = facts.start.time_of_day_ns
     rows = [
-        [format_instant(event.at_ns, facts.start.time_of_day_ns), event.what, "; ".join(event.effects)]
-        for event in shown
+        [format_instant(event.at_ns, time_of_day_ns), event.what, "; ".join(event.effects)] for event in shown
     ]
     blocks: list[Block] = [Table([Column(kind="number"), Column(), Column()], rows)]
     if shown[0].at_ns < 0:
-        end = format_instant(0, facts.start.time_of_day_ns)
+        end = format_instant(0, time_of_day_ns)
         blocks.append(Paragraph(f"The time before {end} is the warm-up.", minor=True))
     if len(shown) < len(found):
         text = f"These are the {len(shown)} most serious of {len(found):,} events."
@@ -92,50 +95,78 @@ def events(facts: Facts, brief: bool = False) -> list[Event]:
     `brief` is for a reader who does not operate the system. It leaves out the other durations of an outage,
     and what programs reported.
     """
-    untold = {outage.from_ns: outage for outage in facts.outages}
-    by_fault: dict[int, list[Event]] = {id(span.start): [] for span in facts.faults}
-    interruptions = {(hit.node, hit.from_ns): hit for hit in _find_separate_interruptions(facts)}
-    found = [Event(cut.at_ns, describe_cut(cut, facts)) for cut in find_untold_cuts(facts)]
+    story = _Story(facts, brief)
+    for change in facts.leader_changes:
+        story.tell_change(change)
+    for outage in story.untold_outages.values():
+        story.tell_outage(outage)
+
+    found = [_fault(span, story.effects_of[id(span.start)], facts) for span in facts.faults]
+    for cut in find_untold_cuts(facts):
+        found.append(Event(cut.at_ns, describe_cut(cut, facts)))
     for refusal in facts.of(StartRefused):
         found.append(Event(refusal.at_ns, f"{refusal.node} could not start", (refusal.reason,), SECOND))
-    for change in facts.leader_changes:
-        during = (outage for outage in _outages_during(change, facts) if outage.leader_change)
-        own = next((untold.pop(outage.from_ns) for outage in during if outage.from_ns in untold), None)
-        event = _leader_change(change, facts, own, brief)
-        fault = change.fault or (own.fault if own else None)
-        if interruption := interruptions.pop((change.old.node, change.onset_ns), None):
-            found.append(replace(event, what=_interruption(interruption).what))
-        # The onset may be a last contact well before the fault. An effect is never told before its cause.
-        elif fault and fault.at_ns >= change.onset_ns:
-            by_fault[id(fault)].append(event)
-        elif change.fault:
-            cause = f"cause: {change.fault.description or change.fault.noun}"
-            found.append(replace(event, effects=(*event.effects, cause)))
-        else:
-            found.append(event)
-    for outage in untold.values():
-        event = _outage(outage, brief)
-        simultaneous = [key for key in interruptions if key[1] == outage.from_ns]
-        if simultaneous:  # of several, the outage is listed after the last
-            interruption = interruptions.pop(simultaneous[-1])
-            found.append(replace(event, what=_interruption(interruption).what))
-        # An effect is shown at the time of its fault, so an outage that began much later is its own event.
-        elif outage.fault and abs(outage.fault.at_ns - outage.from_ns) <= SECOND:
-            by_fault[id(outage.fault)].insert(0, event)
-        else:
-            found.append(_name_origin(event, outage, facts))
-    faults = [_fault(span, by_fault[id(span.start)], facts) for span in facts.faults]
-    found += map(_interruption, interruptions.values())
+    found += story.separate
+    found += map(_interruption, story.untold_interruptions.values())
     if not brief:
         found += [*_programs(facts), *_waits(facts)]
-    return sorted([*faults, *found, *_voters(facts), *_harms(facts)], key=lambda event: event.at_ns)
+    found += [*_voters(facts), *_problems(facts)]
+    return sorted(found, key=attrgetter("at_ns"))
+
+
+class _Story:
+    """Decides where each leader change and each outage is told: with its cause, or as a separate event."""
+
+    def __init__(self, facts: Facts, brief: bool) -> None:
+        self._facts = facts
+        self._brief = brief
+        self.untold_outages = {outage.from_ns: outage for outage in facts.outages}
+        self.untold_interruptions = {
+            (hit.node, hit.from_ns): hit for hit in _find_separate_interruptions(facts)
+        }
+        self.effects_of: dict[int, list[Event]] = defaultdict(list)  # by the `id` of a `FaultStarted`
+        self.separate: list[Event] = []
+
+    def tell_change(self, change: LeaderChange) -> None:
+        """Tell a change of leader, with the downtime of its outage unless that has been told."""
+        outage = self._take_outage(change)
+        event = _leader_change(change, self._facts, outage, self._brief)
+        fault = change.fault or (outage.fault if outage else None)
+        if interruption := self.untold_interruptions.pop((change.old.node, change.onset_ns), None):
+            event = replace(event, what=_interruption(interruption).what)
+        # A change may count from a last contact well before the fault. No effect is told before its cause.
+        elif fault and fault.at_ns >= change.onset_ns:
+            self.effects_of[id(fault)].append(event)
+            return
+        elif change.fault:
+            cause = f"cause: {name_fault(change.fault)}"
+            event = replace(event, effects=(*event.effects, cause))
+        self.separate.append(event)
+
+    def _take_outage(self, change: LeaderChange) -> Outage | None:
+        for outage in _outages_during(change, self._facts):
+            if outage.leader_change and outage.from_ns in self.untold_outages:
+                return self.untold_outages.pop(outage.from_ns)
+        return None
+
+    def tell_outage(self, outage: Outage) -> None:
+        """Tell an outage that belongs to no change of leader."""
+        event = _outage(outage, self._brief)
+        simultaneous = [key for key in self.untold_interruptions if key[1] == outage.from_ns]
+        if simultaneous:  # of several, the outage is listed after the last
+            interruption = self.untold_interruptions.pop(simultaneous[-1])
+            self.separate.append(replace(event, what=_interruption(interruption).what))
+        # An effect is shown at the time of its fault, so an outage that began much later is its own event.
+        elif outage.fault and abs(outage.fault.at_ns - outage.from_ns) <= SECOND:
+            self.effects_of[id(outage.fault)].insert(0, event)
+        else:
+            self.separate.append(_name_origin(event, outage, self._facts))
 
 
 def _name_origin(event: Event, outage: Outage, facts: Facts) -> Event:
     """Return the event of an outage that is listed by itself, with where it came from if that is known."""
     if outage.fault:
-        name = outage.fault.description or outage.fault.noun
-        return replace(event, what=f"an outage began (cause: {name})")
+        return replace(event, what=f"an outage began (cause: {name_fault(outage.fault)})")
     if facts.start.warm_up_ns and outage.from_ns == 0:
         return replace(event, what="the warm-up ended during an outage")
     return event
@@ -177,7 +208,7 @@ def _describe_end(interruption: Interruption, since_ns: int) -> str:
 def _describe_span(span: FaultSpan, facts: Facts) -> str:
     """Return what a fault did, and for how long."""
     fault = span.start
-    interruptions = facts.interruptions_by(span.start)
+    interruptions = facts.interruptions_by(fault)
     if is_told_by(fault, interruptions):
         return fault.event + _describe_end(interruptions[0], fault.at_ns)
     clause = describe_fault(fault, facts)
@@ -208,15 +239,19 @@ def _fault(span: FaultSpan, caused: list[Event], facts: Facts) -> Event:
 def _step_down(change: LeaderChange, facts: Facts) -> list[str]:
     """Return how long an impaired leader went on, if it gave up notably before it had a successor."""
     old = change.old
-    onset_ns = change.onset_ns
+    failed_ns = change.onset_ns
     own = facts.leaderships_by_node_and_term.get((old.node, old.term))
     if change.planned or not own or own[0].ended_by == "end":
         return []
-    went_on_ns = own[0].to_ns - onset_ns
-    elapsed_ns = (change.new.since_ns if change.new else facts.duration_ns) - onset_ns
+    went_on_ns = own[0].to_ns - failed_ns
+    elapsed_ns = (change.new.since_ns if change.new else facts.duration_ns) - failed_ns
     if not _NEGLIGIBLE * elapsed_ns < went_on_ns < (1 - _NEGLIGIBLE) * elapsed_ns:
         return []
     return [f"{old.node} stopped leading after {format_duration(went_on_ns)}"]
+
+
+def _counts_from_last_contact(change: LeaderChange) -> bool:
+    return change.from_last_contact and change.onset_ns == change.last_contact_ns
 
 
 def _other_time(change: LeaderChange, outage: Outage | None) -> list[str]:
@@ -226,7 +261,7 @@ def _other_time(change: LeaderChange, outage: Outage | None) -> list[str]:
     if change.planned:
         name = "handover time"
         time = change.failover
-    elif change.from_last_contact and change.onset_ns == change.last_contact_ns:
+    elif _counts_from_last_contact(change):
         name = "election time since the last contact"
     downtime_ns = outage.downtime_ns if outage else 0
     if time.censored or isclose(time.value * SECOND, downtime_ns, rel_tol=_NEGLIGIBLE):
@@ -236,7 +271,8 @@ def _other_time(change: LeaderChange, outage: Outage | None) -> list[str]:
 
 def _leader_change(change: LeaderChange, facts: Facts, outage: Outage | None, brief: bool) -> Event:
     """Return the event of a change. `outage` is the one whose downtime it tells, if any."""
-    old, new = change.old.node, change.new
+    old = change.old.node
+    new = change.new
     effects: list[str] = []
     if outage:
         effects += _outage(outage, brief).effects
@@ -251,8 +287,8 @@ def _leader_change(change: LeaderChange, facts: Facts, outage: Outage | None, br
     if change.cause == "unknown":
         effects.append("cause unknown")
     weight = change.to_ns - change.from_ns if change.recovered else inf
-    what = f"a change of leader from {old} began"  # at the onset, it may still lead for a long time
-    if change.from_last_contact and change.onset_ns == change.last_contact_ns:
+    what = f"a change of leader from {old} began"  # it may still lead for a long time
+    if _counts_from_last_contact(change):
         what = f"last contact with the leader {old}"
     return Event(change.onset_ns, what, tuple(effects), weight)
 
@@ -324,7 +360,7 @@ def _waits(facts: Facts) -> Iterator[Event]:
             yield Event(last.at_ns, f"{last.node} {step}", effects, last.lasts_ns)
 
 
-def _harms(facts: Facts) -> Iterator[Event]:
+def _problems(facts: Facts) -> Iterator[Event]:
     for number, incident in enumerate(facts.split_brain):
         nodes = list(dict.fromkeys(incident.nodes))
         duration = incident.duration_ns / SECOND
@@ -337,20 +373,26 @@ def _harms(facts: Facts) -> Iterator[Event]:
             yield Event(
                 lost.since_ns, f"{lost.node} confirmed the first write that was later lost", (effect,), inf
             )
-    for violation in {violation.property: violation for violation in reversed(facts.of(Violated))}.values():
-        if violation.property == "exclusive_leadership" and facts.split_brain:  # that has its event above
-            continue
-        if violation_code(violation) in ("invariant-violated", "assumption-broken", "liveness-violated"):
-            yield Event(violation.at_ns, f"{violation.property} was violated", (), inf)
-    lost_commits = [
-        violation for violation in facts.of(Violated) if violation_code(violation) == "lost-commit"
-    ]
-    if lost_commits:
-        yield Event(lost_commits[0].at_ns, "the cluster went on without committed entries", (), inf)
+    yield from _violations(facts)
     for mark in first_anomalies(facts.run.records):
         if mark.code not in ("", "lost-write"):  # those have their events above
             yield Event(mark.at_ns, f"{mark.title} began", (), inf)
     yield from _stale_writes(facts)
+
+
+def _violations(facts: Facts) -> Iterator[Event]:
+    """Yield the first violation of each property, and the first loss of committed entries."""
+    violations = facts.of(Violated)
+    first_of_property = {violation.property: violation for violation in reversed(violations)}
+    for name, violation in first_of_property.items():
+        if name == "exclusive_leadership" and facts.split_brain:  # that has an event of its own
+            continue
+        if violation_code(violation) in ("invariant-violated", "assumption-broken", "liveness-violated"):
+            yield Event(violation.at_ns, f"{name} was violated", (), inf)
+    for violation in violations:
+        if violation_code(violation) == "lost-commit":
+            yield Event(violation.at_ns, "the cluster went on without committed entries", (), inf)
+            return
 
 
 def _stale_writes(facts: Facts) -> Iterator[Event]:
@@ -359,9 +401,7 @@ def _stale_writes(facts: Facts) -> Iterator[Event]:
     places = {(record.node, record.term): record.made_at for record in reversed(located)}
     by_leadership = group_by(facts.stale_writes, attrgetter("node", "term"))
     for number, ((node, term), writes) in enumerate(by_leadership.items()):
-        effects = [
-            f"{facts.start.store_name(writes[0].resource)} accepted {format_count(len(writes), 'write')}"
-        ]
+        effects = [describe_accepted(writes, facts)]
         if place := places.get((node, term)):
             effects.append(f"made at {place}")
         weight = inf if number < _ALIKE_MAX else SECOND

@@ -1,4 +1,4 @@
-"""The table of the user's limits, with what the runs observed for each."""
+"""The table of the user's expectations, with what the runs observed for each."""
 
 from __future__ import annotations
 
@@ -18,18 +18,18 @@ _TITLES = ("observed", "median run", "worst run", "in runs")
 _OUTCOMES = {"ok": "ok", "failed": "FAILED", "unknown": "UNKNOWN"}
 
 
-def tabulate_limits(limits: Sequence[CheckResult], runs: Runs) -> Table:
+def tabulate_expectations(checks: Sequence[CheckResult], runs: Runs) -> Table:
     """Return a row for each of these checks, which are merged over all runs."""
-    figures = [_list_figures(check, runs) for check in limits]
-    titles = [title for title in _TITLES if any(own.get(title) for own in figures)]
-    rows = [
-        [_OUTCOMES[check.outcome], check.name, check.limit, *(own.get(title, "") for title in titles)]
-        for check, own in zip(limits, figures, strict=True)
-    ]
-    return Table(
-        [Column(), Column(names_row=True), Column("limit"), *(Column(title, "number") for title in titles)],
-        rows,
-    )
+    columns = [Column(), Column(names_row=True), Column("limit")]
+    rows = [[_OUTCOMES[check.outcome], check.name, check.limit] for check in checks]
+    figures = [_list_figures(check, runs) for check in checks]
+    for title in _TITLES:
+        cells = [own.get(title, "") for own in figures]
+        if any(cells):
+            columns.append(Column(title, "number"))
+            for row, cell in zip(rows, cells, strict=True):
+                row.append(cell)
+    return Table(columns, rows)
 
 
 def _list_figures(check: CheckResult, runs: Runs) -> dict[str, str]:

@@ -100,15 +100,25 @@ def _find_late_first_leader(runs: Runs, are_all_random: bool) -> Iterator[Findin
     early = runs.above_zero("early_faults")
     # After a warm-up the wait for a leader is downtime, and the run has a finding of its own.
     skipped = {*_find_seeds_never_served(runs), *runs.above_zero("warm_up_length")}
-    startups = {seed: time for seed, time in runs.values("startup_time").items() if seed not in skipped}
-    slow = {seed: time for seed, time in startups.items() if time > periods[seed] / 2 > 0}
-    if affected := slow | {seed: time for seed, time in startups.items() if seed in early}:
-        # One run in twenty may be unlucky enough to have no leader yet when a fault strikes.
-        # Random faults often strike that early, and matter only if they delay the leader for long.
-        late = slow if are_all_random else affected
-        code = "first-leader-late" if len(late) > runs.runs // 20 else "first-leader-disturbed"
-        worst = max(affected, key=affected.__getitem__)
-        yield _among(runs, affected, Finding(code, {"duration": affected[worst]}, worst))
+    slow = {}
+    disturbed = {}
+    for seed, time in runs.values("startup_time").items():
+        if seed in skipped:
+            continue
+        if time > periods[seed] / 2 > 0:
+            slow[seed] = time
+        if seed in early:
+            disturbed[seed] = time
+    affected = slow | disturbed
+    if not affected:
+        return
+
+    # One run in twenty may be unlucky enough to have no leader yet when a fault begins.
+    # Random faults often begin that early, and matter only if they delay the leader for long.
+    late = slow if are_all_random else affected
+    code = "first-leader-late" if len(late) > runs.runs // 20 else "first-leader-disturbed"
+    worst = max(affected, key=affected.__getitem__)
+    yield _among(runs, affected, Finding(code, {"duration": affected[worst]}, worst))
 
 
 def _find_seeds_never_served(runs: Runs) -> set[int]:

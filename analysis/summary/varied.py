@@ -35,7 +35,7 @@ def list_settings(varied: Mapping[str, str]) -> list[str]:
 def cells(varied: Mapping[str, str], numbers: Mapping[str, VariedNumber]) -> dict[str, float | str]:
     """Return the varied values of a configuration by column: as numbers if they have one, or else as text.
 
-    >>> cells({"network.latency": "5ms", "title": "a"}, {"network.latency": Number(0.005, "seconds")})
+    >>> cells({"network.latency": "5ms", "title": "a"}, {"network.latency": VariedNumber(0.005, "seconds")})
     {'network_latency': 0.005, 'title': 'a'}
     """
     return {

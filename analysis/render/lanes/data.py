@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from operator import attrgetter
 from typing import Any, Literal, Protocol
@@ -121,10 +121,10 @@ def _split(part: LaneSegment, heard: Sequence[tuple[int, int]]) -> Iterator[Lane
         if at_ns >= part.to_ns:
             break
         if at_ns > since and now != leadership:
-            yield LaneSegment(part.node, part.role, part.condition, leadership, since, at_ns)
+            yield replace(part, leadership=leadership, from_ns=since, to_ns=at_ns)
             since = at_ns
         leadership = now
-    yield LaneSegment(part.node, part.role, part.condition, leadership, since, part.to_ns)
+    yield replace(part, leadership=leadership, from_ns=since)
 
 
 def roles(records: Sequence[Record]) -> list[str]:
@@ -216,13 +216,16 @@ def strikes(records: Sequence[Record]) -> list[FaultOccurrence]:
         if type(record) is LinksCut:
             lost.setdefault(record.at_ns, Counter()).update(node for link in record.links for node in link)
     occurrences = []
-    for span in (span for span in fault_spans(records) if not span.start.missed):
+    for span in fault_spans(records):
         fault = span.start
-        nodes = span.start.targets
+        if fault.missed:
+            continue
+        nodes = fault.targets
         if fault.category == "partition" and span.from_ns in lost:
             links = lost[span.from_ns]
             nodes = nodes or tuple(links)  # a ring partition has no targets
-            nodes = tuple(node for node in nodes if links[node] == max(links[other] for other in nodes))
+            most = max((links[node] for node in nodes), default=0)
+            nodes = tuple(node for node in nodes if links[node] == most)
         occurrences.append(
             FaultOccurrence(fault.fault, fault.noun, fault.description, nodes, span.from_ns, span.to_ns)
         )
@@ -250,11 +253,13 @@ def build_drawing(metrics: Metrics) -> dict[str, Any]:
     facts = metrics.facts
     records = facts.run.records
     start = facts.start
-    led = facts.leaderships
     nodes = nodes_of(records)
-    places = leadership_numbers(led)
     lane = {node: place for place, node in enumerate(nodes)}
-    judged = [record for record in facts.of(WriteReachedStore) if record.node in lane]
+    places = leadership_numbers(facts.leaderships)
+    writes = facts.of(WriteReachedStore)
+    tokens = []
+    if start.has_fenced_store:
+        tokens = [str(term) for _, term in places]
     return {
         "end": max(1, _us(end_ns(records))),
         "time_of_day": None if start.time_of_day_ns is None else _us(start.time_of_day_ns),
@@ -264,52 +269,94 @@ def build_drawing(metrics: Metrics) -> dict[str, Any]:
         "resources": list(start.resources),
         "clients": list(start.clients),
         "client_cuts": list(_client_cuts(records, [*nodes, *start.resources])),
-        "links": [
-            [_us(r.at_ns), type(r) is LinksCut, r.links]
-            for r in records
-            if isinstance(r, (LinksCut, LinksHealed))
-        ],
-        "changes": [
-            # These keep their times in the warm-up, because a countdown may have begun there.
-            *([r.node, "rate", r.at_ns // 1000, 1 + r.rate_ppm / 1e6] for r in facts.of(ClockChanged)),
-            *(
-                [r.node, "condition", _us(r.at_ns), _CONDITIONS[type(r)]]
-                for r in records
-                if isinstance(r, (Crashed, Paused, Resumed, Started)) and r.node not in lane
-            ),
-        ],
-        "leaderships": [
-            [lane[node], *_span([item for item in led if (item.node, item.term) == (node, term)])]
-            for node, term in places
-        ],
-        "tokens": [str(term) for _, term in places] if start.has_fenced_store else [],
-        "exits": [[lane[r.node], _us(r.at_ns), r.reason] for r in facts.of(Exited) if r.node in lane],
-        "parts": [
-            [lane[part.node], part.role, part.condition, part.leadership, *_times(part)]
-            for part in parts(records)
-        ],
-        "owners": [
-            [places[record.node, record.term], _us(record.at_ns)]
-            for record in facts.of(ReadyToServe)
-            if (record.node, record.term) in places
-        ],
-        "faults": [
-            [hit.number, hit.noun, hit.description, [lane[n] for n in hit.nodes if n in lane], *_times(hit)]
-            for hit in strikes(records)
-        ],
+        "links": list(_draw_links(records)),
+        "changes": list(_draw_changes(facts, lane)),
+        "leaderships": list(_draw_leaderships(facts, lane)),
+        "tokens": tokens,
+        "exits": list(_draw_exits(facts, lane)),
+        "parts": list(_draw_parts(records, lane)),
+        "owners": list(_draw_owners(facts, places)),
+        "faults": list(_draw_faults(records, lane)),
         "roles": roles(records),
         "outages": [[*_times(band), band.what, band.downtime, band.remarks] for band in outages(facts)],
-        "split_brain": [
-            [*_times(incident), _label_split(facts, incident.duration_ns)] for incident in facts.split_brain
-        ],
-        "stale": [[lane[r.node], _us(r.at_ns), r.resource] for r in judged if r.is_stale],
-        "refused": [[lane[r.node], _us(r.at_ns), r.resource] for r in judged if not r.accepted],
+        "split_brain": list(_draw_split_brain(facts)),
+        "stale": _draw_writes([write for write in writes if write.is_stale], lane),
+        "refused": _draw_writes([write for write in writes if not write.accepted], lane),
         "anomalies": [[_us(mark.at_ns), mark.title, mark.victim] for mark in _anomalies(records)],
-        "excerpts": [
-            [len(nodes) if title == STALE else lane[node], *map(_us, times), title, places[node, term]]
-            for node, term, times, title in _excerpts(facts)
-        ],
-    }  # fmt: skip
+        "excerpts": list(_draw_excerpts(facts, lane, places)),
+    }
+
+
+_Rows = Iterator[list[object]]
+_LaneNumbers = Mapping[str, int]
+"""The position of each contender and server in the drawing. Stores and clients have none."""
+_Places = Mapping[tuple[str, int], int]
+"""The result of `leadership_numbers`."""
+
+
+def _draw_links(records: Sequence[Record]) -> _Rows:
+    for record in records:
+        if isinstance(record, (LinksCut, LinksHealed)):
+            is_cut = type(record) is LinksCut
+            yield [_us(record.at_ns), is_cut, record.links]
+
+
+def _draw_changes(facts: Facts, lane: _LaneNumbers) -> _Rows:
+    """Yield the changes that no lane shows: of a clock's rate, and of a store's or a client's condition."""
+    for change in facts.of(ClockChanged):
+        # These keep their times in the warm-up, because a countdown may have begun there.
+        yield [change.node, "rate", change.at_ns // 1000, 1 + change.rate_ppm / 1e6]
+    for record in facts.run.records:
+        if isinstance(record, (Crashed, Paused, Resumed, Started)) and record.node not in lane:
+            yield [record.node, "condition", _us(record.at_ns), _CONDITIONS[type(record)]]
+
+
+def _draw_leaderships(facts: Facts, lane: _LaneNumbers) -> _Rows:
+    """Yield a row for each of `leadership_numbers`. A node may have led several times in one term."""
+    for (node, _), spells in facts.leaderships_by_node_and_term.items():
+        yield [lane[node], _us(spells[0].from_ns), _us(spells[-1].to_ns)]
+
+
+def _draw_exits(facts: Facts, lane: _LaneNumbers) -> _Rows:
+    for exited in facts.of(Exited):
+        if exited.node in lane:
+            yield [lane[exited.node], _us(exited.at_ns), exited.reason]
+
+
+def _draw_parts(records: Sequence[Record], lane: _LaneNumbers) -> _Rows:
+    for part in parts(records):
+        yield [lane[part.node], part.role, part.condition, part.leadership, *_times(part)]
+
+
+def _draw_owners(facts: Facts, places: _Places) -> _Rows:
+    """Yield when each leadership became ready to serve."""
+    for ready in facts.of(ReadyToServe):
+        place = places.get((ready.node, ready.term))
+        if place is not None:
+            yield [place, _us(ready.at_ns)]
+
+
+def _draw_faults(records: Sequence[Record], lane: _LaneNumbers) -> _Rows:
+    for fault in strikes(records):
+        lanes = [lane[node] for node in fault.nodes if node in lane]
+        yield [fault.number, fault.noun, fault.description, lanes, *_times(fault)]
+
+
+def _draw_split_brain(facts: Facts) -> _Rows:
+    for incident in facts.split_brain:
+        label = "on waking" if facts.is_split_only_on_waking else format_duration(incident.duration_ns)
+        yield [*_times(incident), label]
+
+
+def _draw_writes(writes: Sequence[WriteReachedStore], lane: _LaneNumbers) -> list[list[object]]:
+    return [[lane[write.node], _us(write.at_ns), write.resource] for write in writes if write.node in lane]
+
+
+def _draw_excerpts(facts: Facts, lane: _LaneNumbers, places: _Places) -> _Rows:
+    store_lane = len(lane)  # below those of the nodes
+    for node, term, times_ns, title in _excerpts(facts):
+        shown_on = store_lane if title == STALE else lane[node]
+        yield [shown_on, *map(_us, times_ns), title, places[node, term]]
 
 
 _CONDITIONS: dict[type, Condition] = {Started: "", Resumed: "", Crashed: "down", Paused: "paused"}
@@ -337,17 +384,13 @@ def _times(interval: Period) -> tuple[int, int]:
     return _us(interval.from_ns), _us(interval.to_ns)
 
 
-def _span(led: Sequence[Leadership]) -> tuple[int, int]:
-    return _us(led[0].from_ns), _us(led[-1].to_ns)
-
-
 VISIBLE_IN_LANES = ("convergence", "stale_write", "exclusive_leadership")
 """The properties whose violation is visible in the lanes: an outage, stale writes and split brain."""
 
 
 @dataclass(frozen=True, slots=True)
 class ViolationMark:
-    """An occurrence of a harm.
+    """An occurrence of a violation or an anomaly.
 
     Attributes:
         code: That of its finding, or "" for a violated property.
@@ -395,11 +438,9 @@ def _excerpts(facts: Facts) -> Iterator[tuple[str, int, tuple[int, int, int], st
     # Each of these keeps the earliest time of a leadership.
     campaigned = {(record.node, record.term): record.at_ns for record in reversed(facts.of(Campaigned))}
     served = {(record.node, record.term): record.at_ns for record in reversed(facts.of(ReadyToServe))}
-    elected = {
-        (leadership.node, leadership.term): leadership.from_ns for leadership in reversed(facts.leaderships)
-    }
-    for node, term in leadership_numbers(facts.leaderships):
-        at_ns = elected[node, term]
+    elected = facts.leaderships_by_node_and_term
+    for (node, term), spells in elected.items():
+        at_ns = spells[0].from_ns
         if at_ns < 0:
             continue
         from_ns = max(campaigned.get((node, term), at_ns - NEAR_NS), at_ns - FAR_NS)
@@ -411,7 +452,3 @@ def _excerpts(facts: Facts) -> Iterator[tuple[str, int, tuple[int, int, int], st
         since = max(0, stale.at_ns - NEAR_NS // 2)
         to = stale.at_ns + NEAR_NS // 3
         yield stale.node, stale.term, (stale.at_ns, since, to), STALE
-
-
-def _label_split(facts: Facts, duration_ns: int) -> str:
-    return "on waking" if facts.is_split_only_on_waking else format_duration(duration_ns)

@@ -118,7 +118,7 @@ def close_up_of(metrics: Metrics, excerpt: Excerpt | None) -> dict[str, Any]:
     run = metrics.facts.run
     index = _most_notable(data, run)
     if index is None:  # nobody was elected, so show how that began
-        at_us = from_us = to_us = data["outages"][0][0] if data["outages"] else 0
+        at_us = from_us = to_us = _find_first_outage_us(data)
     else:
         at_us, from_us, to_us = data["excerpts"][index][1:4]
     first_us, last_us = window(run, at_us, ANIMATED_MESSAGES)
@@ -127,10 +127,11 @@ def close_up_of(metrics: Metrics, excerpt: Excerpt | None) -> dict[str, Any]:
         if excerpt is None:
             return {"excerpts": [], "animation": animation(run.records, (), 0, 0, 0)}
         details = excerpt(min(first_us, from_us) * 1000, max(last_us, to_us) * 1000)
+    excerpts = []
+    if index is not None:
+        excerpts.append([index, messages(_between(details, from_us, to_us), _cluster(run))])
     return {
-        "excerpts": []
-        if index is None
-        else [[index, messages(_between(details, from_us, to_us), _cluster(run))]],
+        "excerpts": excerpts,
         "animation": animation(run.records, details, first_us, last_us, 3 * ANIMATED_MESSAGES, at_us),
     }
 
@@ -141,10 +142,20 @@ def _most_notable(data: Mapping[str, Any], run: Run) -> int | None:
     In order of preference, that is the first stale write, an election that violated an invariant, the
     first election since an outage began or, without outages, the initial one.
     """
-    excerpts = data["excerpts"]
-    failover_us = data["outages"][0][0] if data["outages"] else 0
+    failover_us = _find_first_outage_us(data)
     violations_us = {record.at_ns // 1000 for record in run.records if type(record) is Violated}
-    stale = [i for i, item in enumerate(excerpts) if item[4] == STALE]
-    violating = [i for i, item in enumerate(excerpts) if item[1] in violations_us]
-    later = [i for i, item in enumerate(excerpts) if item[4] != STALE and item[1] >= failover_us]
-    return next(iter([*stale, *violating, *later]), None)
+    violating = []
+    later = []
+    for index, (_, at_us, _, _, title, _) in enumerate(data["excerpts"]):
+        if title == STALE:
+            return index
+        if at_us in violations_us:
+            violating.append(index)
+        if at_us >= failover_us:
+            later.append(index)
+    return min(violating or later, default=None)
+
+
+def _find_first_outage_us(data: Mapping[str, Any]) -> int:
+    """Return when the first outage of a drawing began, or 0 if it has none."""
+    return data["outages"][0][0] if data["outages"] else 0

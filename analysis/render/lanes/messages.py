@@ -51,11 +51,12 @@ def _causes(details: Sequence[Record], sent: Sequence[Message]) -> dict[tuple[st
         if type(record) is SaveStarted:
             saving[record.node].append(record.at_ns)
         elif type(record) is FsyncCompleted:
-            saves = [
-                saving[record.node].popleft() for _ in range(min(record.records, len(saving[record.node])))
-            ]
-            if saves and (record.node, saves[-1]) in causes:
-                causes.setdefault((record.node, record.at_ns), causes[record.node, saves[-1]])
+            node = record.node
+            pending = saving[node]
+            saves = [pending.popleft() for _ in range(min(record.records, len(pending)))]
+            cause = causes.get((node, saves[-1])) if saves else None
+            if cause is not None:
+                causes.setdefault((node, record.at_ns), cause)
     return causes
 
 

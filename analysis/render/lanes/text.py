@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import groupby, pairwise
 
@@ -27,6 +27,10 @@ class NodeSymbol:
     name: str
     symbol: str
     plain: str
+
+    def draw(self, unicode: bool) -> str:
+        """Return the character for a terminal that can or cannot show Unicode."""
+        return self.symbol if unicode else self.plain
 
 
 STATES = (
@@ -122,12 +126,13 @@ LETTERS = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 
 def _fit_to_interruptions(span: FaultSpan, facts: Facts) -> FaultSpan:
     """Return a crash or a pause with the time for which its targets were interrupted, if they share one."""
-    if span.start.category not in ("crash", "pause"):
+    fault = span.start
+    if fault.category not in ("crash", "pause"):
         return span
-    interruptions = facts.interruptions_by(span.start)
-    if is_told_by(span.start, interruptions) and (to_ns := interruptions[0].to_ns) is not None:
-        return FaultSpan(span.start, to_ns, was_undone=True)
-    return FaultSpan(span.start, span.to_ns)
+    interruptions = facts.interruptions_by(fault)
+    if is_told_by(fault, interruptions) and (to_ns := interruptions[0].to_ns) is not None:
+        return FaultSpan(fault, to_ns, was_undone=True)
+    return FaultSpan(fault, span.to_ns)
 
 
 def _letter(span: FaultSpan) -> str:
@@ -148,12 +153,15 @@ def sides(nodes: Sequence[str], cut: Sequence[tuple[str, str]]) -> str:
     groups: list[list[str]] = []
     lost = set(cut)
     for node in nodes:
-        near = [
-            group for group in groups if any(not {(node, member), (member, node)} <= lost for member in group)
-        ]
-        joined = [member for group in near for member in group]
-        groups = [group for group in groups if group not in near]
-        groups.append([*joined, node])
+        # The node joins all groups of which it can reach a member, in either direction.
+        joined = []
+        apart = []
+        for group in groups:
+            if all((node, member) in lost and (member, node) in lost for member in group):
+                apart.append(group)
+            else:
+                joined += group
+        groups = [*apart, [*joined, node]]
     return " | ".join(map(" ".join, groups))
 
 
@@ -235,35 +243,56 @@ Line = list[tuple[str, str]]
 def picture(facts: Facts, width: int, unicode: bool, with_faults: bool) -> Iterator[Line]:
     """Yield the lines of the lanes, their time axis and their legend, within `width` columns."""
     records = facts.run.records
-    names = [*nodes_of(records), "faults"] if with_faults else nodes_of(records)
+    names = nodes_of(records)
+    faults = []
+    if with_faults:
+        names.append("faults")
+        faults = [_fit_to_interruptions(span, facts) for span in facts.faults]
     margin = max(map(len, names)) + 2
     scale = Scale.of(records, min(COLUMNS_MAX, max(COLUMNS_MIN, width - margin - 1)))
-    faults = [_fit_to_interruptions(span, facts) for span in facts.faults] if with_faults else []
-    for number, row in enumerate(fault_rows(faults, scale, "─" if unicode else "-")):
-        yield [(("" if number else "faults").ljust(margin), ""), (row, "yellow")]
-    yield [(" " * margin + time_axis(scale), "dim")]
-    symbols = {state: state.symbol if unicode else state.plain for state in STATES}
     by_node = lanes(records, scale)
+    marks = _mark_problems(facts, scale)
+
+    label = "faults"
+    for row in fault_rows(faults, scale, "─" if unicode else "-"):
+        yield [(label.ljust(margin), ""), (row, "yellow")]
+        label = ""
+    yield [(" " * margin + time_axis(scale), "dim")]
     for node, lane in list(by_node.items())[:LANES_MAX]:
-        stretches = [(symbols[cell.state] * len(list(cells)), cell.style) for cell, cells in groupby(lane)]
-        yield [(node.ljust(margin), ""), *stretches]
+        yield [(node.ljust(margin), ""), *_draw_lane(lane, unicode)]
     if len(by_node) > LANES_MAX:
         yield [(f"and {len(by_node) - LANES_MAX} more nodes", "")]
-    states = {cell.state for lane in by_node.values() for cell in lane}
-    keys = [f"{symbols[state]} {state.name}" for state in STATES[:-1] if state in states]
-    marks: dict[int, str] = {}
-    for incident in facts.split_brain:
-        marks |= dict.fromkeys(range(scale.column(incident.from_ns), scale.column(incident.to_ns) + 1), "^")
-    marks |= dict.fromkeys(violations(records, scale), "!")
-    if marks:
-        row = "".join(marks.get(column, " ") for column in range(scale.columns))
-        yield [(" " * margin, ""), (row, "bold red")]
-        keys += [f"{mark} {meaning}" for mark, meaning in _MARKS.items() if mark in row]
-    yield from _legend(keys, width)
+    if marks.strip():
+        yield [(" " * margin, ""), (marks, "bold red")]
+
+    yield from _legend(_explain_symbols(by_node, marks, unicode), width)
     if len(named := roles(records)) > 1:
         yield from _legend(named, width)
     for key in fault_keys(faults, records):
         yield [(key, "")]
+
+
+def _draw_lane(lane: Sequence[Cell], unicode: bool) -> Line:
+    return [(cell.state.draw(unicode) * len(list(alike)), cell.style) for cell, alike in groupby(lane)]
+
+
+def _mark_problems(facts: Facts, scale: Scale) -> str:
+    """Return the row below the lanes, with one of `_MARKS` in each column that had a problem."""
+    row = [" "] * scale.columns
+    for incident in facts.split_brain:
+        for column in range(scale.column(incident.from_ns), scale.column(incident.to_ns) + 1):
+            row[column] = "^"
+    for column in violations(facts.run.records, scale):
+        row[column] = "!"
+    return "".join(row)
+
+
+def _explain_symbols(by_node: Mapping[str, Sequence[Cell]], marks: str, unicode: bool) -> list[str]:
+    """Return an entry of the legend for each symbol that occurs, except the blank for "not started"."""
+    states = {cell.state for lane in by_node.values() for cell in lane}
+    keys = [f"{state.draw(unicode)} {state.name}" for state in STATES[:-1] if state in states]
+    keys += [f"{mark} {meaning}" for mark, meaning in _MARKS.items() if mark in marks]
+    return keys
 
 
 def plain_picture(facts: Facts, width: int = 100) -> str:
