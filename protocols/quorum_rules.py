@@ -197,18 +197,15 @@ class QuorumRules:
         """
         running = [node for node in view.contenders if node in view.running]
         eligible = [node for node in running if node not in self.never_elected]
-        if self.never_elected:
-            barred = f"({self.setting}: {', '.join(self.never_elected)})"
-            quorate = {node for node in running if self.has_quorum(view, node)}
-            if not eligible:
-                return ElectionBlocked("no candidate", f"No {self._CANDIDATE} is running {barred}.")
-            if quorate and quorate.isdisjoint(eligible):
-                return ElectionBlocked("no candidate", f"No {self._CANDIDATE} reaches a majority {barred}.")
+        if self.never_elected and (explanation := self._explain_never_elected(view, running, eligible)):
+            return ElectionBlocked("no candidate", explanation)
         candidates = [node for node in eligible if node not in view.without_daemon]
         if not candidates:
             return ElectionBlocked("no candidate")
         # A save is a barrier, so a node that waits for its disk takes no part in an election.
-        working = replace(view, running=view.running - view.blocked) if view.blocked else view
+        working = view
+        if view.blocked:
+            working = replace(view, running=view.running - view.blocked)
         explanations = []
         for node in candidates:
             if node in working.running and self.has_quorum(working, node):
@@ -219,6 +216,16 @@ class QuorumRules:
         if explanations:
             return ElectionBlocked("no candidate", " ".join(dict.fromkeys(explanations)))
         return ElectionBlocked("no quorum" if len(view.servers) > 1 else "no server")
+
+    def _explain_never_elected(self, view: ClusterView, running: list[str], eligible: list[str]) -> str:
+        """Return a sentence if the setting behind `never_elected` rules out every candidate, or else ""."""
+        barred = f"({self.setting}: {', '.join(self.never_elected)})"
+        if not eligible:
+            return f"No {self._CANDIDATE} is running {barred}."
+        with_quorum = {node for node in running if self.has_quorum(view, node)}
+        if with_quorum and with_quorum.isdisjoint(eligible):
+            return f"No {self._CANDIDATE} reaches a majority {barred}."
+        return ""
 
     def explain_ineligibility(self, view: ClusterView, node: str) -> str:
         """Return a sentence if a working contender with a quorum must not be elected, and otherwise "".

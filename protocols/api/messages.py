@@ -229,7 +229,9 @@ class DeleteLock:
             keys: The owner of each key that is a lock or a place in its queue, the oldest first.
         """
         found = [key for key, owner in keys.items() if owner in self.owners and key.startswith(self.prefix)]
-        return {key: keys[key] for key in (found[:1] if self.only_holder else found)}
+        if self.only_holder:
+            found = found[:1]
+        return {key: keys[key] for key in found}
 
 
 @message

@@ -716,7 +716,8 @@ class LeaderElector(TcpContender):
 
     def _observe(self, lease: StoredLease) -> None:
         """Record the Lease that was read. The observation time advances only if it looks different."""
-        self.observed, compared = lease, lease.record.round_for_comparison()
+        self.observed = lease
+        compared = lease.record.round_for_comparison()
         if compared != self._compared:
             self._compared = compared
             self._note_observation()
@@ -726,7 +727,8 @@ class LeaderElector(TcpContender):
 
     def _note_observation(self) -> None:
         assert self.observed is not None
-        self.observed_time, record = self.clock(), self.observed.record
+        self.observed_time = self.clock()
+        record = self.observed.record
         holder = self._node_of(record.holder_identity) if record.holder_identity else None
         if self._noted_holder not in (None, holder):
             self.host.note("lease_observed", self._noted_holder, 0)

@@ -44,8 +44,10 @@ class Configuration:
 
     def committed_index(self, match_index: Mapping[NodeId, int]) -> int:
         """Return the highest index that a quorum has replicated."""
-        sets = (self.voters, self.outgoing) if self.outgoing else (self.voters,)
-        return min(committed_index(match_index.get(node, 0) for node in voters) for voters in sets)
+        index = committed_index(match_index.get(node, 0) for node in self.voters)
+        if self.outgoing:  # joint consensus needs a quorum of the old voters too
+            return min(index, committed_index(match_index.get(node, 0) for node in self.outgoing))
+        return index
 
     def leave_joint(self) -> Configuration:
         """Return the configuration that follows a joint one: C_new (§6)."""

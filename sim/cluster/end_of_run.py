@@ -67,17 +67,22 @@ class RunEnd:
         """End the run if it has settled or the wait is over. Otherwise check again later."""
         world = self._world
         state = self._current_state()
-        leaders = state.effective_leaders([node for node in state.leader_terms if self._is_stalled(node)])
-        # A client that is cut off stays so, and waiting for it would only prolong a split brain.
-        clients = [client for client in state.running_clients if state.reaches_any(client, leaders)]
-        overdue = self._list_overdue([*clients, *state.start.resources]) if leaders else []
-        is_failing = bool(overdue) or any(map(self._is_failing, clients))
-        # Even a healthy leader may have nothing to deliver for one interval.
-        latest_ns = self._latest_ns + max((deliveries.interval_ns for deliveries in overdue), default=0)
-        has_settled = self._was_released or (leaders and not state.is_change_due() and not is_failing)
+        stalled = [node for node in state.leader_terms if self._is_stalled(node)]
+        leaders = state.effective_leaders(stalled)
+        has_settled = self._was_released
+        latest_ns = self._latest_ns
+        if leaders:
+            # A client that is cut off stays so, and waiting for it would only prolong a split brain.
+            clients = [client for client in state.running_clients if state.reaches_any(client, leaders)]
+            overdue = self._list_overdue([*clients, *state.start.resources])
+            if overdue:  # even a healthy leader may have nothing to deliver for one interval
+                latest_ns += max(deliveries.interval_ns for deliveries in overdue)
+            elif not any(map(self._is_failing, clients)) and not state.is_change_due():
+                has_settled = True
         if any(state.reaches_resource(write.node) for write in world.list_pending_writes()):
             has_settled = False
             latest_ns += MAXIMUM_RTO  # the longest time between two retransmissions
+
         if has_settled:
             world.stop("duration")
         elif world.now >= latest_ns:

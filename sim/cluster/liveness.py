@@ -26,7 +26,8 @@ class LivenessPhase:
         self._begin_ns = liveness.heal_at_ns + liveness.settle_ns
         self._half_within_ns = liveness.within_ns // 2
         self._served = False  # whether a leader has served since healing
-        self._due, self._committer = 0, ""  # the last index committed by the middle of `within`, and its node
+        self._due = 0  # the last index committed by the middle of `within`
+        self._committer = ""  # the node that committed it
         self._term = 0  # the term of that commit
         self._unavailable: Nodes = ()  # nodes that stay crashed or isolated
         # For membership changes, by server: the members it knows, and when it entered joint consensus.
@@ -225,10 +226,15 @@ class LivenessPhase:
             return  # members catch up only from a leader, and these settings guarantee none
         living = [node for node in world.servers if node not in self._unavailable]
         members = self._members.get(self._committer, living)
-        logs = {node: world.log(node) for node in living if node in members and not self._stays_out(node)}
-        behind = {node: log.last_index for node, log in logs.items() if log and log.last_index < due}
-        if due and any(log is not None for log in logs.values()):
-            world.checks |= {"left_behind": True, "unfinished_change": True}
+        behind = {}
+        for node in living:
+            if node not in members or self._stays_out(node):
+                continue
+            log = world.log(node)
+            if due and log is not None:
+                world.checks |= {"left_behind": True, "unfinished_change": True}
+            if log and log.last_index < due:
+                behind[node] = log.last_index
         if behind:
             ends = ", ".join(f"the log of {node} ends at {index}" for node, index in behind.items())
             world.report(

@@ -73,7 +73,8 @@ class Clock:
     def boot(self) -> None:
         """Start the monotonic clock from 0 again. The wall clock has run on, as it has a battery."""
         self.before_boot_ns += self.now()
-        self._local_base, self._true_base = 0, self._kernel._now
+        self._local_base = 0
+        self._true_base = self._kernel._now
 
     def step(self, by_ns: int) -> None:
         """Step the wall clock."""

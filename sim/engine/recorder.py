@@ -94,7 +94,9 @@ def codec_of(cls: type) -> Codec:
     integer fields. Log entries and strings are omitted; their effect is digested when a node saves, applies
     or answers. The function is generated with `eval`, because `attrgetter` takes 1.7 times as long.
     """
-    names = [f.name for f in fields(cls) if f.type in ("int", "bool", int, bool)] if is_dataclass(cls) else []
+    names = []
+    if is_dataclass(cls):
+        names = [field.name for field in fields(cls) if field.type in ("int", "bool", int, bool)]
     values = "".join(f", message.{name}" for name in names)
     codec: Codec = eval(f"lambda at_ns, link, message: (at_ns, link, {code_of(cls.__name__)}{values})", {})
     return codec

@@ -106,7 +106,8 @@ class Watchdog:
     def reset(self) -> None:
         """Note the progress, and forget the calls that were seen before it."""
         self.stop_tracing()
-        self._seen, self._memory = self._progress(), getrusage(RUSAGE_SELF).ru_maxrss
+        self._seen = self._progress()
+        self._memory = getrusage(RUSAGE_SELF).ru_maxrss
         self.calls: list[_Call] = []
         setitimer(signal.ITIMER_PROF, TICK_S if self.known else CHECK_S, TICK_S)
 
@@ -183,7 +184,8 @@ class _Call:
 
 
 def _on_signal(_: int, frame: FrameType | None) -> None:
-    watchdog, Watchdog.active = Watchdog.active, None  # the next signal may interrupt this function
+    watchdog = Watchdog.active  # the next signal may interrupt this function
+    Watchdog.active = None
     try:
         if watchdog is not None:
             watchdog.tick(frame)

@@ -7,9 +7,10 @@ are not checked.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass
-from itertools import islice
+from itertools import chain, islice
 
 from sim.faults.base import NETWORK, AffectedPart, Fault
 from sim.faults.disk_and_clock import DiskFault
@@ -47,10 +48,14 @@ class _Span:
 
 def _overlaps(faults: tuple[Fault, ...], context: Context) -> Iterator[ErrorAt]:
     enders = tuple(fault for fault in faults if type(fault).ends is not Fault.ends)
-    starts = [(fault.fixed_at, index) for index, fault in enumerate(faults) if fault.lasts]
+    starts = []
+    for index, fault in enumerate(faults):
+        if fault.lasts and fault.fixed_at is not None:
+            starts.append((fault.fixed_at, index))
     active: list[_Span] = []
-    for start, index in sorted((start, index) for start, index in starts if start is not None):
-        later = _Span(index, faults[index], start, _end(faults[index], start, enders, context))
+    for start, index in sorted(starts):
+        fault = faults[index]
+        later = _Span(index, fault, start, _end(fault, start, enders, context))
         active = [earlier for earlier in active if start < earlier.end]
         for earlier in active:
             if _goes_further(earlier, later):
@@ -70,38 +75,56 @@ def _goes_further(earlier: _Span, later: _Span) -> bool:
 def _groups(fault: Fault, context: Context) -> tuple[Nodes, ...] | None:
     """Return the nodes of each selector of a fault, or None if they depend on the run."""
     assert context.names is not None
-    groups = [resolve_static(selector, context.names.group, context.place) for selector in fault.selectors]
-    known = tuple(group for group in groups if group is not None)
-    if len(known) == len(groups) == 1:  # of several selectors, each may keep a part of a machine
-        return (spread_to_machines(known[0], context.names.machines, lambda _: fault.hits_machine),)
-    return known if len(known) == len(groups) else None
+    groups = []
+    for selector in fault.selectors:
+        nodes = resolve_static(selector, context.names.group, context.place)
+        if nodes is None:
+            return None
+        groups.append(nodes)
+    if len(groups) == 1:  # of several selectors, each may keep a part of a machine
+        return (spread_to_machines(groups[0], context.names.machines, lambda _: fault.hits_machine),)
+    return tuple(groups)
 
 
-def _resources(fault: Fault, context: Context) -> frozenset[AffectedPart] | None:
+def _find_affected(fault: Fault, context: Context) -> frozenset[AffectedPart] | None:
     """Return everything that a fault acts on, or None if that depends on the run."""
     groups = _groups(fault, context)
     return None if groups is None else fault.touches(groups)
 
 
 def _find_shared(first: Fault, second: Fault, context: Context) -> frozenset[AffectedPart] | None:
-    """Return examples of what both faults act on, or None if that depends on the run.
-
-    A fault on 1,000 nodes can act on a million links. Nodes that are in the same groups are interchangeable,
-    so two of each such class are enough to find a shared node or link.
-    """
+    """Return examples of what both faults act on, or None if that depends on the run."""
     if NETWORK in (first.acts_on, second.acts_on):
-        return frozenset({(NETWORK, "")} if first.acts_on == second.acts_on else ())
+        if first.acts_on == second.acts_on:
+            return frozenset({(NETWORK, "")})
+        return frozenset()
     firsts = _groups(first, context)
     seconds = _groups(second, context)
     if firsts is None or seconds is None:
         return None
-    groups = [set(group) for group in (*firsts, *seconds)]
-    classes: dict[tuple[bool, ...], list[str]] = {}
-    for node in sorted(set[str]().union(*groups)):
-        classes.setdefault(tuple(node in group for group in groups), []).append(node)
-    examples = [node for nodes in classes.values() for node in nodes[:2]]
-    reduced = tuple(tuple(node for node in examples if node in group) for group in groups)
-    return first.touches(reduced[: len(firsts)]) & second.touches(reduced[len(firsts) :])
+    examples = _pick_examples((*firsts, *seconds))
+    return first.touches(_reduce(firsts, examples)) & second.touches(_reduce(seconds, examples))
+
+
+def _pick_examples(groups: tuple[Nodes, ...]) -> set[str]:
+    """Return a few nodes that stand for all, since a fault on 1,000 nodes can act on a million links.
+
+    Nodes that are in the same groups are interchangeable, so two of each such class are enough to find a
+    shared node or link.
+    """
+    sets = [set(group) for group in groups]
+    seen: Counter[tuple[bool, ...]] = Counter()
+    examples = set()
+    for node in sorted(set(chain(*groups))):
+        memberships = tuple(node in group for group in sets)
+        seen[memberships] += 1
+        if seen[memberships] <= 2:
+            examples.add(node)
+    return examples
+
+
+def _reduce(groups: tuple[Nodes, ...], examples: set[str]) -> tuple[Nodes, ...]:
+    return tuple(tuple(sorted(examples.intersection(group))) for group in groups)
 
 
 def _end(fault: Fault, start: int, enders: tuple[Fault, ...], context: Context) -> int:
@@ -153,10 +176,10 @@ def _may_kill(fault: Fault, restart: Restart, at: int, context: Context) -> bool
     full_disk = isinstance(fault, DiskFault) and fault.disk.full
     if not (restart.ends(fault) or full_disk) or (fault.fixed_at is not None and fault.fixed_at > at):
         return False
-    if isinstance(fault, Wipe):  # it conflicts with nothing, and so names no resources
+    if isinstance(fault, Wipe):  # it conflicts with nothing, and so does not say what it acts on
         return True
-    killed = _resources(fault, context)
-    started = _resources(restart, context)
+    killed = _find_affected(fault, context)
+    started = _find_affected(restart, context)
     return (
         killed is None
         or getattr(fault, "process", None) is not None

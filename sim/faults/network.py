@@ -233,8 +233,14 @@ class Bridge(Fault):
 
 def _between_machines(pairs: list[Pair], on: ActiveFault) -> list[Pair]:
     """Return all links between the machines at the ends of some links."""
-    ends = ([on.world.machines.get(node, (node,)) for node in pair] for pair in pairs)
-    return [link for sources, targets in ends if sources != targets for link in between(sources, targets)]
+    machines = on.world.machines
+    links: list[Pair] = []
+    for source, target in pairs:
+        sources = machines.get(source, (source,))
+        targets = machines.get(target, (target,))
+        if sources != targets:
+            links += between(sources, targets)
+    return links
 
 
 def between_halves(middle: Sequence[str], servers: Sequence[str]) -> list[Pair]:
@@ -329,7 +335,8 @@ class Flap(Fault):
 
     def begin(self, on: ActiveFault) -> Steps:
         """Alternate between down and up, starting with down."""
-        network, pairs = on.world.network, on.without_loopback(both_ways(*on.groups))
+        network = on.world.network
+        pairs = on.without_loopback(both_ways(*on.groups))
         on.at_end(lambda: network.heal(on))
         while True:
             network.cut(on, pairs, self.mode)
@@ -625,9 +632,11 @@ class ResetConnections(Fault):
             for ends in ((contender, store), (store, contender)):
                 if all(end in side for end, side in zip(ends, sides, strict=False)):
                     return True
-        return all(
-            any(host.tcp.programs for _, host, _ in samples(protocol, parameters, side)) for side in sides
-        )
+        for side in sides:
+            uses_tcp = any(host.tcp.programs for _, host, _ in samples(protocol, parameters, side))
+            if not uses_tcp:
+                return False
+        return True
 
     def record(self, on: ActiveFault) -> FaultStarted:
         """Return the trace event, which says so if no connection is open."""

@@ -202,9 +202,8 @@ class LeaderEvents:
     def _given_up_ns(self, requests: Sequence[_Request]) -> int:
         """Return when the last sender of these requests gave up, or the present if one is still waiting."""
         now = self._trace.now
-        return min(
-            now, max(now if request.deadline_ns is None else request.deadline_ns for request in requests)
-        )
+        deadlines = [now if request.deadline_ns is None else request.deadline_ns for request in requests]
+        return min(now, max(deadlines))
 
     def _stalled_until_given_up(self, node: str, term: int, requests: Sequence[_Request]) -> None:
         since_ns = min(request.since_ns for request in requests)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Mapping
+from collections.abc import Callable, Container, Iterable, Mapping
 from dataclasses import Field, dataclass, fields, replace
 from typing import Annotated, Any, Literal, TypeVar
 
@@ -151,7 +151,8 @@ def _read_protocol(written: object, context: Context) -> ProtocolBlock:
 
 
 def _read_workload(written: object, context: Context) -> WorkloadBlock:
-    names, context.names = context.names, None  # the clients are unknown if the block is invalid
+    names = context.names
+    context.names = None  # the clients are unknown if the block is invalid
     protocol = context.protocol
     if protocol and protocol.is_service and isinstance(written, Mapping):
         written = {"name": "external-store", **written}  # so that `workload.fenced` needs no other key
@@ -173,53 +174,70 @@ def _read_component(cls: type[Block], kind: Kind, written: object, context: Cont
     if not isinstance(written, Mapping):
         raise ValueError(f"found {describe(written)}, expected a name, or a mapping such as {{name: ...}}")
     _check_name_key(written)
+    trust = context.trust
     with collect_errors() as at, at("name"):
-        name = written.get("name")
-        if not isinstance(name, str):
-            raise ValueError(f"found {describe(name)}, expected the name of a {kind}")
-        trust = context.trust
-        spec = find_protocol(name, trust) if kind == "protocol" else find_workload(name, trust)
+        spec = _find_spec(kind, written.get("name"), trust)
+
+    # Options such as `preset` and `timeout` belong to the block, unless a parameter has the same name.
     declared = [field.name for field in fields(spec.parameters)]
     option_keys = [key for key in list_keys(spec) if key not in declared]
-    block_options = {key: written[key] for key in option_keys if key in written}
+    parameter_values = dict(written)
+    options = {}
+    for key in option_keys:
+        if key in written:
+            options[key] = parameter_values.pop(key)
     if isinstance(spec, ProtocolSpec):
         _check_modelled(spec, [key for key in written if key not in declared])
+
     with collect_errors() as at:
         with at("unsafe"):
             unsafe = _make_reader(bool, "true or false")(written.get("unsafe", False))
         preset_values: dict[str, object] = {}
-        if isinstance(spec, ProtocolSpec) and "preset" in block_options:
+        if isinstance(spec, ProtocolSpec) and "preset" in options:
             with at("preset"):
-                preset_values = _read_preset(spec, block_options["preset"])
-        parameter_values = {key: value for key, value in written.items() if key not in block_options}
+                preset_values = _read_preset(spec, options["preset"])
         if isinstance(spec, ProtocolSpec) and spec.read_config and "config" in written:
             with at("config"):
                 source = _read_config(parameter_values.pop("config"), trust)
-                preset_values |= {} if source is None else spec.read_config(source, written)
+                if source is not None:
+                    preset_values |= spec.read_config(source, written)
         with at():
             parameters = read_fields(
                 spec.parameters, parameter_values, _read_parameter, preset_values, option_keys
             )
-    if isinstance(spec, ProtocolSpec) and "timeout" in block_options:
+    if isinstance(spec, ProtocolSpec) and "timeout" in options:
         with collect_errors() as at, at("timeout"):
-            main = find_main_timer(parameters)
-            if (
-                main
-                and main.metadata["unit"] == "duration_range"
-                and quantities.split_range(written["timeout"])
-            ):
-                raise WrongKey(f"`timeout` is one duration; did you mean '{main.name}'?", main.name)
-            parameters = apply_timeout(spec, parameters, written["timeout"], parameter_values, preset_values)
+            timeout = options["timeout"]
+            _reject_timeout_range(parameters, timeout)
+            parameters = apply_timeout(spec, parameters, timeout, parameter_values, preset_values)
+
     _check_effects(parameters, parameter_values)
     _check_intervals(parameters, context.duration_ns)
     broken = _list_broken_rules(spec, parameters)
     if broken and not unsafe:
-        if isinstance(spec, ProtocolSpec):
-            _suggest_timeout(spec, parameters, written, preset_values, broken[0])
-        advice = "; `unsafe: true` in this block allows it"
-        error = RefusedValue if "timeout" in block_options else ValueError
-        raise validation_error(((), error(sentence.rstrip(".") + advice)) for sentence in broken)
-    return cls(name, parameters, unsafe, broken, block_options.get("preset", ""))
+        _suggest_timeout(spec, parameters, written, preset_values, broken[0])
+        error = RefusedValue if "timeout" in options else ValueError
+        raise validation_error(((), error(_mention_unsafe(rule))) for rule in broken)
+    return cls(written["name"], parameters, unsafe, broken, options.get("preset", ""))
+
+
+def _find_spec(kind: Kind, name: object, trust: Trust) -> Spec:
+    if not isinstance(name, str):
+        raise ValueError(f"found {describe(name)}, expected the name of a {kind}")
+    if kind == "protocol":
+        return find_protocol(name, trust)
+    return find_workload(name, trust)
+
+
+def _reject_timeout_range(parameters: object, timeout: object) -> None:
+    """Raise a correction if `timeout` is a range, as Raft's `election_timeout` may be."""
+    main = find_main_timer(parameters)
+    if main and main.metadata["unit"] == "duration_range" and quantities.split_range(timeout):
+        raise WrongKey(f"`timeout` is one duration; did you mean '{main.name}'?", main.name)
+
+
+def _mention_unsafe(rule: str) -> str:
+    return f"{rule.rstrip('.')}; `unsafe: true` in this block allows it"
 
 
 def _list_broken_rules(spec: Spec, parameters: Any) -> tuple[str, ...]:
@@ -241,15 +259,17 @@ def _check_name_key(written: Mapping[str, object]) -> None:
 
 
 def _suggest_timeout(
-    spec: ProtocolSpec,
+    spec: Spec,
     parameters: Any,
     written: Mapping[str, object],
     preset: Mapping[str, object],
     rule: str,
 ) -> None:
     """Raise a correction if a rule is broken only because the other timers did not follow the main one."""
+    if not isinstance(spec, ProtocolSpec) or not derives_timers(spec) or "timeout" in written:
+        return
     stated = [timer for timer in timer_fields(parameters) if timer.name in written]
-    if stated != [find_main_timer(parameters)] or "timeout" in written or not derives_timers(spec):
+    if stated != [find_main_timer(parameters)]:
         return
     name = stated[0].name
     try:
@@ -259,9 +279,7 @@ def _suggest_timeout(
     if getattr(scaled, name) == getattr(parameters, name) and not any(spec.check(scaled)):
         meant = {"timeout" if key == name else key: value for key, value in written.items()}
         advice = f"`timeout` in place of {name} also scales the other timers"
-        raise WrongValue(
-            f"{rule.rstrip('.')}; `unsafe: true` in this block allows it; {advice}", written, meant
-        )
+        raise WrongValue(f"{_mention_unsafe(rule)}; {advice}", written, meant)
 
 
 def _read_config(written: object, trust: Trust) -> str | Mapping[str, object] | None:
@@ -298,14 +316,23 @@ def _check_effects(parameters: Any, written: Container[str]) -> None:
             is_off = getattr(parameters, field.name) in (0, (0, 0)) and field.default in (0, (0, 0))
             if field.name not in written or field in effective or is_off:
                 continue
-            requires, kind = field.metadata["requires"], field.metadata["kind"]
-            name, _, value = requires.removeprefix("not ").partition("=")
-            reason = f"with {name}" if requires.startswith("not ") else f"without {name}"
-            reason += f": {value}" if value else ""
-            instead = [other for other in effective if kind and other.metadata["kind"] == kind]
-            advice = f"; set {instead[0].name} instead" if instead else ""
             with at(field.name):
-                raise ValueError(f"this setting has no effect {reason}{advice}")
+                raise ValueError(_explain_no_effect(field, effective))
+
+
+def _explain_no_effect(field: Field[Any], effective: Iterable[Field[Any]]) -> str:
+    """Return why a setting is ignored. It `requires` a condition such as "name", "name=x" or "not name"."""
+    requires = field.metadata["requires"]
+    condition = requires.removeprefix("not ").replace("=", ": ", 1)
+    if requires.startswith("not "):
+        text = f"this setting has no effect with {condition}"
+    else:
+        text = f"this setting has no effect without {condition}"
+    kind = field.metadata["kind"]
+    for other in effective:
+        if kind and other.metadata["kind"] == kind:
+            return f"{text}; set {other.name} instead"
+    return text
 
 
 def list_intervals(parameters: Any) -> dict[str, int]:
@@ -326,10 +353,8 @@ def _check_intervals(parameters: Any, duration_ns: int | None) -> None:
         for name, interval_ns in list_intervals(parameters).items():
             if duration_ns and duration_ns // interval_ns > INTERVALS_MAX:
                 with at(name):
-                    run, interval = (
-                        quantities.write_duration(duration_ns),
-                        quantities.write_duration(interval_ns),
-                    )
+                    run = quantities.write_duration(duration_ns)
+                    interval = quantities.write_duration(interval_ns)
                     raise ValueError(f"found {interval}, more than {INTERVALS_MAX} times in the run of {run}")
 
 

@@ -178,7 +178,9 @@ def _read_comparisons(written: object, unit: MetricUnit) -> list[tuple[str, floa
         return [comparison for item in written for comparison in _read_comparisons(item, unit)]
     if len(written) != 2 or any(with_operator):
         raise ValueError(f"found {describe(written)}, expected a range such as [1, 3]")
-    (low, high), (minimum, maximum) = written, (_read_value(end, unit) for end in written)
+    low, high = written
+    minimum = _read_value(low, unit)
+    maximum = _read_value(high, unit)
     if minimum > maximum:
         raise ValueError(f"found {low} above {high}, expected lowest..highest")
     return [(">=", minimum, f">= {low}"), ("<=", maximum, f"<= {high}")]
@@ -200,7 +202,7 @@ def read_figure(name: str, metrics: Mapping[str, MetricInfo]) -> tuple[str, str]
         raise ValueError(f"unknown percentile '{suffix}'; choose from {', '.join(PERCENTILES)}")
     if name in PROPERTIES:
         raise ValueError(f"'{name}' is a property; did you mean '{VIOLATION_PREFIX}{name}'?")
-    if meant := _guess_figure(name, metrics):
+    if meant := _guess_metric(name, metrics):
         raise WrongKey(f"unknown metric '{name}'; did you mean '{meant}'?", meant)
     candidates = sorted(known for known in metrics if known.startswith(f"{name}."))
     if 0 < len(candidates) <= 12:
@@ -208,20 +210,35 @@ def read_figure(name: str, metrics: Mapping[str, MetricInfo]) -> tuple[str, str]
     raise BadKey(f"unknown metric '{name}'; `leadersim show metrics` lists them")
 
 
-def _guess_figure(name: str, metrics: Mapping[str, MetricInfo]) -> str:
+def _guess_metric(name: str, metrics: Mapping[str, MetricInfo]) -> str:
     """Return the metric that a name such as "p99_failover" means, with its percentile; "" if none."""
-    # It may have a needless prefix, or be written like its column.
-    name = name.removeprefix("detail.")
-    names = [*metrics, *(VIOLATION_PREFIX + each for each in PROPERTIES)]
-    by_column = {known.replace(".", "_"): known for known in names}
-    if meant := find_meant(name.replace(".", "_"), by_column):
-        return by_column[meant]
+    name = name.removeprefix("detail.")  # a needless prefix
+    return (
+        _guess_from_column(name, metrics) or _guess_statistic(name, metrics) or _guess_anomaly(name, metrics)
+    )
+
+
+def _guess_from_column(name: str, metrics: Mapping[str, MetricInfo]) -> str:
+    """Recognise a metric that is written like its column in a table, with underscores for dots."""
+    violations = [VIOLATION_PREFIX + each for each in PROPERTIES]
+    by_column = {known.replace(".", "_"): known for known in (*metrics, *violations)}
+    return by_column.get(find_meant(name.replace(".", "_"), by_column), "")
+
+
+def _guess_statistic(name: str, metrics: Mapping[str, MetricInfo]) -> str:
+    """Recognise a main metric with a statistic anywhere in its name."""
     words = re.split("[ ._-]", name)
     statistics = [word for word in words if re.fullmatch(r"p\d+|median|mean|max", word)]
+    other_words = [word for word in words if word not in statistics]
     main = [known for known in metrics if metrics[known].is_main]
-    metric = find_meant("_".join(word for word in words if word not in statistics), main)
-    if metric:
-        return ".".join((metric, *statistics))
+    metric = find_meant("_".join(other_words), main)
+    if not metric:
+        return ""
+    return ".".join((metric, *statistics))
+
+
+def _guess_anomaly(name: str, metrics: Mapping[str, MetricInfo]) -> str:
+    """Recognise an anomaly without its prefix."""
     anomalies = {known.removeprefix(_ANOMALY): known for known in metrics if known.startswith(_ANOMALY)}
     return anomalies.get(find_meant(name, anomalies), "")
 

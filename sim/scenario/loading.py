@@ -87,14 +87,19 @@ def build(
     if "name" not in document.values:
         document.values = {"name": _derive_name(document.name), **document.values}
     _expand_shorthand(document)
+
+    # Apply the command line: first another protocol, and then the overrides.
     own_protocol = _get_protocol_name(document)
     own_timers = _list_timers(document)
-    dropped = () if protocol is None else _switch_protocol(document, protocol, trust)
+    dropped: Sequence[str] = ()  # the settings that the user should know were left out
+    if protocol is not None:
+        dropped = _switch_protocol(document, protocol, trust)
     changed = [parse_path(argument) for argument in overrides]
-    changed_blocks = {path[0] for path in changed}
     if ("protocol",) in changed:  # the user has replaced all parameters, and expects none to be kept
         dropped = ()
-    is_cluster_changed = protocol is not None or not changed_blocks.isdisjoint(("protocol", "workload"))
+    if ("protocol", "timeout") in changed:  # which takes the place of the dropped timers
+        dropped = [key for key in dropped if key not in own_timers]
+    is_cluster_changed = protocol is not None or any(path[0] in ("protocol", "workload") for path in changed)
     context = Context(
         document, trust, metrics, is_cluster_changed=is_cluster_changed, allows_conflicts=allows_conflicts
     )
@@ -102,11 +107,11 @@ def build(
     _apply_overrides(context, overrides)
     if _get_protocol_name(document) != own_protocol and ("expect",) not in changed:
         _drop_expect_of_example(context, own_protocol, changed)
+
     scenario = _validate(cls, context)
     if "warm_up" not in scenario.model_fields_set and warms_up_by_default(scenario):
         scenario = scenario.model_copy(update={"warm_up": "auto"})
-    if ("protocol", "timeout") in changed:
-        dropped = tuple(key for key in dropped if key not in own_timers)
+
     # An override may have set a dropped key again.
     scenario._dropped = tuple(key for key in dropped if key not in scenario._as_written()["protocol"])
     scenario._notices = tuple(context.notices)
@@ -283,23 +288,35 @@ def _switch_protocol(document: Document, name: str, trust: Trust) -> tuple[str, 
     except ValueError as error:
         raise ScenarioError([*document.problems, Problem(argument, 1, 1, "", str(error))]) from None
     written = _copy_protocol_block(document)
-    known = list(list_keys(spec))
-    if translate_nodes(spec, 1):
-        known.append("nodes")
-    if "preset" in known and written.get("preset") not in [preset.name for preset in spec.presets]:
-        known.remove("preset")  # it is a preset of the protocol that is replaced
-    if name in BUILT_IN and name != written.get("name"):
-        unfit = [field.name for field in fields(spec.parameters) if not _fits(field, written.get(field.name))]
-        # Raft's heartbeat_interval times the contenders, but that of `etcd` times its servers.
-        if SERVER_ELECTIONS.get(name) != written.get("name"):
-            unfit += set(_list_timers(document)) - {timer.name for timer in timer_fields(spec.parameters)}
-        known = [key for key in known if key not in unfit]
+    known = _find_keys_to_keep(document, written, name, spec)
     kept = {key: value for key, value in written.items() if key in known}
     document.values["protocol"] = {**kept, "name": name}
     document.places[("protocol", "name")] = SourcePosition(1, 1, 1, 1, argument)
     document.places.setdefault(("protocol",), SourcePosition(1, 1, 1, 1, argument))
     document.refused -= {("protocol",), ("protocol", "name")}
     return tuple(key for key in written if key not in known)
+
+
+def _find_keys_to_keep(
+    document: Document, written: Mapping[str, object], name: str, spec: ProtocolSpec
+) -> set[str]:
+    """Return the keys that would mean the same to the protocol `name` as to the one that it replaces."""
+    keys = set(list_keys(spec))
+    if translate_nodes(spec, 1):
+        keys.add("nodes")
+    if written.get("preset") not in [preset.name for preset in spec.presets]:
+        keys.discard("preset")  # it is a preset of the protocol that is replaced
+    replaced = written.get("name")
+    if name not in BUILT_IN or name == replaced:
+        return keys
+    for field in fields(spec.parameters):
+        if not _fits(field, written.get(field.name)):
+            keys.discard(field.name)
+    # Raft's heartbeat_interval times the contenders, but that of `etcd` times its servers.
+    if SERVER_ELECTIONS.get(name) != replaced:
+        new_timers = {timer.name for timer in timer_fields(spec.parameters)}
+        keys -= set(_list_timers(document)) - new_timers
+    return keys
 
 
 def _list_timers(document: Document) -> list[str]:
@@ -507,19 +524,29 @@ def _find(written: str) -> list[FilePath]:
         raise ValueError("does not exist")
     if path == FilePath(BLANK):
         return [folder() / BLANK]
-    shipped = names()
+    return _find_built_in(path)
+
+
+def _find_built_in(path: FilePath) -> list[FilePath]:
+    """Return the built-in scenario whose name ends like `path`, or else all those in that folder."""
+    built_in = names()
     wanted = path.as_posix()
-    matches = [name for name in shipped if f"/{name}".endswith(f"/{wanted}")]
+    matches = [name for name in built_in if f"/{name}".endswith(f"/{wanted}")]
     if len(matches) > 1:
         raise ValueError(f"is ambiguous; choose from {', '.join(matches)}")
-    in_folder = [name for name in shipped if name.startswith(f"{wanted}/")]
-    files = [shipped[name] for name in matches or in_folder]
-    if not files:
-        siblings = [file.as_posix() for file in entries(path.parent, "*.y*ml")]
-        near = nearest(wanted, [*siblings, *shipped, *(name.rpartition("/")[2] for name in shipped)])
-        hint = near or "; `leadersim show scenarios` lists them"
-        raise ValueError(f"is neither a file nor a shipped scenario{hint}")
-    return files
+    if matches:
+        return [built_in[matches[0]]]
+    in_folder = [file for name, file in built_in.items() if name.startswith(f"{wanted}/")]
+    if not in_folder:
+        raise ValueError(f"is neither a file nor a shipped scenario{_suggest_scenario(path, built_in)}")
+    return in_folder
+
+
+def _suggest_scenario(path: FilePath, built_in: Collection[str]) -> str:
+    siblings = [file.as_posix() for file in entries(path.parent, "*.y*ml")]
+    short_names = [name.rpartition("/")[2] for name in built_in]
+    hint = nearest(path.as_posix(), [*siblings, *built_in, *short_names])
+    return hint or "; `leadersim show scenarios` lists them"
 
 
 def _drop_configs(files: list[FilePath]) -> list[FilePath]:

@@ -19,7 +19,8 @@ _RESERVED = (*WORDS, *ROLES, "region", *distributions.NAMES)
 
 
 def _read_names(written: object, context: Context) -> dict[str, str]:
-    names, context.names = context.names, None  # selectors cannot be checked if the block is invalid
+    names = context.names
+    context.names = None  # selectors cannot be checked if the block is invalid
     if not isinstance(written, Mapping):
         raise ValueError(f"found {describe(written)}, expected a mapping such as {{n1: billing-a}}")
     given: dict[str, str] = {}

@@ -32,19 +32,24 @@ def list_network_notices(network: Network, faults: tuple[Fault, ...]) -> Iterato
         yield "`latency` does not change the links within and between regions, which the matrix sets"
     if network.latency is not None and any(link.latency is not None for link in network.links):
         yield "`latency` does not change the links that have their own in `network.links`"
-    placed = [REGION + region for region in network.regions.place.values()] if network.regions else []
-    for part in (part for fault in faults if isinstance(fault, Isolate) for part in fault.isolate.parts):
-        if placed.count(part) > 1:
-            yield (
-                f"`isolate` also cuts the nodes of {part} off from each other; to keep them connected, "
-                f"write `partition: [{part}, others]`"
-            )
+    if not network.regions:
+        return
+    placed = [REGION + region for region in network.regions.place.values()]
+    for fault in faults:
+        if not isinstance(fault, Isolate):
+            continue
+        for part in fault.isolate.parts:
+            if placed.count(part) > 1:
+                yield (
+                    f"`isolate` also cuts the nodes of {part} off from each other; to keep them connected, "
+                    f"write `partition: [{part}, others]`"
+                )
 
 
 def list_timer_notices(protocol: ProtocolBlock, written: Mapping[str, object]) -> Iterator[str]:
     """Yield the timers that `timeout` has set, and the settings that do not time what they seem to."""
     parameters = protocol.parameters
-    main = find_main_timer(protocol.parameters)
+    main = find_main_timer(parameters)
     if main is None:
         return
     shown = {}

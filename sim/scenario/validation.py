@@ -101,20 +101,13 @@ def check_admin_commands(faults: tuple[Fault, ...], protocol: ProtocolBlock, con
         return
     from protocols.testing import samples
 
-    errors = [
-        (
-            (index, fault.name),
-            f"a {protocol.name} process with these settings does not support this admin command"
-            + advise_on_command(fault, protocol.parameters),
-        )
-        for index, fault in commands.items()
-        if not all(
-            supports(process, fault.command)
-            for _, _, process in samples(
-                protocol.spec, protocol.parameters, _list_possible_targets(fault.selectors[0], context)
-            )
-        )
-    ]
+    problem = f"a {protocol.name} process with these settings does not support this admin command"
+    errors = []
+    for index, fault in commands.items():
+        targets = _list_possible_targets(fault.selectors[0], context)
+        sampled = samples(protocol.spec, protocol.parameters, targets)
+        if not all(supports(process, fault.command) for _, _, process in sampled):
+            errors.append(((index, fault.name), problem + advise_on_command(fault, protocol.parameters)))
     if errors:
         raise validation_error(errors)
 
@@ -178,7 +171,8 @@ def check_lock_deletions(faults: tuple[Fault, ...], protocol: ProtocolBlock, con
         for index, fault in enumerate(faults):
             if not isinstance(fault, DeleteLock) or context.names is None:
                 continue
-            group, targets = context.names.group, _list_possible_targets(fault.delete_lock, context)
+            group = context.names.group
+            targets = _list_possible_targets(fault.delete_lock, context)
             with at(index), at("delete_lock"):
                 _require_deletable_lock(protocol, group)
                 if targets and set(targets).isdisjoint(group.contenders):

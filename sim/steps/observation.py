@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Mapping
 from contextlib import suppress
 from typing import NamedTuple
 
@@ -70,21 +71,31 @@ def _observe(spec: ProtocolSpec) -> ObservedBehaviour:
         with watch_for_loops(lambda: execution.events):
             execution.start()
             run = FairRun(execution, list(execution.machines), 60 * SECOND)
-            early, late = _watch_leader(run, execution, 100), _watch_leader(run, execution, 1500)
-            if run.leaders:
+            early = _watch_leader(run, execution, 100)
+            late = _watch_leader(run, execution, 1500)
+            if run.leaders:  # a timer that has the same deadline both times was not touched in between
                 untouched = {name for name, _ in early & late}
     except AdapterError:  # it says nothing about the protocol, and must not be remembered
         raise
     except (Exception, EndlessLoop, SystemExit):
         pass  # the first test case meets this bug again, and reports it
+
     timers = execution.longest_timers
     declared_ns = longest_timer(defaults)
-    active_ns = max([declared_ns, *(ns for name, ns in timers.items() if name not in untouched)])
-    housekeeping = frozenset(name for name in untouched if timers[name] > HOUSEKEEPING_FACTOR * active_ns)
+    housekeeping = _find_housekeeping(timers, untouched, declared_ns)
     longest_ns = max((ns for name, ns in timers.items() if name not in housekeeping), default=0)
-    is_constant = not find_main_timer(defaults) and longest_ns > 2 * declared_ns
-    constant_ns = int(float(f"{longest_ns:.1g}")) if is_constant else 0
-    return ObservedBehaviour(constant_ns, housekeeping, not execution.world.terms.invented, frozenset(ticks))
+    constant_ns = 0
+    if not find_main_timer(defaults) and longest_ns > 2 * declared_ns:
+        constant_ns = int(float(f"{longest_ns:.1g}"))  # rounded to one significant digit
+    has_terms = not execution.world.terms.invented
+    return ObservedBehaviour(constant_ns, housekeeping, has_terms, frozenset(ticks))
+
+
+def _find_housekeeping(timers: Mapping[str, int], untouched: set[str], declared_ns: int) -> frozenset[str]:
+    """Return the untouched timers that are far longer than all other timers and all settings."""
+    touched_ns = [ns for name, ns in timers.items() if name not in untouched]
+    threshold_ns = HOUSEKEEPING_FACTOR * max([declared_ns, *touched_ns])
+    return frozenset(name for name in untouched if timers[name] > threshold_ns)
 
 
 def _watch_ticks(execution: Execution) -> set[str]:

@@ -50,13 +50,15 @@ def recover(execution: Execution, watch_events: float = inf) -> None:
     if not must_recover(execution, set(nodes)):
         raise StepImpossible("no leader is guaranteed with these settings and the nodes that are running")
     machines = execution.machines.values()
-    if any(machine.tcp.programs for machine in machines) and not all(each.has_power for each in machines):
+    uses_tcp = any(machine.tcp.programs for machine in machines)
+    if uses_tcp and not all(machine.has_power for machine in machines):
         raise StepImpossible("a machine has no power, and steps do not simulate the timeouts of TCP")
     recovery = FairRun(execution, nodes, _find_time_scale(execution))
     try:
         failure = recovery.run(STEADY, watch_events)
     except OutOfEvents:
-        execution.may_be_stuck |= not recovery.leaders and _settles_from_start(execution, nodes, recovery, 0)
+        if not recovery.leaders and _settles_from_start(execution, nodes, recovery, 0):
+            execution.may_be_stuck = True
         raise
     if failure is None:
         return

@@ -81,7 +81,8 @@ class StepWorld:
         self._hosts: dict[NodeId, Host] = {}
         self.before_boot_ns: dict[NodeId, int] = {}  # what each clock had counted before the last boot
         self._starts: Counter[NodeId] = Counter()
-        self.terms, self._service_terms = Terms(spec.ordered_terms), Terms(ordered=True)
+        self.terms = Terms(spec.ordered_terms)
+        self._service_terms = Terms(ordered=True)
         self._listeners: defaultdict[str, list[Callable[..., None]]] = defaultdict(list)
         self.conditions = Conditions(spec, parameters)
         self.conditions.watch(self.listen, self.roles, lambda node: node in self.leading)

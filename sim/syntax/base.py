@@ -130,17 +130,18 @@ class Model(BaseModel):
     @classmethod
     def _reword_errors(cls, data: object, handler: ModelWrapValidatorHandler[Self]) -> Self:
         # A key without a value is always an error, but pydantic would accept it for an optional field.
-        empty = [key for key, value in data.items() if value is None] if isinstance(data, Mapping) else []
+        empty = []
+        if isinstance(data, Mapping):
+            empty = [key for key, value in data.items() if value is None]
         message = "found nothing after this key; give it a value or leave it out"
         errors: list[ErrorAt] = [((key,), BadKey(message)) for key in empty]
         try:
             valid = handler(data)
         except ValidationError as error:
-            errors += [
-                (path, reason)
-                for path, reason in _reword_details(cls, error)
-                if not path or path[0] not in empty
-            ]
+            for path, reason in _reword_details(cls, error):
+                is_reported = path and path[0] in empty
+                if not is_reported:
+                    errors.append((path, reason))
         if errors:
             raise validation_error(errors)
         if isinstance(data, Mapping):

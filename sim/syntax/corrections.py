@@ -127,13 +127,10 @@ class Corrector:
         lines = dict.fromkeys(_find_line(path) for _, path in self._corrected)
         values = self._restore_forms()
         texts = {line: _write_line(line, values) for line in lines if line not in self._doubtful}
-        return [
-            *(
-                each._replace(corrected_line=texts.get(_find_line(path), ""))
-                for each, path in self._corrected
-            ),
-            *mistakes,
-        ]
+        corrected = []
+        for mistake, path in self._corrected:
+            corrected.append(mistake._replace(corrected_line=texts.get(_find_line(path), "")))
+        return corrected + mistakes
 
     def _restore_forms(self) -> dict[str, Any]:
         """Return the corrected values, with those that were valid in the form that the user gave them."""

@@ -39,16 +39,16 @@ def read_column(path: Path, units: Mapping[str, int], name: str | None, unit: st
         table = table[1:]
     sizes = {symbol.lower(): size for symbol, size in units.items()}
     index = _find_column(path, table, header, sizes, name, unit)
-    suffix = unit or (header[index].rpartition("_")[2] if header else "")
-    if suffix.lower() not in sizes:
+    if header and not unit:
+        unit = header[index].rpartition("_")[2]
+    size = sizes.get((unit or "").lower())
+    if size is None:
         known = ", ".join(symbol for symbol in units if symbol.isascii())
         raise ValueError(f"{path}: the values have no unit; set `unit:` to one of {known}")
-    cells = ((line, row[index]) for line, row in table if index < len(row))
-    values = [
-        _read_cell(path, line, text, sizes[suffix.lower()])
-        for line, text in cells
-        if text.lower() not in _MISSING
-    ]
+    values = []
+    for line, row in table:
+        if index < len(row) and row[index].lower() not in _MISSING:
+            values.append(_read_cell(path, line, row[index], size))
     if not values:
         raise ValueError(f"{path} has no values")
     return tuple(sorted(values))
@@ -63,10 +63,11 @@ def _find_column(
             raise ValueError(f"{path} has no column '{name}' in its first line")
         return header.index(name.lower())
     if unit is not None:
-        numeric = [i for i, cell in enumerate(body[0][1] if body else ()) if _is_number(cell)]
-        if not numeric:
-            raise ValueError(f"{path} has no numeric column")
-        return numeric[0]
+        first_row = body[0][1] if body else []
+        for index, cell in enumerate(first_row):
+            if _is_number(cell):
+                return index
+        raise ValueError(f"{path} has no numeric column")
     with_unit = [i for i, cell in enumerate(header) if "_" in cell and cell.rpartition("_")[2] in units]
     if len(with_unit) != 1:
         raise ValueError(
@@ -185,10 +186,11 @@ def read_rows(path: Path) -> Rows:
     ]
     if not lines:
         raise ValueError(f"{path} is empty")
-    separator = next((mark for mark in ",;\t" if mark in lines[0][1]), None)
-    if separator is None:
-        return [(number, line.split()) for number, line in lines]
-    return [(number, _split_cells(path, number, line, separator)) for number, line in lines]
+    _, first_line = lines[0]
+    for separator in ",;\t":
+        if separator in first_line:
+            return [(number, _split_cells(path, number, line, separator)) for number, line in lines]
+    return [(number, line.split()) for number, line in lines]
 
 
 def _split_cells(path: Path, number: int, line: str, separator: str) -> list[str]:

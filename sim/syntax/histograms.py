@@ -145,7 +145,11 @@ def from_buckets(buckets: Buckets, maximum_ns: int | None, notices: list[str]) -
         raise ValueError("expected at least one bucket, with bounds from 0s to 10 years")
     if not all(0 <= count < 2**63 and count == int(count) for count in buckets.values()):
         raise ValueError("expected whole numbers of observations")
-    edges, counts = [0, *map(int, bounds)], [0, *(int(buckets[bound]) for bound in bounds)]
+    edges = [0]
+    counts = [0]
+    for bound in bounds:
+        edges.append(int(bound))
+        counts.append(int(buckets[bound]))
     total = int(buckets.get(math.inf, counts[-1]))
     last = write_duration(edges[-1])
     if [*counts, total] != sorted([*counts, total]):
@@ -155,7 +159,8 @@ def from_buckets(buckets: Buckets, maximum_ns: int | None, notices: list[str]) -
     if maximum_ns is not None and maximum_ns < edges[-1]:
         raise ValueError(f"found a maximum below the last bound, which is {last}")
     if beyond := total - counts[-1]:
-        edges, counts = [*edges, maximum_ns or edges[-1]], [*counts, total]
+        edges.append(maximum_ns or edges[-1])
+        counts.append(total)
         if maximum_ns is None:
             notices.append(
                 f"{beyond:,} of the histogram's {total:,} observations exceed {last}, and are simulated as "

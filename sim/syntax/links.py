@@ -132,7 +132,9 @@ def reject_jitter(written: Mapping[str, object]) -> Mapping[str, object]:
     mean = rest.get("latency")
     jitter = rest.pop("jitter", None)
     if isinstance(mean, str) and jitter is None:
-        mean, jitter, *_ = *re.split(r" ?(?:±|\+/?-) ?|(?<=s) ", mean, maxsplit=1), None
+        parts = re.split(r" ?(?:±|\+/?-) ?|(?<=s) ", mean, maxsplit=1)  # at "±", "+-", "+/-" or a space
+        if len(parts) == 2:
+            mean, jitter = parts
     if is_duration(mean) and is_duration(jitter):
         low_ns = max(0, duration(mean) - duration(jitter))
         high_ns = duration(mean) + duration(jitter)
@@ -313,11 +315,21 @@ def _guess_matrix(latencies: Mapping[str, object], regions: Collection[str]) -> 
         latencies = {f"{a}-{b}": latencies["within" if a == b else "between"] for a, b in pairs}
     matrix: dict[str, dict[str, str]] = {}
     for pair, latency in latencies.items():
-        if len(pair) > LINE_MAX:  # trying each dash takes quadratic time, which a hostile file could use
+        ends = _split_pair(pair, regions)
+        if ends is None or not is_duration(latency):
             return {}
-        splits = ((pair[: dash.start()], pair[dash.end() :]) for dash in re.finditer("-", pair))
-        source, target = next(((a, b) for a, b in splits if a in regions and b in regions), ("", ""))
-        if not source or not is_duration(latency):
-            return {}
+        source, target = ends
         matrix.setdefault(source, {})[target] = write_duration(2 * duration(latency))
     return matrix
+
+
+def _split_pair(pair: str, regions: Collection[str]) -> tuple[str, str] | None:
+    """Return the two regions in a key such as "eu-west-us-east". Any dash may be the one between them."""
+    if len(pair) > LINE_MAX:  # trying each dash takes quadratic time, which a hostile file could use
+        return None
+    for dash in re.finditer("-", pair):
+        source = pair[: dash.start()]
+        target = pair[dash.end() :]
+        if source and source in regions and target in regions:
+            return source, target
+    return None

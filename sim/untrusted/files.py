@@ -176,17 +176,28 @@ def walk(root: Path, is_wanted: Callable[[Path, bool], bool]) -> Iterator[Path]:
         folder = waiting.pop() if waiting else links.pop(0)
         try:
             real = resolve(folder, root)
-            names = [] if real in entered else sorted(os.listdir(real))
+            if real in entered:
+                continue
+            names = sorted(os.listdir(real))
         except OSError:
             yield folder
             continue
         entered.add(real)
-        subfolders = {name for name in names if os.path.isdir(real / name)}
-        wanted = [name for name in names if is_wanted(folder / name, name in subfolders)]
-        yield from (folder / name for name in wanted if name not in subfolders)
-        below = [folder / name for name in wanted if name in subfolders]
-        links += (path for path in below if os.path.islink(real / path.name))
-        waiting += (path for path in reversed(below) if not os.path.islink(real / path.name))
+        files = []
+        subfolders = []
+        for name in names:
+            path = folder / name
+            is_folder = os.path.isdir(real / name)
+            if not is_wanted(path, is_folder):
+                continue
+            if not is_folder:
+                files.append(path)
+            elif os.path.islink(real / name):
+                links.append(path)
+            else:
+                subfolders.append(path)
+        yield from files
+        waiting += reversed(subfolders)  # the last one in the list is entered next
 
 
 # Writing --------------------------------------------------------------------------------------------

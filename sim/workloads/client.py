@@ -395,7 +395,8 @@ class StickyClient(OpenLoopClient):
 
     def _stick_to(self, server: NodeId) -> None:
         if not self._parameters.loyal:
-            self._leader, self._confirmed_ns = server, self._world.now
+            self._leader = server
+            self._confirmed_ns = self._world.now
 
     def _doubt_leader(self, failed: Command) -> None:
         """Forget the leader, unless it has been confirmed since the failed command began."""

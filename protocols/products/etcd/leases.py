@@ -240,7 +240,8 @@ class Lessor:
 
     def _on_scan(self) -> None:
         """Revoke expired leases, and propose the checkpoints that are due."""
-        self._scan_at, now = 0, self._member.host.now()
+        self._scan_at = 0
+        now = self._member.host.now()
         expired = [id for id, at in self.expiry.items() if max(at, self._retry_at.get(id, 0)) <= now]
         if expired:
             self._retry_at.update(dict.fromkeys(expired, now + self._parameters.member_timeout))

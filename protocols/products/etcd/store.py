@@ -286,9 +286,10 @@ class EtcdMachine:
 
     def _branch(self, txn: Txn, outcomes: Iterator[bool]) -> TxnResponse:
         succeeded = next(outcomes)
+        steps = txn.success if succeeded else txn.failure
         responses = tuple(
             self._branch(step, outcomes) if isinstance(step, Txn) else self._run[type(step)](step)
-            for step in (txn.success if succeeded else txn.failure)
+            for step in steps
         )
         return TxnResponse(self.store.newest, succeeded, responses)
 

@@ -53,7 +53,8 @@ class StreamingRaft(Raft):
         self._post = host.send
         super().__init__(divert(host, self._send), group, parameters, storage)
         assert self.ready_loop is not None
-        self._post_now, self.ready_loop.send_now = self.ready_loop.send_now, self._send_now
+        self._post_now = self.ready_loop.send_now
+        self.ready_loop.send_now = self._send_now
         self._connections = Connections(host, self._on_payload, self._on_closed)
         self._dial_timeout_ns = SECOND + timeouts(parameters)[0]  # `PeerDialTimeout`
         self._link_timer = host.timer("link heartbeat", self._on_link_timer)

@@ -50,9 +50,11 @@ from protocols.raft.server import Raft
 from protocols.raft.service import Member, Proposal, Service
 
 TTL_MULTIPLIER = 2  # structs.SessionTTLMultiplier
-TTL_MIN, TTL_MAX = 10 * SECOND, 24 * 3600 * SECOND  # the default session_ttl_min, and structs.SessionTTLMax
+TTL_MIN = 10 * SECOND  # the default session_ttl_min
+TTL_MAX = 24 * 3600 * SECOND  # structs.SessionTTLMax
 LOCK_DELAY_MAX = 60 * SECOND  # structs.MaxLockDelay
-INVALIDATE_ATTEMPTS, INVALIDATE_RETRY_BASE = 6, 10 * SECOND  # agent/consul/session_ttl.go
+INVALIDATE_ATTEMPTS = 6  # agent/consul/session_ttl.go
+INVALIDATE_RETRY_BASE = 10 * SECOND
 LOCK_RETRY_TIME = 5 * SECOND  # api.DefaultLockRetryTime
 QUERY_TIME = 300 * SECOND  # default_query_time
 QUERY_TIME_MAX = 600 * SECOND  # max_query_time
@@ -645,7 +647,7 @@ class Lock(Contender):
                     return "Consul unavailable"
                 yield Sleep(self.parameters.monitor_retry_time)
                 index = None
-                retries = retries - 1
+                retries -= 1
         return None
 
     def _finish_work(self) -> Script:

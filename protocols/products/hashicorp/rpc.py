@@ -178,7 +178,8 @@ class CallingRaft(Raft):
     def _add_follower(self, peer: NodeId) -> None:
         """Start two new loops for a follower. Those of an earlier term may still wait for a response."""
         super()._add_follower(peer)
-        self._heartbeaters[peer], self._replicators[peer] = Caller(peer), Caller(peer)
+        self._heartbeaters[peer] = Caller(peer)
+        self._replicators[peer] = Caller(peer)
 
     def _stop_leading(self, reason: str) -> None:
         for caller in self._replicators.values():

@@ -68,7 +68,8 @@ class Vault(Autopilot):
 
     def _write(self, phase: Phase) -> None:
         """Begin a phase that lasts until a write is committed, or Raft's leadership is lost."""
-        self._phase, self._written_index = phase, self._server.log.last_index + 1
+        self._phase = phase
+        self._written_index = self._server.log.last_index + 1
         self._server.replicate(NOOP)
 
     def on_commit(self) -> None:
@@ -98,7 +99,8 @@ class Vault(Autopilot):
 
     def _become_active(self) -> None:
         server = self._server
-        self._phase, self._active_since = "active", self._host.now()
+        self._phase = "active"
+        self._active_since = self._host.now()
         self._host.narrate("had finished its setup after {setup_ns}", setup_ns=self._setup_time)
         server.is_in_service = True
         self._host.lead(server.current_term)

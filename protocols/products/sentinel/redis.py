@@ -68,7 +68,8 @@ class Redis:
         first = group.contenders[0]
         # CONFIG REWRITE has put the last `ReplicaOf` into redis.conf.
         self._role = image.last(ReplicaOf) or ReplicaOf(None if host.id == first else first, 0)
-        self.master, self.term = self._role.master, self._role.epoch
+        self.master = self._role.master
+        self.term = self._role.epoch
         data = image.last(DataFile) or DataFile(Position(), has_replication_id=True)
         self.position = data.position
         self._has_replication_id = data.has_replication_id
@@ -322,7 +323,8 @@ class Redis:
 
     def _connect(self) -> None:
         assert self.master is not None
-        self._link, self._link_heard_at = self._tcp.open(self.master), self._seconds()
+        self._link = self._tcp.open(self.master)
+        self._link_heard_at = self._seconds()
         self._link.send(Psync(self.position if self._has_replication_id else None))
 
     def _drop_link(self) -> None:
@@ -339,7 +341,8 @@ class Redis:
             self._disconnect(*self._replicas)
         self.host.note("leader_known", connection.peer, reply.term)
         self._note_eligible()
-        self._has_replication_id, self._link_heard_at = True, self._seconds()
+        self._has_replication_id = True
+        self._link_heard_at = self._seconds()
         self._advance(Changes(reply.position))
         if reply.is_full:
             self._backlog_from = self.position.offset
@@ -374,11 +377,13 @@ class Redis:
         elif self._link is None:
             self._connect()
         else:
-            self._link_state, self._link_heard_at = "up", self._seconds()
+            self._link_state = "up"
+            self._link_heard_at = self._seconds()
             self._link.send(ReplicaAck(self.position.offset))
 
     def _save(self) -> None:
-        self._saved, self._saved_at = self.position, self._seconds()
+        self._saved = self.position
+        self._saved_at = self._seconds()
         self.host.save(DataFile(self.position, not self.parameters.persistence.startswith("aof")))
 
     def unsynced(self) -> list[DataFile]:

@@ -113,7 +113,8 @@ class ReadyLoop:
             self._host.send(to, message)
 
     def _block(self) -> None:
-        self.ticks.stopped_at, self._last_leader = self._host.now(), self._get_leader()
+        self.ticks.stopped_at = self._host.now()
+        self._last_leader = self._get_leader()
 
     def _on_durable(self, record: object) -> None:
         self._unsynced -= 1
@@ -179,7 +180,8 @@ class TickingTimer(ElectionTimer):
         self._loop = loop
         self.ticks = loop.ticks
         super().__init__(host, parameters, rank, on_timeout)
-        self._now, self.draw = self.ticks.now, self._draw
+        self._now = self.ticks.now
+        self.draw = self._draw
         self._refusals: set[NodeId] = set()  # the servers that refused the current campaign
         self._redraw()
 
