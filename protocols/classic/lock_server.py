@@ -522,7 +522,7 @@ class LockContender(TcpContender):
             request = self.next_request()
             sent = self.clock()
             asked = Acquire(request, self.host.id, parameters.ttl, parameters.waiters == "notify")
-            reply = yield from self._ask(asked)
+            reply: AcquireReply | None = yield from self._ask(asked)
             if reply is None:
                 self.host.narrate("got no answer to its request for the lock")
             elif reply.granted:
@@ -544,7 +544,7 @@ class LockContender(TcpContender):
     def renew(self, token: int) -> Script:
         """Renew the lease. A timeout counts as a failure."""
         sent = self.clock()
-        reply = yield from self._ask(Renew(self.next_request(), token))
+        reply: RenewReply | None = yield from self._ask(Renew(self.next_request(), token))
         return reply is not None and self.settle(token, reply.renewed, self._valid_until(sent))
 
     def release(self, token: int | None) -> Script:

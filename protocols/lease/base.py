@@ -359,7 +359,7 @@ class Contender:
                 yield from self.release(term)
                 return True
             if self.term is not None:
-                is_settled = yield from self.renew(self.term)
+                is_settled: bool = yield from self.renew(self.term)
                 if not is_settled and self.term is not None:
                     self.host.narrate("failed to renew its lease")
                 pause = interval_ns if is_settled else retry()

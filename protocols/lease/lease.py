@@ -653,7 +653,7 @@ class RowContender(TcpContender):
         retry = min(parameters.renew_interval, parameters.poll_interval)
         yield from self.stagger(parameters.poll_interval)
         while True:
-            taken = yield from self._take()
+            taken: bool = yield from self._take()
             if not taken or (
                 yield from self.keep(parameters.hold_for, parameters.renew_interval, lambda: retry)
             ):
@@ -664,15 +664,16 @@ class RowContender(TcpContender):
         owner = self.host.id
         ttl = self.parameters.ttl
         sent = self.clock()
+        reply: RowReply | None
         if self.parameters.method == "update":
             reply = yield from self._ask(Claim(self.next_request(), owner, ttl, self._now()))
         else:
             reply = yield from self._ask(Select(self.next_request(), self._now()))
-            if reply is not None and reply.changed:
+            if reply is not None and reply.row is not None and reply.changed:
                 sent = self.clock()
                 term = reply.row.term + 1
                 reply = yield from self._ask(Overwrite(self.next_request(), owner, term, ttl, self._now()))
-        if reply is None:
+        if reply is None or reply.row is None:
             self.host.narrate("got no answer from a primary when it tried to claim the row")
         elif reply.changed:
             self.host.narrate("claimed the row")
@@ -685,7 +686,7 @@ class RowContender(TcpContender):
         """Extend the lease. A timeout counts as a failure."""
         sent = self.clock()
         extend = Extend(self.next_request(), self.host.id, term, self.parameters.ttl, self._now())
-        reply = yield from self._ask(extend)
+        reply: RowReply | None = yield from self._ask(extend)
         return reply is not None and self.settle(term, reply.changed, self._valid_until(sent))
 
     def release(self, term: int | None) -> Script:
@@ -696,7 +697,7 @@ class RowContender(TcpContender):
     def _ask(self, statement: object) -> Script:
         """Return the primary's reply. If there is none, switch to the next server and return None."""
         server = self.servers[self._server]
-        reply = yield from self.ask(server, statement, self.parameters.request_timeout)
+        reply: RowReply | None = yield from self.ask(server, statement, self.parameters.request_timeout)
         if reply is None or reply.row is None:
             self._server = (self._server + 1) % len(self.servers)
             return None

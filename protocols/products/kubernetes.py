@@ -541,7 +541,7 @@ class LeaderElector(TcpContender):
                 self._start_anew()
             yield from self._acquire()
             self._on_started_leading()
-            cancelled = yield from self._renew()
+            cancelled: bool = yield from self._renew()
             if cancelled:
                 self._on_stopped_leading("cancelled")
             else:
@@ -602,18 +602,15 @@ class LeaderElector(TcpContender):
         # Fast path: skip the read, because the Lease has usually not changed.
         if self._is_leader() and self._is_lease_valid(now) and (yield from self._update(wall, deadline)):
             return True
-        reply = yield from self._ask(GetLease(self.next_request()), deadline)
+        reply: GetReply | None = yield from self._ask(GetLease(self.next_request()), deadline)
         if reply is None:
             self.host.narrate("failed to read the Lease from {server}", server=self.server)
             return False
         if reply.lease is None:
             if self.observed is not None:
                 self.host.narrate("found that the Lease no longer existed, and tried to create it")
-            return (
-                yield from self._write(
-                    CreateLease(self.next_request(), self._record(wall, wall, 0)), deadline
-                )
-            )
+            create = CreateLease(self.next_request(), self._record(wall, wall, 0))
+            return (yield from self._write(create, deadline))
         self._observe(reply.lease)
         if not self._is_leader():
             self._narrate_lease(reply.lease.record, now)
@@ -658,10 +655,10 @@ class LeaderElector(TcpContender):
         """Write a one-second record without a holder, if this contender last saw itself lead (tryRelease)."""
         deadline = self.host.now() + self.parameters.renew_deadline
         while True:
-            reply = yield from self._ask(GetLease(self.next_request()), deadline)
-            lease = reply and reply.lease
-            if lease is None or not self._is_leader():
+            reply: GetReply | None = yield from self._ask(GetLease(self.next_request()), deadline)
+            if reply is None or reply.lease is None or not self._is_leader():
                 return
+            lease = reply.lease
             if lease.record.holder_identity != self.identity:
                 if self.parameters.release_checks_holder:
                     return
@@ -670,10 +667,9 @@ class LeaderElector(TcpContender):
                 )
             wall = self.host.wall()
             record = LeaderElectionRecord("", 1, wall, wall, lease.record.leader_transitions)
-            reply = yield from self._ask(
-                UpdateLease(self.next_request(), record, lease.resource_version), deadline
-            )
-            if reply is None or self._accept_write(reply):  # only a conflict is retried
+            update = UpdateLease(self.next_request(), record, lease.resource_version)
+            outcome: WriteReply | None = yield from self._ask(update, deadline)
+            if outcome is None or self._accept_write(outcome):  # only a conflict is retried
                 return
 
     def _write(self, request: CreateLease | UpdateLease, deadline: int | None) -> Script:
@@ -681,7 +677,8 @@ class LeaderElector(TcpContender):
         compared = request.record.round_for_comparison()
         if compared != self._changed[0]:
             self._changed = compared, self.host.now()
-        written = self._accept_write((yield from self._ask(request, deadline)))
+        reply: WriteReply | None = yield from self._ask(request, deadline)
+        written = self._accept_write(reply)
         if written:
             self._watch_margin()
         return written

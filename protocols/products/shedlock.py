@@ -284,7 +284,7 @@ class Scheduler(TcpContender):
             due = max(due + 1, self.host.wall())
             due += (SCHEDULE_START - due) % parameters.interval
             yield Sleep(max(due - self.host.wall(), 0))
-            reply = yield from self._try_lock()
+            reply: Updated | None = yield from self._try_lock()
             if reply is None:
                 self.host.narrate("skipped a run, because the store did not answer")
             elif reply.ok:
@@ -303,7 +303,8 @@ class Scheduler(TcpContender):
     def _try_lock(self) -> Script:
         """Try to take the lock, and return the reply or None (StorageBasedLockProvider.doLock)."""
         statement: Statement = "update" if self._knows_row else "insert or update"
-        reply = yield from self._ask(TryLock(self.next_request(), self.host.wall(), statement))
+        request = TryLock(self.next_request(), self.host.wall(), statement)
+        reply: Updated | None = yield from self._ask(request)
         if reply is not None:
             self._knows_row = self.parameters.remembers_row and self.parameters.durable
         return reply

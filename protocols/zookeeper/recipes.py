@@ -258,7 +258,7 @@ class Sequential(Recipe):
         own, epoch = yield from self.enter()
         while True:
             yield from contender.wait_for_connection()
-            children = yield from self.candidates()
+            children: tuple[str, ...] = yield from self.candidates()
             if own not in children:
                 self.interrupt("its node is gone")
                 return
@@ -294,7 +294,7 @@ class Sequential(Recipe):
             except ZooKeeperError as error:
                 if error.code != CONNECTION_LOSS:
                     raise
-            existing = yield from self.find(prefix)
+            existing: tuple[str, int] | None = yield from self.find(prefix)
             if existing:
                 return existing
 
@@ -308,7 +308,10 @@ class Sequential(Recipe):
         for path in (yield from ask("get_children", ROOT, False)):
             if path.startswith(prefix):
                 node = yield from unless("no_node", ask("get_data", path, False))
-                return node and (path, node[2])
+                if node is None:
+                    return None
+                _, _, czxid = node
+                return path, czxid
         return None
 
     def candidates(self) -> Script:
@@ -375,7 +378,10 @@ class Curator(Sequential):
     def confirm(self, own: str) -> Script:
         """Compare the owner of the node with the session (LeaderLatch.checkLeadership)."""
         node = yield from unless("no_node", self.contender.read("get_data", own, False))
-        return node is not None and node[1] == self.contender.client.session
+        if node is None:
+            return False
+        _, owner, _ = node
+        return owner == self.contender.client.session
 
 
 class Kazoo(Sequential):
@@ -407,7 +413,7 @@ class CreateWatch(Recipe):
         yield from contender.prepare()
         while True:
             yield from contender.wait_for_connection()
-            epoch = yield from self.claim()
+            epoch: int | None = yield from self.claim()
             if epoch is not None:
                 contender.host.narrate("found that it owned the znode")
                 contender.lead(epoch)
@@ -416,7 +422,7 @@ class CreateWatch(Recipe):
                     contender.give_up()
                     yield from self.release()
             elif (yield from contender.read("exists", LEADER, True)) is not None:
-                event = yield WAIT
+                event: WatchedEvent | None = yield WAIT
                 if event is not None and event.kind == "deleted":
                     yield from self.on_deletion(event.zxid)
 
@@ -424,11 +430,15 @@ class CreateWatch(Recipe):
         """Try to create the znode. Return its czxid if this session owns it, and None otherwise."""
         contender = self.contender
         create = contender.ask("create", LEADER, contender.host.id, True, False)
-        created = yield from unless("node_exists", create)
+        created: tuple[str, int] | None = yield from unless("node_exists", create)
         if created:
-            return created[1]
+            _, czxid = created
+            return czxid
         node = yield from unless("no_node", contender.read("get_data", LEADER, False))
-        return node[2] if node and node[1] == contender.client.session else None
+        if node is None:
+            return None
+        _, owner, czxid = node
+        return czxid if owner == contender.client.session else None
 
     def release(self) -> Script:
         """Delete the znode. A delete whose reply is lost is not retried: it could hit a successor's znode."""

@@ -20,12 +20,15 @@ from protocols.products.etcd.messages import (
     Delete,
     Failed,
     Get,
+    GetResponse,
     KeyValue,
     LeaseGrant,
     LeaseGrantResponse,
     LeaseId,
     Put,
+    PutResponse,
     Txn,
+    TxnResponse,
 )
 from protocols.products.etcd.parameters import EtcdParameters
 
@@ -55,7 +58,7 @@ def ask(operation: object) -> Script:
 def wait_deletes(prefix: str, newest: int) -> Script:
     """Wait until every key created at or before revision `newest` is deleted (`waitDeletes`)."""
     while True:
-        response = yield from ask(Get(prefix, True, "last_create", newest))
+        response: GetResponse = yield from ask(Get(prefix, True, "last_create", newest))
         if not response.kvs:
             return
         if not (yield Deleted(response.kvs[0].key, response.revision)):
@@ -75,11 +78,11 @@ class QueueEntry:
         """Create the key unless it exists, run `reads` in the same transaction, and return the response."""
         missing = Compare(self.key, "create_revision", "=", 0)
         put = Put(self.key, value, self.lease)
-        response = yield from ask(Txn((missing,), (put, *reads), (Get(self.key), *reads)))
+        response: TxnResponse = yield from ask(Txn((missing,), (put, *reads), (Get(self.key), *reads)))
         if response.succeeded:
             self.revision = response.revision
         else:
-            self.revision = response.responses[0].kvs[0].create_revision
+            self.revision = response.read_by(0)[0].create_revision
         return response
 
 
@@ -96,20 +99,22 @@ class Election(QueueEntry):
         etcd does not then check that the contender's own key still exists. The `recheck` option adds that
         check.
         """
-        response = yield from self.queue_up(value)
-        if not response.succeeded and response.responses[0].kvs[0].value != value:
+        response: TxnResponse = yield from self.queue_up(value)
+        if not response.succeeded and response.read_by(0)[0].value != value:
             try:
                 yield from self.proclaim(value)
             except ElectionError:
                 yield from self.resign()
                 raise
         yield from wait_deletes(self.prefix, self.revision - 1)
-        if self._recheck and not (yield from ask(Get(self.key))).kvs:
-            raise ElectionError("session expired")
+        if self._recheck:
+            mine: GetResponse = yield from ask(Get(self.key))
+            if not mine.kvs:
+                raise ElectionError("session expired")
 
     def proclaim(self, value: str) -> Script:
         """Announce another value without another election (`Proclaim`)."""
-        response = yield from ask(Txn(self._guard(), (Put(self.key, value, self.lease),)))
+        response: TxnResponse = yield from ask(Txn(self._guard(), (Put(self.key, value, self.lease),)))
         if not response.succeeded:
             self.revision = 0
             raise ElectionError("not leader")
@@ -130,12 +135,12 @@ class Mutex(QueueEntry):
 
     def lock(self) -> Script:
         """Join the queue, wait for all earlier keys to go, and check that this key still exists (`Lock`)."""
-        response = yield from self.queue_up("", Get(self.prefix, True, "first_create"))
-        if response.responses[1].kvs[0].create_revision == self.revision:
+        response: TxnResponse = yield from self.queue_up("", Get(self.prefix, True, "first_create"))
+        if response.read_by(1)[0].create_revision == self.revision:
             return
         try:
             yield from wait_deletes(self.prefix, self.revision - 1)
-            mine = yield from ask(Get(self.key))
+            mine: GetResponse = yield from ask(Get(self.key))
         except ElectionError:
             yield from self.unlock()
             raise
@@ -336,8 +341,8 @@ class KeyPerNode(Contender):
         while True:
             # etcd returns the previous value with the put (PrevKv).
             put = Put(key, self.host.id, self.session.lease)
-            response = yield from ask(Txn((), (Get(key), put)))
-            before = response.responses[0].kvs
+            response: TxnResponse = yield from ask(Txn((), (Get(key), put)))
+            before = response.read_by(0)
             if self.term is None and all(kv.lease == self.session.lease for kv in before):
                 self.lead(response.revision)
             if (yield Changed(f"{PREFIX}/", response.revision + 1, True)) is None:
@@ -354,8 +359,11 @@ class BlindPut(Contender):
     def contend(self) -> Script:
         """Wait until the key is absent, put it, and become the leader."""
         key = PREFIX + "/leader"
-        while (response := (yield from ask(Get(key)))).kvs:
+        while True:
+            response: GetResponse = yield from ask(Get(key))
+            if not response.kvs:
+                break
             if (yield Changed(key, response.revision + 1)) is None:
                 raise ElectionError("compacted")
-        done = yield from ask(Put(key, self.host.id, self.session.lease))
+        done: PutResponse = yield from ask(Put(key, self.host.id, self.session.lease))
         self.lead(done.revision)

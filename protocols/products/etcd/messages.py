@@ -221,6 +221,12 @@ class TxnResponse:
         """The name of this message in diagrams."""
         return "txn succeeded" if self.succeeded else "txn comparison failed"
 
+    def read_by(self, index: int) -> tuple[KeyValue, ...]:
+        """Return the keys that were read by the `Get` at this index of the branch that ran."""
+        response = self.responses[index]
+        assert isinstance(response, GetResponse)
+        return response.kvs
+
 
 @message
 class LeaseGrantResponse:

@@ -589,7 +589,7 @@ class Lock(Contender):
                 yield from self._acquire()
                 term = self.term
                 if term is not None:
-                    reason = yield from self._monitor()
+                    reason: str | None = yield from self._monitor()
                     yield from self._finish_work()
                     if reason is None:
                         self.give_up()
