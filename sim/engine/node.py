@@ -19,7 +19,7 @@ table. TCP belongs to the machine, so its handlers are in every table unless tha
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from math import isfinite
 from numbers import Real
@@ -161,19 +161,25 @@ class Node:
             return
         self.incarnation += 1
         self._supervisor.on_started(self.now, by_supervisor)
-        self._restart_due = self._ending = self.stopping = False
+        self._restart_due = False
+        self._ending = False
+        self.stopping = False
         if not self.host_up:
             self.boots += 1
             self.clock.boot()
             self.host_up = True
+
         routes = self.network.routes[self.name]
         routes[self.name] = loopback(self, self.kernel)
-        self.host = host = NodeHost(self, routes, self._random)
-        self.process = process = self._create(host, self.disk.image.copy())
+        self.host = NodeHost(self, routes, self._random)
+        process = self._create(self.host, self.disk.image.copy())
+        self.process = process
         check_handlers(process)
         self._registered = dict(process.handlers)
+        # The added handlers are for TCP, for `wake`, and for a class that was sent instead of an instance.
         self._table = {**self._registered, **self.tcp.handlers, Wakeup: on_wakeup, type: on_class}
         self.handlers = self._running_table()
+
         self.trace.announce(Started(self.now, self.name, self.incarnation), self.incarnation)
         check_result(process.start())  # type: ignore[func-returns-value]
         self.check_handlers_unchanged()
@@ -204,7 +210,9 @@ class Node:
         self.check_handlers_unchanged()
         self.stop_leading("crashed")
         # What the process wrote without an fsync outlives it, but not its machine; see `UsesPageCache`.
-        page_cache = self.process.unsynced() if host_up and hasattr(self.process, "unsynced") else ()
+        page_cache: Iterable[object] = ()
+        if host_up and hasattr(self.process, "unsynced"):
+            page_cache = self.process.unsynced()
         self._discard_process()
         lost = self.disk.crash(survivors)
         for record in page_cache:
@@ -220,7 +228,8 @@ class Node:
         """Forget the process, with its timers and all work that waits for it."""
         self.process = None
         self.host = None
-        self.paused = self.frozen = False
+        self.paused = False
+        self.frozen = False
         self.handlers = self.down_table
         for timer in self.clock.timers:
             if timer is not self._tcp_timer:
@@ -251,13 +260,14 @@ class Node:
             token = self.terms.invent_token()
         self.token = token
         self._passes_check = True
-        self.leading_term = term = self.terms.begin(token)
+        term = self.terms.begin(token)
+        self.leading_term = term
+        # The rank is the term, unless lost state made the terms start again: term 1 after term 7 has rank 8.
         rank = self.terms.note_leader(self.name, term)
         if self.contends:
             self.trace.emit("leading", self.name)  # the checks of its rivals are recorded first
-            self.trace.announce(
-                BecameLeader(self.now, self.name, term, self.has_own_token, rank - term), term
-            )
+            record = BecameLeader(self.now, self.name, term, self.has_own_token, term_offset=rank - term)
+            self.trace.announce(record, term)
         else:
             self.trace.announce(BecameServerLeader(self.now, self.name, term), term)
 
@@ -279,7 +289,9 @@ class Node:
     def leads(self) -> int | None:
         """Return the process's token if it considers itself leader now; see `SupportsLeads`."""
         ask = getattr(self.process, "leads", None)
-        answer: int | None = True if ask is None else ask()
+        if ask is None:
+            return self.token
+        answer: int | None = ask()
         if type(answer) is bool:
             return self.token if answer else None
         return answer
@@ -335,12 +347,11 @@ class Node:
         self.trace.announce(Resumed(self.now, self.name))
         self.handlers = self._running_table()
         self._divert_timers()
-        arrivals = self.inbox
-        self.inbox = deque()
-        overdue = self._overdue
-        self._overdue = []
-        timers = [partial(self._fire_late, self.process, timer) for timer in overdue]
-        messages = [partial(self._receive_late, self.process, *arrival) for arrival in arrivals]
+
+        timers = [partial(self._fire_late, self.process, timer) for timer in self._overdue]
+        messages = [partial(self._receive_late, self.process, *arrival) for arrival in self.inbox]
+        self._overdue.clear()
+        self.inbox.clear()
         backlog = deque([*timers, *messages] if timers_first else [*messages, *timers])
         # Each call takes the next piece of work, and not a particular one. The order then also holds when
         # the seed breaks ties between simultaneous calls, as it must: a socket buffer is FIFO.
@@ -373,15 +384,7 @@ class Node:
 
     def crash_after_step(self, cause: str) -> None:
         """Crash the process as soon as its current handler returns."""
-        process = self.process
-        self.handlers = self.down_table
-        self._ending = True
-
-        def die(_: object) -> None:
-            if self.process is process:
-                self.crash(cause)
-
-        self.kernel.call_at(self.now, die)
+        self._end_after_step(lambda: self.crash(cause))
 
     def exit(self, reason: str) -> None:
         """End the process at its own request, and let the supervisor restart it unless it was stopped."""
@@ -390,22 +393,27 @@ class Node:
         self.stop_leading(reason)
         if self.stopping:
             self.crash_after_step("stop")
-            return
+        else:
+            self._end_after_step(lambda: self._finish_exit(reason))
+
+    def _end_after_step(self, end: Callable[[], object]) -> None:
+        """Refuse further messages, and call `end` after the current handler, unless a fault came first."""
         process = self.process
         self.handlers = self.down_table
         self._ending = True
 
         def die(_: object) -> None:
             if self.process is process:
-                delay_ns = self._supervisor.on_exited(self.now)
-                self.trace.add_event(
-                    Exited(self.now, self.name, reason, -1 if delay_ns is None else delay_ns)
-                )
-                self.crash("exit", by_itself=True)
-                if delay_ns is not None:
-                    self._restart_after(delay_ns)
+                end()
 
         self.kernel.call_at(self.now, die)
+
+    def _finish_exit(self, reason: str) -> None:
+        delay_ns = self._supervisor.on_exited(self.now)
+        self.trace.add_event(Exited(self.now, self.name, reason, -1 if delay_ns is None else delay_ns))
+        self.crash("exit", by_itself=True)
+        if delay_ns is not None:
+            self._restart_after(delay_ns)
 
     def reboot(self, cause: str, after_ns: int) -> None:
         """Reset the machine, and start its process after `after_ns` unless a fault hits it meanwhile."""
@@ -496,7 +504,9 @@ class Node:
             return self._fire_later
         if self._cpu is not None:
             return self._queue_timer
-        return self._fire if self._is_watched or self.trace.level == "full" else None
+        if self._is_watched or self.trace.level == "full":
+            return self._fire
+        return None
 
     def _divert_timers(self) -> None:
         diversion = self._diversion()
@@ -589,10 +599,10 @@ class NodeHost:
         self._routes = routes
         self._disk = node.disk
         # Fetched as late as possible, so that most listeners have already subscribed.
-        self._listeners = listeners = node.trace.of_node(node.name)
+        self._listeners = node.trace.of_node(node.name)
+        self._saving = self._listeners["saving"]
+        self._synced = self._listeners["saved"]
         self._timers: dict[str, NodeTimer] = {}
-        self._saving = listeners["saving"]
-        self._synced = listeners["saved"]
         # Messages that wait for the current fsync and for the next one. None if there is no such fsync.
         self._waiting: Outbox | None = None
         self._later: Outbox | None = None

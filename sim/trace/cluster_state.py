@@ -78,7 +78,8 @@ class ClusterState:
         self.ranks: dict[str, int] = {}  # of each node's latest leadership; see `BecameLeader.rank`
         self._awaited: set[str] = set()  # the nodes whose loss of state the protocol has not got over yet
         self._has_lost_history = False  # whether a loss has cost commits, or the order of the terms
-        self._has_lost_state = self._has_service_leader = False
+        self._has_lost_state = False
+        self._has_service_leader = False  # whether the servers have ever elected a leader of their own
         self._ready: set[tuple[str, int]] = set()  # the leaders that have been ready, and in which term
         self._faults: list[FaultStarted] = []  # those in effect that may have cut links
         self._fence = -1  # the lowest term whose writes a fenced store accepts
@@ -86,7 +87,7 @@ class ClusterState:
     def apply(self, record: Record) -> bool:
         """Apply one record, and return whether its kind can change the state."""
         if type(record) in DISTURBANCES:
-            self._disturb(record)
+            self._follow_nodes_and_links(record)
             self._follow_faults(record)
             return True
         is_about_a_loss = self._follow_lost_state(record)
@@ -139,6 +140,7 @@ class ClusterState:
         return self._has_lost_history or bool(self._awaited)
 
     def _follow_faults(self, record: Record) -> None:
+        """Keep the list of faults that `_is_reached_by_assumed_client` needs up to date."""
         if type(record) is FaultStarted:
             may_cut_links = record.custom or record.category in ("partition", "degrade")
             if may_cut_links and not (record.missed or record.at_once):
@@ -149,7 +151,7 @@ class ClusterState:
                     self._faults.remove(start)
                     break
 
-    def _disturb(self, record: Record) -> None:
+    def _follow_nodes_and_links(self, record: Record) -> None:
         match record:
             case Started():
                 self.live.add(record.node)
@@ -190,7 +192,10 @@ class ClusterState:
 
     @property
     def newest_leaders(self) -> list[str]:
-        """The leaders of the highest rank, which is the term unless the terms have started again."""
+        """The leaders of the highest rank, which is the term unless the terms have started again.
+
+        If a wiped cluster elects n2 in term 1 while n1 still leads in term 7, n2 is the newer leader.
+        """
         highest = max((self.ranks[node] for node in self.leader_terms), default=0)
         return [node for node in self.leader_terms if self.ranks[node] == highest]
 
@@ -207,23 +212,30 @@ class ClusterState:
 
     def is_change_due(self) -> bool:
         """Return whether an election is still to come: no ready leader runs, or the only one is impaired."""
-        ready = [node for node, term in self.leader_terms.items() if (node, term) in self._ready]
-        running = [node for node in ready if node in self.running]
-        return len(running) < 2 and all(map(self.is_impaired, running))
+        leaders = [node for node in self.leader_terms if self._is_ready_and_running(node)]
+        if len(leaders) == 1:
+            return self.is_impaired(leaders[0])
+        return not leaders  # if there are several, a successor has been elected already
+
+    def _is_ready_and_running(self, leader: str) -> bool:
+        return leader in self.running and (leader, self.leader_terms[leader]) in self._ready
 
     def raise_fence(self, stalled: Container[str] = ()) -> None:
-        """Let a fenced store see the token of the newest effective leader, which shuts out the older ones."""
+        """Let a fenced store see the token of the newest effective leader, which shuts out the older ones.
+
+        If n1 leads in term 1 and n2 becomes effective in term 2, n1 is not effective again in that term,
+        even after n2 has crashed.
+        """
         if self.start.has_fenced_store:
             for node in self.effective_leaders(stalled):
                 self._fence = max(self._fence, self.leader_terms[node])
 
     def _can_write(self, node: str) -> bool:
         """Return whether a leader's writes would be accepted: by a store, by a quorum, or by itself."""
-        term = self.leader_terms[node]
-        if node not in self.running or (node, term) not in self._ready:
+        if not self._is_ready_and_running(node):
             return False
         if self.start.resources:
-            return self.reaches_resource(node) and term >= self._fence
+            return self.reaches_resource(node) and self.leader_terms[node] >= self._fence
         if self.start.needs_quorum_to_serve:  # the quorum has left it once a successor is elected
             return self.nodes[node].has_quorum and node in self.newest_leaders
         return True
@@ -250,10 +262,16 @@ class ClusterState:
         """
         if self.reaches_resource(leader):  # the leader's own writes to a store need no client
             return True
-        if any(leader in fault.isolated for fault in self._faults):
-            return False
-        is_known_fault = any(leader in fault.targets for fault in self._faults)
-        if is_known_fault and not any(fault.custom for fault in self._faults):
+        is_target = False
+        has_custom_fault = False
+        for fault in self._faults:
+            if leader in fault.isolated:
+                return False
+            if leader in fault.targets:
+                is_target = True
+            if fault.custom:
+                has_custom_fault = True
+        if is_target and not has_custom_fault:  # a built-in fault has cut it off from other nodes only
             return True
         others = [node for node in (*self.peers, *self.start.resources) if node != leader]
         return self.reaches_any(leader, others)
