@@ -327,7 +327,7 @@ def same_term(facts: Facts) -> Value:
     """Terms with two leaders, simultaneous or not: a bug, unless state was lost."""
     # A lock that was created anew repeats its tokens, which matters only to a store that checks them.
     start = facts.start
-    is_only_token = start.servers != start.contenders and not start.has_fenced_store
+    is_only_token = start.has_lock_service and not start.has_fenced_store
     leaders_by_term: dict[object, set[str]] = {}
     for elected in facts.of(BecameLeader):
         term = elected.rank if is_only_token else elected.term

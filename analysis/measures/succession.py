@@ -89,7 +89,7 @@ class Succession:
     def _has_won_too(self, new: Leader, old: Leader) -> bool:
         """Return whether both won one election, as peers that need no votes can. Neither has failed then."""
         start = self._cluster.start
-        if start.needs_quorum_to_serve or start.contenders != start.servers or old.node not in self.leaders:
+        if start.needs_quorum_to_serve or start.has_lock_service or old.node not in self.leaders:
             return False
         return new.node != old.node and self._campaigned_ns.get(new.node, new.since_ns) <= old.since_ns
 

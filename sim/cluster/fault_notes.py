@@ -75,7 +75,7 @@ def _late_writes(fault: Fault, targets: Set[str]) -> Iterator[str]:
 
 def _idle_disks(spec: ProtocolSpec, start: RunStarted, targets: Set[str]) -> Iterator[str]:
     """Yield a clause if the contenders whose disks are slow write only during elections."""
-    hits_others = "store" in targets or ("server" in targets and start.servers != start.contenders)
+    hits_others = "store" in targets or ("server" in targets and start.has_lock_service)
     if hits_others or spec.is_hosted or spec.workload is not None:  # a program may write files
         return
     if keeps_log(spec) and (start.resources or not start.clients):

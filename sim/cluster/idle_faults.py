@@ -92,7 +92,7 @@ def _is_any_link_cut(records: Sequence[Record], times_ns: Set[int]) -> bool:
 def _are_unconnected(world: World, nodes: Set[str]) -> bool:
     """Return whether these are only a service's clients or only its servers, who sent each other nothing."""
     role = set(world.servers if nodes.isdisjoint(world.contenders) else world.contenders)
-    if world.servers == world.contenders or not nodes <= role:
+    if not world.group.has_lock_service or not nodes <= role:
         return False
     return not any(link.sent for pair, link in world.network.links.items() if role.issuperset(pair))
 

@@ -327,7 +327,7 @@ def _traits(topology: Topology) -> tuple[Trait, ...]:
         "clients": has_clients,
         "no clients": not has_clients,
         "reads": has_clients and bool(getattr(topology.workload_parameters, "reads", 0)),
-        "fenced": bool(group.resources) and topology.scenario.is_fenced,
+        "fenced": topology.start_record.has_fenced_store,
         "hosted": protocol.is_hosted,
         "datagrams": not any(topology.needs_tcp(role) for role in protocol.roles),
     }

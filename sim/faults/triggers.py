@@ -210,10 +210,10 @@ class Trigger(Model):
 
         if self.event == "saved":
             _each_record(world, on_event)
-        elif world.servers == world.contenders:  # their leader is the service leader too
-            world.trace.listen(EVENTS[self.event.removeprefix("service_")], on_event)
-        else:
+        elif world.group.has_lock_service:
             world.trace.listen(EVENTS[self.event], on_event)
+        else:  # the leader of the contenders is the service leader too
+            world.trace.listen(EVENTS[self.event.removeprefix("service_")], on_event)
 
     def _matches(self, node: str, values: tuple[Any, ...], world: World, stream: Stream) -> bool:
         if self.event == "restarted" and values[0] == 0:

@@ -17,7 +17,7 @@ class LastContacts:
         self._world = world
         self._view = view
         # A leader that elects among its peers and acts alone may never hear from them, as in Bully.
-        self._needs_replies = start.needs_quorum_to_serve or start.contenders != start.servers
+        self._needs_replies = start.needs_quorum_to_serve or start.has_lock_service
         self._elected_ns: dict[str, int] = {}  # of the nodes that consider themselves leader
         world.trace.listen("led", self._on_led)
         world.trace.listen("followed", self._on_followed)

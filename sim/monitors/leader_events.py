@@ -261,13 +261,13 @@ Members = tuple[tuple[str, ...], tuple[str, ...], tuple[str, ...]]
 class MembershipEvents:
     """Writes MembersChanged for the initial configuration and each change at the newest leader."""
 
-    def __init__(self, trace: Trace, has_service: bool) -> None:
+    def __init__(self, trace: Trace, has_lock_service: bool) -> None:
         self._trace = trace
         self._known: dict[str, Members] = {}  # each node's current configuration
         self._written: Members | None = None
         self._leader = ("", -1)
         trace.listen("membership", self.on_membership)
-        trace.listen("service_led" if has_service else "led", self.on_led)
+        trace.listen("service_led" if has_lock_service else "led", self.on_led)
 
     def on_membership(
         self, node: str, voters: tuple[str, ...], outgoing: tuple[str, ...], learners: tuple[str, ...]

@@ -31,7 +31,7 @@ class LostState:
         """Record a loss, as in `StateLost`."""
         world = self._world
         has_log = any(hasattr(world.nodes[server].disk.image, "log") for server in world.servers)
-        is_replicated = has_log and world.servers != world.contenders
+        is_replicated = has_log and world.group.has_lock_service
         if not set(nodes).isdisjoint(world.contenders):
             self._of_contenders = self._of_contenders or event
         if not self._of_servers and not set(nodes).isdisjoint(world.servers):
