@@ -1,6 +1,6 @@
 """What each model was compared with, how it deviates, and when that matters, from `accuracy.yaml`.
 
-`sim.cluster.known_limitations` finds the deviations whose conditions a run has met.
+`sim.cluster.known_limitations` finds the limitations whose conditions a run has met.
 """
 
 from __future__ import annotations
@@ -47,7 +47,7 @@ NOTABLE_DRIFT_PPB = 1_000_000
 
 @dataclass(frozen=True, slots=True)
 class LimitationCondition:
-    """When a deviation matters. All parts must hold; the head of `accuracy.yaml` describes them."""
+    """When a limitation matters. All parts must hold; the head of `accuracy.yaml` describes them."""
 
     settings: Mapping[str, list[object]] = field(default_factory=dict)
     unstated: list[str] = field(default_factory=list)
@@ -105,7 +105,7 @@ class Accuracy:
         return f"Compared with {self.evidence}. {self.agreement}"
 
 
-def _read_deviation(entry: Mapping[str, Any]) -> KnownLimitation:
+def _read_limitation(entry: Mapping[str, Any]) -> KnownLimitation:
     values = dict(entry)
     if "when" in values:
         values["when"] = LimitationCondition(**values["when"])
@@ -118,7 +118,7 @@ def _read_entries(entries: Mapping[str, Any]) -> dict[str, Accuracy]:
             tuple(names.split()),
             tuple(entry.get("compared_with", ())),
             entry["agreement"],
-            tuple(map(_read_deviation, entry.get("deviations", ()))),
+            tuple(map(_read_limitation, entry.get("deviations", ()))),
             _read_entries(entry.get("presets", {})),
         )
         for names, entry in entries.items()
@@ -138,19 +138,19 @@ def load_protocols() -> Mapping[str, Accuracy]:
     return _read_entries(_load_document()["protocols"])
 
 
-def list_deviations(protocol: str) -> tuple[KnownLimitation, ...]:
-    """Return the deviations that apply to a `ProtocolSpec.deviations_of`, including the general ones."""
+def list_limitations(protocol: str) -> tuple[KnownLimitation, ...]:
+    """Return the limitations that apply to a `ProtocolSpec.deviations_of`, including the general ones."""
     own = load_protocols().get(protocol)
-    return *(own.deviations if own else ()), *load_general_deviations()
+    return *(own.deviations if own else ()), *load_general_limitations()
 
 
 def list_names(*protocols: str) -> list[str]:
-    """Return the names of the deviations that any of these protocols has, in alphabetical order."""
-    deviations = (deviation for protocol in protocols for deviation in list_deviations(protocol))
-    return sorted({deviation.name for deviation in deviations if deviation.name})
+    """Return the names of the limitations that any of these protocols has, in alphabetical order."""
+    limitations = (limitation for protocol in protocols for limitation in list_limitations(protocol))
+    return sorted({limitation.name for limitation in limitations if limitation.name})
 
 
 @cache
-def load_general_deviations() -> tuple[KnownLimitation, ...]:
-    """Return the deviations of the simulated machines and of hosted programs, whatever the protocol."""
-    return tuple(map(_read_deviation, _load_document()["general"]))
+def load_general_limitations() -> tuple[KnownLimitation, ...]:
+    """Return the limitations of the simulated machines and of hosted programs, whatever the protocol."""
+    return tuple(map(_read_limitation, _load_document()["general"]))

@@ -1,4 +1,4 @@
-"""Find the known deviations of the model that a finished run has met, and the notes on its faults.
+"""Find the known limitations of the model that a finished run has met, and the notes on its faults.
 
 Both need the scenario as well as the records, so they are decided here, and kept in `RunEnded`. Every command
 then reports them like any other finding of a run, even from a saved trace.
@@ -83,7 +83,7 @@ class _Disturbance:
     idle_until_ns: float = 0  # when the servers whose disks it slows down next wrote
 
 
-def add_deviations(cluster: Cluster) -> list[Record]:
+def complete_records(cluster: Cluster) -> list[Record]:
     """Return the records of a run, with the `deviations`, `notes` and `idle_faults` in its `RunEnded`."""
     records = cluster.trace.events
     if not records or type(records[-1]) is not RunEnded:  # an exception has ended it
@@ -100,10 +100,10 @@ def _qualify_end(cluster: Cluster, records: Sequence[Record]) -> RunEnded:
     end = records[-1]
     assert type(end) is RunEnded
     met: dict[str, MetLimitation] = {}
-    for deviation in accuracy.list_deviations(topology.protocol.deviations_of):
-        if deviation.when is not None and run.meets(deviation.when):
-            hides = None if deviation.name in scenario.accept else deviation.hides
-            met.setdefault(deviation.name, MetLimitation(deviation.name, deviation.warning, hides))
+    for limitation in accuracy.list_limitations(topology.protocol.deviations_of):
+        if limitation.when is not None and run.meets(limitation.when):
+            hides = None if limitation.name in scenario.accept else limitation.hides
+            met.setdefault(limitation.name, MetLimitation(limitation.name, limitation.warning, hides))
     judged = records if topology.group.resources else ()  # only a store judges writes
     has_stale_writes = any(type(record) is WriteReachedStore and record.is_stale for record in judged)
     start = get_start(records)
@@ -117,7 +117,7 @@ def _qualify_end(cluster: Cluster, records: Sequence[Record]) -> RunEnded:
 
 
 class _History:
-    """What the conditions of deviations ask about one run."""
+    """What the conditions of limitations ask about one run."""
 
     def __init__(self, topology: Topology, records: Sequence[Record], refused_clients: set[str]) -> None:
         self._writes = [record for record in records if type(record) is DiskWritten]

@@ -1,4 +1,4 @@
-"""Reads `accept:`, the known deviations of the model despite which a run may pass."""
+"""Reads `accept:`, the known limitations of the model despite which a run may pass."""
 
 from __future__ import annotations
 

@@ -11,7 +11,7 @@ from pydantic import TypeAdapter
 
 from leadersim._cli.commands.show import show
 from protocols.registry import BUILT_IN, get
-from sim.accuracy import LimitationCondition, list_deviations, load_protocols
+from sim.accuracy import LimitationCondition, list_limitations, load_protocols
 from sim.trace.records import HiddenProblem
 from validation.conformance import page
 from validation.conformance.build import release
@@ -72,7 +72,7 @@ def test_show_prints_the_accuracy(arguments: str, phrase: str) -> None:
 def test_a_deviation_has_a_valid_condition_or_says_why_it_needs_none(name: str) -> None:
     """A misspelt kind or parameter would make a condition that no run meets."""
     spec = get(name)
-    for deviation in list_deviations(name):
+    for deviation in list_limitations(name):
         when = deviation.when
         assert bool(when) == bool(deviation.name) == bool(deviation.warning) != bool(deviation.no_warning)
         assert deviation.hides in (None, *get_args(HiddenProblem))

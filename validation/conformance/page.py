@@ -6,7 +6,7 @@ import re
 from collections import defaultdict
 from collections.abc import Iterator
 
-from sim.accuracy import KnownLimitation, load_general_deviations, load_protocols
+from sim.accuracy import KnownLimitation, load_general_limitations, load_protocols
 from tests.support.paths import ROOT
 from validation.conformance.build import release
 from validation.conformance.combinations import LIBRARIES
@@ -58,7 +58,7 @@ def models() -> Iterator[str]:
             yield "- Those that it [shares with other models](#shared-deviations)."
         yield ""
     yield "### Shared deviations\n\nAll protocols:\n"
-    yield from map(_item, load_general_deviations())
+    yield from map(_item, load_general_limitations())
     shared: dict[str, list[str]] = defaultdict(list)
     for item, groups in owners.items():
         if len(groups) > 1:

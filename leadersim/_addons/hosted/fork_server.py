@@ -302,7 +302,7 @@ def _import(channel: Connection) -> list[str]:
     from leadersim._addons.hosted import isolation, libpq, logged_errors, process, uncaught
     from leadersim._addons.hosted.stdlib import files, patches, signals, sockets, threads, tls
 
-    accuracy.load_general_deviations()  # reads a large YAML file, which each fork would otherwise parse again
+    accuracy.load_general_limitations()  # otherwise each fork would parse a large YAML file again
     accuracy.load_protocols()
     channel.recv()  # the class of the scenarios, which each fork would otherwise import again
     sys.path[:], environment = channel.recv()
