@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import Field, dataclass, fields, replace
 from math import ceil, inf
+from operator import attrgetter
 from typing import Any
 
 from analysis.formatting import format_duration, format_seconds
@@ -62,6 +63,7 @@ class Mitigation:
         failover_s: The median failover time after a failure of the leader's machine, in seconds, without and
             with the change. It is None until `priced` has measured it.
         remark: A sentence that says why it changes a setting that the user might not expect, or "".
+        is_default: Whether it returns a parameter to its default.
     """
 
     settings: tuple[str, ...]
@@ -73,6 +75,7 @@ class Mitigation:
     is_likely: bool = False
     failover_s: tuple[float, float] | None = None
     remark: str = ""
+    is_default: bool = False
 
     def __str__(self) -> str:
         return join_words(self.settings)
@@ -107,6 +110,8 @@ _SHORTER = (0.25, HALF, 0.7)
 _UNKNOWN = "not known"
 _GIVES_UP_SOONER = "a shorter loss of contact makes a healthy leader give up"
 _SHORTER_LEASE = "the holder counts on its lease for a shorter time"
+_INTERVALS = ("renewal", "heartbeat", "poll")
+"""The kinds of the parameters that say how often a message is sent."""
 STEPS: tuple[tuple[ParameterKind, float, str], ...] = (
     # The kind, the factor and the cost, the cheapest first. A flag or text declares its own change and cost.
     ("validity", 1, _UNKNOWN),
@@ -127,8 +132,9 @@ def mitigations(scenario: Scenario, needed: Collection[int] = ()) -> list[Mitiga
     Repairs of settings that are invalid or break a rule come before all others. `needed` has the indexes of
     the faults that cause the failure, which longer timeouts have to outlast.
     """
+    repairs = sorted(_repairs(scenario.protocol), key=attrgetter("delays_failover"))
     candidates = (
-        *_repairs(scenario.protocol),
+        *repairs,
         *_fixes(scenario),
         *_more_patience(scenario),
         *_changes(scenario),
@@ -141,7 +147,7 @@ def mitigations(scenario: Scenario, needed: Collection[int] = ()) -> list[Mitiga
     for candidate in candidates:
         by_settings.setdefault(candidate.settings, candidate)
     if _is_caused_by_delays(scenario, needed):
-        return [each for each in by_settings.values() if not each.hastens_failover]
+        return [each for each in by_settings.values() if each in repairs or not each.hastens_failover]
     return list(by_settings.values())
 
 
@@ -191,7 +197,8 @@ def priced(mitigation: Mitigation, scenario: Scenario) -> Mitigation:
     before_s, after_s = (each.metrics["downtime"] or 0 for each in (before, after))
     if after_s > NOTABLE * before_s + 1:
         times = f"{format_seconds(after_s)} instead of {format_seconds(before_s)}"
-        cost = f"the downtime of this run is {times}; {cost}"
+        others = "other costs are not known" if cost == _UNKNOWN else cost
+        cost = f"the downtime of this run is {times}; {others}"
     return replace(mitigation, cost=cost, remaining=remaining, outage_s=after.metrics["longest_outage"] or 0)
 
 
@@ -213,19 +220,47 @@ def _with_cost_of_timeouts(mitigation: Mitigation, scenario: Scenario, changed: 
 
 
 def _repairs(protocol: ProtocolBlock) -> Iterator[Mitigation]:
-    """Yield the default (or preset) value of each parameter that only `unsafe: true` let through."""
+    """Yield a value for each parameter with which fewer of the rules that need `unsafe: true` are broken.
+
+    That is its default, which a preset may replace. An interval is shortened if its default does not help.
+    """
+    if not protocol.broken_rules:
+        return
+    parameters = protocol.parameters
     defaults = {preset.name: preset.values() for preset in protocol.spec.presets}.get(protocol.preset, {})
-    broken = broken_rules(protocol.spec, protocol.parameters)
-    for field in fields(protocol.parameters) if broken else ():
-        values = {field.name: defaults.get(field.name, field.default)}
-        if broken_rules(protocol.spec, replace(protocol.parameters, **values)) < broken:
-            yield Mitigation(
-                as_settings(protocol.parameters, values), "none; the present value breaks a rule"
-            )
+    for field in fields(parameters):
+        default = defaults.get(field.name, field.default)
+        values = [default]
+        if field.metadata["kind"] in _INTERVALS and field.metadata["unit"] == "duration":
+            values += [_scaled(parameters, field, 1 / divisor) for divisor in (2, 4, 8)]
+        for value in values:
+            repaired = replace(parameters, **{field.name: value})
+            if broken_rules(protocol.spec, repaired) < len(protocol.broken_rules):
+                yield replace(_change_to(parameters, field, value), is_default=value == default)
+                break
+
+
+def _change_to(parameters: Any, field: Field[Any], new: Any) -> Mitigation:
+    """Return the change of one parameter, with the cost that follows from its kind and its direction."""
+    settings = as_settings(parameters, {field.name: new})
+    old = getattr(parameters, field.name)
+    kind = field.metadata["kind"]
+    declared = field.metadata["mitigation"]
+    if declared and new == declared[0]:
+        return Mitigation(settings, declared[1])
+    if not (kind and old and new):  # a timer of 0 is off, or is derived from another
+        return Mitigation(settings, _UNKNOWN)
+    if kind in _INTERVALS and new < old:
+        return Mitigation(settings, "more messages")
+    if field not in timeout_fields(parameters):
+        return Mitigation(settings, _UNKNOWN)
+    if new > old:
+        return _delaying(settings, is_likely=False)
+    return Mitigation(settings, _GIVES_UP_SOONER, hastens_failover=True)
 
 
 def _fixes(scenario: Scenario) -> Iterator[Mitigation]:
-    """Yield the fix of each rule of the protocol that the settings break."""
+    """Yield the fix of each rule of the protocol that the settings break. A finding names the rule."""
     parameters = scenario.protocol.parameters
     timeouts = {field.name for field in timeout_fields(parameters)}
     for rule in list_broken_rules(scenario):
@@ -233,7 +268,7 @@ def _fixes(scenario: Scenario) -> Iterator[Mitigation]:
         if timeouts & rule.fix.keys():
             yield _delaying(settings, is_likely=True)
         elif settings:
-            yield Mitigation(settings, "none; the present value breaks a rule", is_likely=True)
+            yield Mitigation(settings, _UNKNOWN, is_likely=True)
 
 
 def _more_patience(scenario: Scenario) -> Iterator[Mitigation]:

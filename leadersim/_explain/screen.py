@@ -36,6 +36,7 @@ from protocols.api import SECOND
 from sim.interface import is_command_line
 from sim.invariants import PROPERTIES
 from sim.scenario import Scenario
+from sim.scenario.loading import parse_path
 from sim.trace.wording import join_words
 
 CHECKING_SEEDS = 300
@@ -345,9 +346,15 @@ def _conditions(diagnosis: Diagnosis) -> Iterator[Section]:
         yield Section("What else is needed", blocks)
 
 
+def _describe(mitigation: Mitigation) -> str:
+    """Return the settings of a mitigation. A default is marked, since a value such as "" says little."""
+    return f"{mitigation} (default)" if mitigation.is_default else str(mitigation)
+
+
 def _short(mitigation: Mitigation) -> str:
     """Return the settings of a mitigation as the product names them."""
-    return join_words([setting.removeprefix("protocol.") for setting in mitigation.settings])
+    settings = tuple(setting.removeprefix("protocol.") for setting in mitigation.settings)
+    return _describe(replace(mitigation, settings=settings))
 
 
 def _describe_improvements(diagnosis: Diagnosis, is_outage: bool) -> Iterator[Block]:
@@ -375,7 +382,11 @@ def _list_failed_attempts(diagnosis: Diagnosis) -> Iterator[Paragraph]:
 def _prevention(incident: Result, explained: Explained) -> Iterator[Section]:
     diagnosis = explained.diagnosis
     is_bug = explained.blame is Blame.BUG
-    blocks: list[Block] = []
+    assert incident.scenario is not None  # `explain` has loaded it
+    blocks: list[Block] = [
+        Paragraph(f"The present settings break this rule: {rule.rstrip('.')}.")
+        for rule in incident.scenario.protocol.broken_rules
+    ]
     is_outage = explained.finding.metric == "longest_outage"
     if diagnosis.mitigations and is_outage:
         rows = [[_short(each), format_seconds(each.outage_s), each.cost] for each in diagnosis.mitigations]
@@ -439,19 +450,21 @@ def _conclusion(incident: Result, explained: Explained) -> Conclusion:
         sentences.append(_too_few(diagnosis))
     if explained.blame is not None:
         sentences.append(_BLAMES[explained.blame].format(protocol=summary.protocol))
-    if setting := _advice(explained):
+    if advice := _advice(explained):
+        setting = _describe(advice)
         if explained.finding.metric == "longest_outage":
             threshold = format_seconds(explained.finding.fields["threshold"])
             sentences.append(f"This setting keeps the outage below {threshold}: {setting}.")
-        elif diagnosis.signature.needs_unfenced and setting.settings == FENCING:
+        elif diagnosis.signature.needs_unfenced and advice.settings == FENCING:
             sentences.append(f"This setting protects the data, but does not prevent the overlap: {setting}.")
         else:
-            runs = format_count(diagnosis.mitigations[setting], "run")
+            runs = format_count(diagnosis.mitigations[advice], "run")
             sentences.append(f"With this setting it happened in none of {runs}: {setting}.")
-        if setting.remaining:
-            sentences.append(f"The run then still fails, because of {join_words(setting.remaining)}.")
+        if advice.remaining:
+            sentences.append(f"The run then still fails, because of {join_words(advice.remaining)}.")
     elif diagnosis.improvements:
-        sentences.append(f"This setting helps, but not in every run: {next(iter(diagnosis.improvements))}.")
+        best = next(iter(diagnosis.improvements))
+        sentences.append(f"This setting helps, but not in every run: {_describe(best)}.")
     elif diagnosis.stopgaps and explained.blame is not Blame.BUG:
         sentences.append("No setting was found that also helps against longer faults.")
     return Conclusion(summary.status, label, " ".join(sentences))
@@ -513,7 +526,9 @@ def _advice(explained: Explained) -> Mitigation | None:
 def _steps(explained: Explained) -> Iterator[NextStep]:
     if advice := _advice(explained):
         changes = [*explained.overrides, *advice.settings]
-        changed = replace(explained.command, overrides=(*explained.command.overrides, *changes))
+        replaced = {parse_path(change) for change in changes}
+        kept = [override for override in explained.command.overrides if parse_path(override) not in replaced]
+        changed = replace(explained.command, overrides=(*kept, *changes))
         command = changed.format(None, "--seeds", str(CHECKING_SEEDS))
         call = f"leadersim.sweep(explanation.incident.scenario, overrides={changes}, seeds={CHECKING_SEEDS})"
         yield NextStep("try", command=command, call=call)

@@ -79,7 +79,7 @@ class LockServerParameters:
         "arrives (reply, unsafe).",
         choices=VALIDITY,
         kind="validity",
-        mitigation=("send", "nothing"),
+        mitigation=("send", "the holder counts on its lease for one round trip less"),
     )
     client_clock: str = parameter(
         "monotonic",

@@ -105,7 +105,7 @@ class DatabaseRowParameters:
         "wall clock (client, unsafe).",
         choices=("statement", "transaction", "client"),
         kind="validity",
-        mitigation=("statement", "nothing"),
+        mitigation=("statement", "each statement has to read the clock of the database"),
     )
     validity_from: str = parameter(
         "send",
@@ -114,7 +114,7 @@ class DatabaseRowParameters:
         "arrives (reply, unsafe).",
         choices=VALIDITY,
         kind="validity",
-        mitigation=("send", "nothing"),
+        mitigation=("send", "the holder counts on its lease for one round trip less"),
     )
     method: str = parameter(
         "update",

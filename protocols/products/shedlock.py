@@ -97,7 +97,7 @@ class ShedLockParameters:
         "(database), as with usingDbTime() and in Redis.",
         choices=("client", "database"),
         kind="validity",
-        mitigation=("database", "nothing"),
+        mitigation=("database", "the store has to supply the time"),
     )
     unlock: str = parameter(
         "own",
@@ -105,7 +105,7 @@ class ShedLockParameters:
         "Which lock a finished job releases: only its own, or any, even that of a later run (a plain DEL).",
         choices=("own", "any"),
         kind="safeguard",
-        mitigation=("own", "nothing"),
+        mitigation=("own", "each release has to check who holds the lock"),
     )
     durable: bool = parameter(
         True,

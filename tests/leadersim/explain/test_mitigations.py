@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import asdict, dataclass, replace
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -327,3 +328,52 @@ def test_the_servers_cap_is_raised_only_for_a_session_that_exceeds_it() -> None:
     assert "protocol.session_timeout=1min and protocol.max_session_timeout=1min" in found
     assert "protocol.session_timeout=1min" not in found
     assert "protocol.session_timeout=30s" in settings(mitigations(scenario(name="zookeeper"), needed=[0]))
+
+
+@pytest.mark.parametrize(
+    ("protocol", "repair", "delays", "hastens", "cost"),
+    [
+        ({"name": "lease", "ttl": "5s", "renew_interval": "10s"}, "ttl=30s", True, False, "replaced later"),
+        ({"name": "kubernetes", "renew_deadline": "20s"}, "renew_deadline=10s", False, True, "give up"),
+        ({"name": "lease", "renew_interval": "40s"}, "renew_interval=10s", False, False, "more messages"),
+        ({"name": "kubernetes", "nodes": 2, "identities": "a,a"}, 'identities=""', False, False, "not known"),
+    ],
+)
+def test_a_return_to_the_default_costs_what_any_such_change_does(
+    protocol: dict[str, Any], repair: str, delays: bool, hastens: bool, cost: str
+) -> None:
+    found = {str(each): each for each in mitigations(scenario(unsafe=True, **protocol))}
+    mitigation = found[f"protocol.{repair}"]
+
+    assert mitigation.is_default
+    assert (mitigation.delays_failover, mitigation.hastens_failover) == (delays, hastens)
+    assert cost in mitigation.cost
+
+
+def test_more_frequent_renewals_are_preferred_to_a_longer_lease() -> None:
+    """Half of 10 s is still not below the TTL. A quarter is, even rounded up to whole seconds."""
+    found = mitigations(scenario(name="lease", ttl="5s", renew_interval="10s", unsafe=True))
+
+    assert settings(found)[:2] == ["protocol.renew_interval=3s", "protocol.ttl=30s"]
+    assert not found[0].is_default
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("few_reruns")
+def test_the_advice_names_the_broken_rule_and_the_default_and_sets_nothing_twice(tmp_path: Path) -> None:
+    path = tmp_path / "twins.yaml"
+    path.write_text(
+        "duration: 60s\n"
+        "protocol: {name: kubernetes, nodes: 2, unsafe: true}\n"
+        "faults: [{at: 20s, crash: leader, for: 20s}]\n"
+    )
+    explanation = explain(path, overrides=["protocol.identities=a,a", "duration=50s"])
+    text = " ".join(str(explanation).split())
+    prevention = text.partition("What prevents it")[2].partition("CONCLUSION")[0]
+    (step,) = explanation._answer().steps
+
+    assert "identities must differ" in prevention
+    assert 'protocol.identities="" (default)' in text.partition("CONCLUSION")[2]
+    assert explanation.as_dict()["mitigations"][0]["cost"]["text"].endswith("; other costs are not known")
+    assert "a,a" not in step.command
+    assert "duration=50s" in step.command
