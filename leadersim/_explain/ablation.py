@@ -12,7 +12,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, S
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from fractions import Fraction
-from functools import cache, partial
+from functools import partial
 from itertools import chain, count, islice
 from math import comb, inf
 
@@ -135,6 +135,11 @@ class Diagnosis:
         return tuple(ablation for ablation in self.ablations if ablation.necessary)
 
     @property
+    def is_tentative(self) -> bool:
+        """Whether faults seem necessary, but the failure is too rare to rule out chance."""
+        return bool(self.necessary) and not self.significant
+
+    @property
     def causes(self) -> list[InjectedFault]:
         """The faults that are necessary, or belong to a necessary group."""
         return [self.faults[index] for index in sorted(_find_needed(self.ablations))]
@@ -173,20 +178,20 @@ def diagnose(
     end_s = work_s() + budget_s
     reruns = _Reruns(case, signature, budget_s * 2 / 3, budget_s / 12, pool or Pool())
     faults = [fault for fault in injected_faults(case) if not fault.setting]
-    ablations = _ablate(reruns, faults, end_s)
+    ablations = _FaultSearch(reruns, end_s).run(faults)
     left_s = end_s - work_s()
     if _depends_on_environment(reruns, case, _find_irrelevant(ablations)):
         faults = injected_faults(case)
-        ablations = _ablate(reruns, faults, work_s() + budget_s)
+        ablations = _FaultSearch(reruns, work_s() + budget_s).run(faults)
     end_s = work_s() + left_s  # the settings must not displace the other experiments
     needed = _find_needed(ablations)
     # If a necessary fault broke an assumption of the protocol, that fault is explanation enough.
     unexplained = signature.is_bug or not needed
     open_classes = _list_open_classes(case, ablations) if unexplained else []
-    fault_classes, others, untested = _fault_classes(reruns, case, open_classes, end_s)
+    fault_classes, others, untested = _try_fault_classes(reruns, case, open_classes, end_s)
     # Ruling out a rare failure takes many runs, so mitigations also get the budget that is left.
     candidates = [replace(each, is_likely=True) for each in likely] + mitigations(from_dict(case), needed)
-    effective, stopgaps, tried, untried = _mitigations(
+    effective, stopgaps, tried, untried = _try_mitigations(
         reruns, case, ablations, tolerated, candidates, max(budget_s / 3, end_s - work_s())
     )
     improvements = {}
@@ -227,7 +232,8 @@ class _Reruns:
         self._pool = pool
         self._failures_without: dict[frozenset[int], int] = {}
         faults = [fault for fault in injected_faults(case) if not fault.setting]
-        start_s, variants = work_s(), 3 + len(faults)  # baseline and two fault classes
+        variants = 3 + len(faults)  # the unchanged scenario, two fault classes, and one for each fault
+        start_s = work_s()
         # A bug, or one particular outage, may depend on the exact timing, so its faults are not shifted.
         self.shift_ns = 0 if signature.is_bug or signature.period_ns else room_to_shift(case)
         self.failing: list[int] = []
@@ -288,13 +294,13 @@ class _Reruns:
         """Return whether no failures remain, or only a small and significantly lower number."""
         return not left or (left * RESIDUAL_RATIO <= len(self.failing) and self.are_fewer(left))
 
-    @property
-    def too_many(self) -> int:
-        """The smallest number of failures for which `are_gone` is certainly false."""
-        return len(self.failing) // RESIDUAL_RATIO + 1
+    def is_gone_without(self, faults: frozenset[int]) -> bool:
+        """Return whether the failures are gone without some faults. The runs stop once too many fail."""
+        too_many = len(self.failing) // RESIDUAL_RATIO + 1
+        return self.are_gone(self.count_failures_without(faults, too_many))
 
     @property
-    def needed(self) -> int:
+    def runs_needed(self) -> int:
         """How many runs of a variant must lack the failure to rule out chance."""
         runs = len(self.seeds)
         failures = max(1, len(self.failing))
@@ -309,7 +315,7 @@ class _Reruns:
         """
         cases = self._list_trials(case)
         runs = len(self.seeds)
-        needed = self.needed
+        needed = self.runs_needed
         wanted = len(cases)
         results = self._pool.map(passes, cases[:needed])
         for _ in range(needed):
@@ -346,7 +352,7 @@ class _Reruns:
     def _list_trials(self, case: Case) -> list[Case]:
         """Return a variant with each seed that it takes to confirm a cure, the failing seeds first."""
         seeds = chain(self.failing, (seed for seed in count(1) if seed not in self.failing))
-        wanted = max(self.needed, CONFIRMING_FAILURES * len(self.seeds) // max(1, len(self.failing)))
+        wanted = max(self.runs_needed, CONFIRMING_FAILURES * len(self.seeds) // max(1, len(self.failing)))
         return [self._with_seed(case, seed) for seed in islice(seeds, wanted)]
 
 
@@ -374,61 +380,85 @@ def _depends_on_environment(reruns: _Reruns, case: Case, irrelevant: frozenset[i
     is_too_rare = not reruns.significant and 2 * len(reruns.failing) < len(reruns.seeds)
     if not settings or is_too_rare:
         return False
-    return reruns.are_gone(reruns.count_failures_without(irrelevant | settings, reruns.too_many))
+    return reruns.is_gone_without(irrelevant | settings)
 
 
-def _ablate(reruns: _Reruns, injected: Sequence[InjectedFault], end_s: float) -> tuple[Ablation, ...]:
-    """Ablate each of the first faults, and then groups of those that are not necessary by themselves.
+class _FaultSearch:
+    """Finds the faults that a failure needs, by leaving them out one at a time and then in groups.
 
-    Faults can substitute for each other, so removing one at a time cannot show that they are irrelevant.
+    Faults can substitute for each other. If either of two partitions causes a split brain, then leaving out
+    just one of them changes nothing, but neither is irrelevant. They form a group of which one is necessary.
     """
 
-    def ablate(faults: frozenset[int]) -> Ablation:
-        left = reruns.count_failures_without(faults)
-        unchanged = 2 * left > len(reruns.failing) and not reruns.are_fewer(left)
-        return Ablation(tuple(sorted(faults)), left, reruns.are_gone(left), unchanged)
+    def __init__(self, reruns: _Reruns, end_s: float) -> None:
+        self._reruns = reruns
+        self._end_s = end_s
+        self._prevented: dict[frozenset[int], bool] = {}
 
-    @cache
-    def prevents(faults: frozenset[int]) -> bool | None:
+    def run(self, injected: Sequence[InjectedFault]) -> tuple[Ablation, ...]:
+        """Return the ablations of each fault, of each necessary group, and of the other faults together."""
+        singles = [self._ablate({index}) for index, fault in enumerate(injected) if not fault.is_heal]
+        rest = frozenset(single.faults[0] for single in singles if not single.necessary)
+        groups: list[frozenset[int]] = []
+        while rest:
+            group = self._find_group(rest, groups)
+            if not group & rest:
+                break
+            groups.append(group)
+            rest -= group
+
+        # If time ran out, there may be further groups, so no fault can be called irrelevant.
+        is_settled = all(self._prevents(faults) is False for faults in _list_substitutions(rest, groups))
+        irrelevant = self._confirm_irrelevant(rest, singles) if is_settled else frozenset()
+        is_only_cause = is_settled and len(groups) == 1 and not _find_needed(singles)
+
+        ablations = []
+        for single in singles:
+            ablations.append(replace(single, irrelevant=single.irrelevant and single.faults[0] in irrelevant))
+        for group in groups:
+            ablations.append(replace(self._ablate(group), any_is_enough=is_only_cause))
+        for faults in dict.fromkeys((rest, irrelevant)):
+            if len(faults) > 1:
+                ablations.append(replace(self._ablate(faults), irrelevant=faults == irrelevant))
+        return tuple(ablations)
+
+    def _find_group(self, rest: frozenset[int], groups: Sequence[frozenset[int]]) -> frozenset[int]:
+        """Return a minimal set of faults without which the failure is gone, or else an empty set."""
+        group = rest
+        if not self._ablate(rest).necessary:
+            group = next(filter(self._prevents, _list_substitutions(rest, groups)), frozenset())
+        for fault in sorted(group):
+            if self._prevents(group - {fault}):
+                group -= {fault}
+        return group
+
+    def _confirm_irrelevant(self, rest: frozenset[int], singles: Sequence[Ablation]) -> frozenset[int]:
+        """Return the faults among the `rest` without all of which the failure persists."""
+        for faults in (rest, rest & _find_irrelevant(singles)):
+            if faults and self._ablate(faults).irrelevant:
+                return faults
+        return frozenset()
+
+    def _ablate(self, faults: Collection[int]) -> Ablation:
+        reruns = self._reruns
+        left = reruns.count_failures_without(frozenset(faults))
+        is_unchanged = 2 * left > len(reruns.failing) and not reruns.are_fewer(left)
+        return Ablation(tuple(sorted(faults)), left, necessary=reruns.are_gone(left), irrelevant=is_unchanged)
+
+    def _prevents(self, faults: frozenset[int]) -> bool | None:
         """Return whether removing the faults prevents the failure; None if there is no time to find out."""
         if len(faults) == 1:
-            return ablate(faults).necessary
-        if work_s() > end_s:
-            return None
-        return reruns.are_gone(reruns.count_failures_without(faults, reruns.too_many))
+            return self._ablate(faults).necessary
+        if faults not in self._prevented and work_s() <= self._end_s:
+            self._prevented[faults] = self._reruns.is_gone_without(faults)
+        return self._prevented.get(faults)
 
-    singles = [ablate(frozenset({index})) for index, fault in enumerate(injected) if not fault.is_heal]
-    rest = frozenset(single.faults[0] for single in singles if not single.necessary)
-    groups: list[frozenset[int]] = []
 
-    def substitutions() -> Iterator[frozenset[int]]:
-        """Yield what to remove so that one fault of a group has to do without the others and the rest."""
-        return (rest | group - {fault} for group in groups for fault in sorted(group))
-
-    while rest:
-        needed = [rest] if ablate(rest).necessary else filter(prevents, substitutions())
-        group: frozenset[int] = next(iter(needed), frozenset())
+def _list_substitutions(rest: frozenset[int], groups: Iterable[frozenset[int]]) -> Iterator[frozenset[int]]:
+    """Yield what to remove so that one fault of a group has to do without the others and the rest."""
+    for group in groups:
         for fault in sorted(group):
-            group -= {fault} if prevents(group - {fault}) else set()
-        if not group & rest:
-            break
-        groups.append(group)
-        rest -= group
-    is_settled = all(prevents(faults) is False for faults in substitutions())
-    idle = rest
-    if rest and not ablate(rest).irrelevant:
-        idle = rest & _find_irrelevant(singles)
-    cleared = idle if is_settled and idle and ablate(idle).irrelevant else frozenset()
-    is_only_cause = is_settled and len(groups) == 1 and not any(single.necessary for single in singles)
-    return (
-        *(replace(each, irrelevant=each.irrelevant and each.faults[0] in cleared) for each in singles),
-        *(replace(ablate(group), any_is_enough=is_only_cause) for group in groups),
-        *(
-            replace(ablate(faults), irrelevant=faults == cleared)
-            for faults in dict.fromkeys((rest, cleared))
-            if len(faults) > 1
-        ),
-    )
+            yield rest | (group - {fault})
 
 
 def _list_open_classes(case: Case, ablations: Sequence[Ablation]) -> list[FaultClass]:
@@ -447,7 +477,7 @@ def _list_open_classes(case: Case, ablations: Sequence[Ablation]) -> list[FaultC
     ]
 
 
-def _fault_classes(
+def _try_fault_classes(
     reruns: _Reruns, case: Case, candidates: Iterable[FaultClass], end_s: float
 ) -> tuple[dict[FaultClass, int], tuple[str, ...], tuple[str, ...]]:
     """Return up to two fault classes without which no run fails, the others tested, and those untested."""
@@ -469,7 +499,7 @@ def _fault_classes(
     return needed, tuple(others), tuple(untested)
 
 
-def _mitigations(
+def _try_mitigations(
     reruns: _Reruns,
     case: Case,
     ablations: Sequence[Ablation],
@@ -495,7 +525,7 @@ def _mitigations(
         # Fencing cannot make a fault miss its target, so a missed fault does not count against it.
         allowed = {*tolerated, "fault-missed"} if mitigation.settings == FENCING else tolerated
         is_advisable = partial(_is_advisable, reruns.signature, allowed)
-        likely_end_s = inf if reruns.needed <= UNBUDGETED_RUNS_MAX else work_s() + budget_s
+        likely_end_s = inf if reruns.runs_needed <= UNBUDGETED_RUNS_MAX else work_s() + budget_s
         own_end_s = likely_end_s if mitigation.is_likely else end_s
         try:
             runs = reruns.runs_without_failure(changed(case, *mitigation.settings), is_advisable, own_end_s)

@@ -8,7 +8,6 @@ from analysis.measures.metrics import LIVENESS
 from leadersim._cases.editing import Case
 from leadersim._cases.oracle import COUNT_WITHOUT_FAULTS, DEADLINE_FACTOR, with_deadline
 from leadersim._explain.ablation import Diagnosis
-from leadersim._explain.mitigations import broken_rules
 from leadersim._run.loading import from_dict
 from sim.cluster.end_of_run import longest_timer
 
@@ -39,7 +38,7 @@ def blame_for(case: Case, diagnosis: Diagnosis) -> Blame | None:
         ample_ns = max(2 * scenario.liveness.within_ns, DEADLINE_FACTOR * longest_timer(protocol.parameters))
         if signature.finding(with_deadline(case, ample_ns)) is None:
             return Blame.DEADLINE
-    if broken_rules(protocol.spec, protocol.parameters):
+    if protocol.broken_rules:
         return Blame.UNSAFE_SETTINGS
     needs_a_fault = any(not cause.setting for cause in diagnosis.causes)
     if signature.name in LIVENESS and signature.name not in COUNT_WITHOUT_FAULTS and not needs_a_fault:

@@ -85,22 +85,39 @@ def causal_chain(
     if incident.culprit:
         events = _without_bystanders(events, incident.culprit)
     leaders = list(leaders_at(facts, incident.from_ns))
+
+    # If the chain is too long, the faults that had ended long before go first, and then the nodes' steps.
     room = MAX_STEPS - len(leaders) - len(incident.harm)
     faults = list(fault_steps(facts, irrelevant, 0, *period))
     if len(faults) + len(events) > room:
-        since_ns = min(incident.faults_from_ns, *(each.at_ns for each in events[:1]), incident.from_ns)
+        since_ns = min(incident.faults_from_ns, incident.from_ns)
+        if events:
+            since_ns = min(since_ns, events[0].at_ns)
         faults = list(fault_steps(facts, irrelevant, since_ns, *period))
     events = _shortened(events, max(room - len(faults), MIN_NARRATED))
-    # The narration has the better sentence for a leader that resumes.
-    told = {(each.at_ns, each.fields["node"]) for each in events if each.key == "chain-resumed-unaware"}
-    faults = [s for s in faults if s.key != "chain-resumed" or (s.at_ns, s.fields["node"]) not in told]
-    # Raw steps have no place among the trace events. They come just before the events of their instant.
-    first = {each.at_ns: each.position for each in reversed(events)}
-    raw = _distinct(_raw_steps(facts, traffic, incident))
-    raw = [replace(each, position=first.get(each.at_ns, each.position)) for each in raw]
+    faults = _without_narrated_resumptions(faults, events)
+
+    raw = _place_before(events, _distinct(_raw_steps(facts, traffic, incident)))
     actors = {step.fields["node"] for step in (*leaders, *events) if "node" in step.fields}
     environment = _distinct(tell_environment(facts, causes, actors, incident.to_ns))
     return sorted([*environment, *leaders, *_distinct(faults), *raw, *events, *incident.harm], key=_ORDER)
+
+
+def _without_narrated_resumptions(faults: list[ChainStep], events: list[ChainStep]) -> list[ChainStep]:
+    """Leave out the end of a pause if the narration has it, which adds that the leader had been replaced."""
+    told = {(step.at_ns, step.fields["node"]) for step in events if step.key == "chain-resumed-unaware"}
+    kept = []
+    for step in faults:
+        is_told = step.key == "chain-resumed" and (step.at_ns, step.fields["node"]) in told
+        if not is_told:
+            kept.append(step)
+    return kept
+
+
+def _place_before(events: list[ChainStep], raw: list[ChainStep]) -> list[ChainStep]:
+    """Put raw steps, which have no position among the trace events, just before those of their instant."""
+    first_position = {step.at_ns: step.position for step in reversed(events)}
+    return [replace(step, position=first_position.get(step.at_ns, step.position)) for step in raw]
 
 
 def _incident(facts: Facts, traffic: Traffic, subject: Subject) -> _Incident:
@@ -311,7 +328,7 @@ def _shortened(steps: list[ChainStep], room: int) -> list[ChainStep]:
     inner = sorted(range(2, len(steps) - 2), key=lambda n: (not is_minor(steps[n]), abs(n - middle)))
     omitted = sorted(inner[: len(steps) - room + 1])
     first = steps[omitted[0]]
-    span = (steps[omitted[-1]].at_ns - steps[omitted[0]].at_ns) / SECOND
+    span = (steps[omitted[-1]].at_ns - first.at_ns) / SECOND
     sentence = "({count:,} steps of the next {span:seconds} are left out)"
     gap = chain_step(first.at_ns, "chain-omitted", sentence, count=len(omitted), span=span)
     kept = [step for n, step in enumerate(steps) if n not in omitted]

@@ -116,26 +116,23 @@ def tell_environment(
     latest = {record.node: record for record in details if isinstance(record, ClockRead)}
     readings = [reading for node, reading in latest.items() if node in nodes]
     for cause in causes:
-        if cause.setting == "clocks.drift" and (bound_ppb := facts.start.drift_bound_ppb):
-            # A reading would show the successor's clock as slow, although it was fast while it waited.
-            sentence = "a clock ran {bound} slow while its node was the leader, and otherwise {bound} fast"
-            steps = [
-                chain_step(facts.start.at_ns, "chain-worst-case-drift", sentence, bound=ratio(bound_ppb))
-            ]
-        elif cause.setting in ("clocks.drift", "clocks.drift_model"):
-            steps = [_tell_drift(reading) for reading in readings if reading.rate_ppm]
-        elif cause.setting in ("clocks.offset", "clocks.ntp"):
-            steps = [_tell_offset(reading) for reading in readings if reading.error_ns]
-        elif cause.setting:
-            sentence = "the whole run was subject to {name}"
-            steps = [
-                chain_step(
-                    facts.start.at_ns, "chain-environment", sentence, name=cause.name, setting=cause.setting
-                )
-            ]
-        else:
-            continue
-        yield from (replace(step, position=-1) for step in steps)  # they precede the events of their instant
+        for step in _tell_setting(facts, cause, readings):
+            yield replace(step, position=-1)  # it precedes the events of its instant
+
+
+def _tell_setting(facts: Facts, cause: InjectedFault, readings: Iterable[ClockRead]) -> Iterator[ChainStep]:
+    start = facts.start
+    if cause.setting == "clocks.drift" and start.drift_bound_ppb:
+        # A reading would show the successor's clock as slow, although it was fast while it waited.
+        sentence = "a clock ran {bound} slow while its node was the leader, and otherwise {bound} fast"
+        yield chain_step(start.at_ns, "chain-worst-case-drift", sentence, bound=ratio(start.drift_bound_ppb))
+    elif cause.setting in ("clocks.drift", "clocks.drift_model"):
+        yield from (_tell_drift(reading) for reading in readings if reading.rate_ppm)
+    elif cause.setting in ("clocks.offset", "clocks.ntp"):
+        yield from (_tell_offset(reading) for reading in readings if reading.error_ns)
+    elif cause.setting:
+        sentence = "the whole run was subject to {name}"
+        yield chain_step(start.at_ns, "chain-environment", sentence, name=cause.name, setting=cause.setting)
 
 
 def _tell_drift(reading: ClockRead) -> ChainStep:
@@ -174,33 +171,31 @@ def quorum_steps(facts: Facts, from_ns: int, to_ns: int) -> Iterator[ChainStep]:
 
 def _blocked_step(facts: Facts, from_ns: int, to_ns: int) -> ChainStep:
     """Return why nobody could be elected. Servers are named only if they were down all that time."""
-    start = facts.start
+    servers = set(facts.start.election_servers)
     state = ClusterState(facts.start)
-    down = set(start.election_servers)
-    lacks_quorum = True
-    is_cut = True
+    down = servers.copy()
     needs_quorum = False
+    ever_had_quorum = False
+    is_always_cut = True
     down_without_cuts = []  # the servers that were down whenever all the others were connected
     for at_ns, simultaneous in instants(between(facts.run.records, facts.start.at_ns, to_ns - 1)):
         for record in simultaneous:
             state.apply(record)
         if at_ns >= from_ns:
-            running = state.running.intersection(start.election_servers)
+            running = servers.intersection(state.running)
             down -= running
-            needs_quorum = needs_quorum or state.election.blocked == "no quorum"
-            lacks_quorum = lacks_quorum and not any(
-                state.nodes[node].has_quorum for node in start.election_servers
-            )
-            is_cut = is_cut and any(state.nodes[node].is_partitioned for node in start.election_servers)
+            needs_quorum |= state.election.blocked == "no quorum"
+            ever_had_quorum |= any(state.nodes[node].has_quorum for node in servers)
+            is_always_cut &= any(state.nodes[node].is_partitioned for node in servers)
             if not any(map(running.issuperset, state.cut)):
-                down_without_cuts.append(set(start.election_servers) - running)
-    if not (needs_quorum and lacks_quorum):
+                down_without_cuts.append(servers - running)
+    if ever_had_quorum or not needs_quorum:
         key = "chain-unelectable"
         sentence = "no node could be elected for {duration:seconds}"
     elif down and down in down_without_cuts:  # their absence alone has cost the quorum
         key = "chain-no-quorum-down"
         sentence = "with {down:and} not running, there was no quorum for {duration:seconds}"
-    elif down and is_cut:
+    elif down and is_always_cut:
         key = "chain-no-quorum-down-and-cut"
         sentence = (
             "with {down:and} not running and links between the other servers cut, "

@@ -29,7 +29,7 @@ from sim.trace.expectation import VIOLATION_PREFIX, Expectation
 from sim.trace.records import Violated
 from sim.trace.run_data import Run
 
-OUTAGE_SHARE = 0.8
+OUTAGE_FRACTION = 0.8
 """An outage of at least this part of the explained one counts as about as long."""
 
 
@@ -101,16 +101,16 @@ class FailureSignature:
             return finding.at_ns if (finding := self.finding(case)) else None
         scenario = load_variant(case)
         run = simulate(scenario, case["seed"], digest=False)
-        if self.condition is not None and self.period_ns is not None:
-            return _outage_at(Metrics(run).facts.outages, self.condition, *self.period_ns)
-        if self.condition is not None:
-            metrics = Metrics(run)
-            if self.needs_unfenced and metrics.facts.start.has_fenced_store:
-                return None
-            check = check_condition(metrics, self.condition)
-            return run.records[-1].at_ns if check.outcome == "failed" else None
-        times = (r.at_ns for r in run.records if type(r) is Violated and r.property == self.name)
-        return next(times, None)
+        if self.condition is None:
+            times = (r.at_ns for r in run.records if type(r) is Violated and r.property == self.name)
+            return next(times, None)
+        metrics = Metrics(run)
+        if self.period_ns is not None:
+            return _outage_at(metrics.facts.outages, self.condition, *self.period_ns)
+        if self.needs_unfenced and metrics.facts.start.has_fenced_store:
+            return None
+        check = check_condition(metrics, self.condition)
+        return run.records[-1].at_ns if check.outcome == "failed" else None
 
 
 def _outage_at(outages: Sequence[Outage], condition: Expectation, from_ns: float, to_ns: float) -> int | None:
@@ -175,21 +175,22 @@ def finding_to_explain(result: Result) -> Finding | None:
     Findings that only say that the run tested too little have no cause to look for, and are passed over.
     """
     summary = result.summary
+    facts = result.metrics.facts
     for finding in filter(None, (summary._main_finding, *summary.findings)):
-        if finding.code == "fenced-split-brain" and result.metrics.facts.is_split_only_on_waking:
+        if finding.code == "fenced-split-brain" and facts.is_split_only_on_waking:
             continue  # it did no harm, unlike the outage before it
         if finding.is_serious and (finding.metric or finding.code in ("expectation-failed", "no-leader")):
             return finding
     if not result.metrics["outages"]:
         return None
-    longest = _longest(result.metrics.facts.outages)
+    longest = _longest(facts.outages)
     duration = longest.duration_ns / SECOND
     fields: dict[str, float | str] = {
         "duration": duration,
-        "threshold": float(f"{OUTAGE_SHARE * duration:.2g}"),
+        "threshold": float(f"{OUTAGE_FRACTION * duration:.2g}"),
     }
     if longest.fault is not None:
-        fields["fault"] = result.metrics.facts.start.faults[longest.fault.fault]
+        fields["fault"] = facts.start.faults[longest.fault.fault]
     code = "longest-outage" if longest.recovered else "longest-outage-ongoing"
     return Finding(code, fields, result.seed, metric="longest_outage")
 

@@ -6,11 +6,11 @@ Each passes the protocol's validation, breaks none of its rules, and does not na
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import Field, dataclass, fields, replace
 from math import ceil, inf
 from operator import attrgetter
-from typing import Any
+from typing import Any, Protocol, runtime_checkable
 
 from analysis.formatting import format_duration, format_seconds
 from analysis.measures.outage_reasons import OutageReason
@@ -86,9 +86,17 @@ class Mitigation:
         return tuple(setting.partition("=")[0] for setting in self.settings)
 
 
+@runtime_checkable
+class _HasLeaseCap(Protocol):
+    """The parameters of a protocol whose servers shorten a lease that is too long, as ZooKeeper's do."""
+
+    @property
+    def lease_cap(self) -> tuple[str, int]:
+        """The name of the setting that limits the lease, and the limit in ns."""
+
+
 FENCING = ("workload.fenced=true",)
 HALF = 0.5
-TWICE = 2
 _LONGER = (2, 3, 4, 6, 8)
 """The factors by which a timeout may be lengthened."""
 _FAR_LONGER = (12, 16, 32, 64)
@@ -106,7 +114,9 @@ WEAK_SCENARIO = (
 """The findings that a scenario tests too little. A setting that brings one about may only evade the test."""
 UNSAFE_SETTINGS = ("unsafe-settings", "stale-leader-after-partition", "no-safety-margin")
 """The broken rules with which settings are not recommended, even if no run shows harm."""
-_SHORTER = (0.25, HALF, 0.7)
+_SHORTER = (HALF, 0.7)
+_FAR_SHORTER = (0.25, HALF, 0.7)
+"""The factors by which timers are shortened together, in a moderate and then in a drastic attempt."""
 _UNKNOWN = "not known"
 _GIVES_UP_SOONER = "a shorter loss of contact makes a healthy leader give up"
 _SHORTER_LEASE = "the holder counts on its lease for a shorter time"
@@ -157,31 +167,48 @@ def _is_caused_by_delays(scenario: Scenario, needed: Collection[int]) -> bool:
     return bool(causes) and all(cause.setting.startswith(("network.", "disk.", "nodes.")) for cause in causes)
 
 
+def _list_needed_faults(scenario: Scenario, needed: Collection[int]) -> list[Fault]:
+    """Return the causes that are entries of `faults:`, and not settings such as clock drift."""
+    return [fault for index, fault in enumerate(scenario.faults) if index in needed]
+
+
 def choose_stretch(mitigation: Mitigation, scenario: Scenario, needed: Collection[int]) -> int:
     """Return how many times as long the faults must be, so that a mitigation cannot merely outlast them.
 
     That is twice the factor by which it lengthens a timeout, or 1 if it cannot outlast anything. `needed` is
     as for `mitigations`.
     """
-    faults = [fault for index, fault in enumerate(scenario.faults) if index in needed]
+    faults = _list_needed_faults(scenario, needed)
     if not faults or mitigation.hastens_failover:
         return 1
     old = scenario.protocol.parameters
     new = load(scenario, mitigation.settings).protocol.parameters
-    growth = 1
-    for field in timeout_fields(old):
-        before, after = getattr(old, field.name), getattr(new, field.name)
-        if isinstance(before, tuple):
-            before, after = max(before), max(after)
-        if before and after != before:
-            growth = max(growth, ceil(after / before))
-    if hasattr(old, "lease_cap"):  # the lease that is granted may grow although the requested one does not
-        growth = max(growth, ceil(new.lease_cap[1] / old.lease_cap[1]))
+    growth = _measure_growth(old, new)
+    if growth > 1:
+        return 2 * growth
     # More frequent renewals, or a higher bound on pauses, also let a leader survive a slightly longer fault.
     timers = {f"protocol.{field.name}" for field in fields(old) if field.metadata["unit"] == "duration"}
-    if growth > 1 or (timers.intersection(mitigation.paths) and any(fault.duration_ns for fault in faults)):
-        return 2 * growth
+    if timers.intersection(mitigation.paths) and any(fault.duration_ns for fault in faults):
+        return 2
     return 1
+
+
+def _measure_growth(old: Any, new: Any) -> int:
+    """Return the largest factor by which a timeout is longer in the new parameters, rounded up."""
+    growth = 1
+    for field in timeout_fields(old):
+        before = getattr(old, field.name)
+        after = getattr(new, field.name)
+        if isinstance(before, tuple):  # a range
+            before = max(before)
+            after = max(after)
+        if before:
+            growth = max(growth, ceil(after / before))
+    if isinstance(old, _HasLeaseCap):  # the lease that is granted may grow although the requested one doesn't
+        _, old_cap_ns = old.lease_cap
+        _, new_cap_ns = new.lease_cap
+        growth = max(growth, ceil(new_cap_ns / old_cap_ns))
+    return growth
 
 
 def priced(mitigation: Mitigation, scenario: Scenario) -> Mitigation:
@@ -189,16 +216,17 @@ def priced(mitigation: Mitigation, scenario: Scenario) -> Mitigation:
     changed = load(scenario, mitigation.settings)
     mitigation = _with_cost_of_timeouts(mitigation, scenario, changed)
     try:
-        before, after = (run(each, seed=scenario.seed) for each in (scenario, changed))
+        before = run(scenario, seed=scenario.seed)
+        after = run(changed, seed=scenario.seed)
     except Exception:  # the protocol raises, so there is no whole run to compare with
         return mitigation
     remaining = tuple(finding.title for finding in after.summary.findings if finding.verdict == "fail")
     cost = mitigation.cost
-    before_s, after_s = (each.metrics["downtime"] or 0 for each in (before, after))
+    before_s = before.metrics["downtime"] or 0
+    after_s = after.metrics["downtime"] or 0
     if after_s > NOTABLE * before_s + 1:
-        times = f"{format_seconds(after_s)} instead of {format_seconds(before_s)}"
         others = "other costs are not known" if cost == _UNKNOWN else cost
-        cost = f"the downtime of this run is {times}; {others}"
+        cost = f"the downtime of this run is {_contrast(after_s, before_s)}; {others}"
     return replace(mitigation, cost=cost, remaining=remaining, outage_s=after.metrics["longest_outage"] or 0)
 
 
@@ -208,15 +236,19 @@ def _with_cost_of_timeouts(mitigation: Mitigation, scenario: Scenario, changed: 
         before_s = median_failover_s(scenario)
         after_s = median_failover_s(changed)
         if before_s is not None and after_s is not None:
-            times = f"{format_seconds(after_s)} instead of {format_seconds(before_s)}"
-            cost = f"the median failover after a machine failure takes {times}"
+            cost = f"the median failover after a machine failure takes {_contrast(after_s, before_s)}"
             return replace(mitigation, cost=cost, failover_s=(before_s, after_s))
     elif mitigation.hastens_failover and not scenario.protocol.spec.is_hosted:  # its trials take too long
-        before_ns, after_ns = (deposing_ns(each, {"pause": "leader"}) for each in (scenario, changed))
+        before_ns = deposing_ns(scenario, {"pause": "leader"})
+        after_ns = deposing_ns(changed, {"pause": "leader"})
         if before_ns is not None and after_ns is not None and after_ns < before_ns:
             times = f"{format_duration(after_ns)} instead of {format_duration(before_ns)}"
             return replace(mitigation, cost=f"a leader loses its role in a pause of about {times}")
     return mitigation
+
+
+def _contrast(after_s: float, before_s: float) -> str:
+    return f"{format_seconds(after_s)} instead of {format_seconds(before_s)}"
 
 
 def _repairs(protocol: ProtocolBlock) -> Iterator[Mitigation]:
@@ -235,7 +267,7 @@ def _repairs(protocol: ProtocolBlock) -> Iterator[Mitigation]:
             values += [_scaled(parameters, field, 1 / divisor) for divisor in (2, 4, 8)]
         for value in values:
             repaired = replace(parameters, **{field.name: value})
-            if broken_rules(protocol.spec, repaired) < len(protocol.broken_rules):
+            if _count_broken_rules(protocol.spec, repaired) < len(protocol.broken_rules):
                 yield replace(_change_to(parameters, field, value), is_default=value == default)
                 break
 
@@ -287,18 +319,18 @@ def _changes(scenario: Scenario) -> Iterator[Mitigation]:
     parameters = scenario.protocol.parameters
     for field, new, cost in _candidates(parameters):
         if new != getattr(parameters, field.name) and _is_allowed(scenario, {field.name: new}):
-            is_timeout = field.metadata["kind"] in ("election_timeout", "lease", "timeout")
+            kind = field.metadata["kind"]
+            is_timeout = kind in ("election_timeout", "lease", "timeout")
             # An operator thinks of a safeguard such as pre-vote first, so it must not be left untried.
-            is_safeguard = field.metadata["kind"] == "safeguard"
+            is_safeguard = kind == "safeguard"
             settings = as_settings(parameters, {field.name: new})
             yield Mitigation(settings, cost, hastens_failover=is_timeout, is_likely=is_safeguard)
 
 
 def _candidates(parameters: Any) -> Iterator[tuple[Field[Any], Any, str]]:
     """Yield each parameter that has an effect, with a value to try and the cost of that."""
-    effective = effective_fields(parameters)
     for kind, factor, cost in STEPS:
-        for field in (each for each in effective if each.metadata["kind"] == kind):
+        for field in _list_effective(parameters, kind):
             if declared := field.metadata["mitigation"]:
                 yield field, declared[0], declared[1]
             else:
@@ -306,35 +338,58 @@ def _candidates(parameters: Any) -> Iterator[tuple[Field[Any], Any, str]]:
     if not any(field.metadata["kind"] for field in fields(parameters)):
         # Only the units are known. A name such as `ttl` is no evidence of what a change costs.
         for field in timeout_fields(parameters):
-            yield from ((field, _scaled(parameters, field, factor), _UNKNOWN) for factor in (HALF, TWICE))
+            for factor in (HALF, 2):
+                yield field, _scaled(parameters, field, factor), _UNKNOWN
+
+
+def _list_effective(parameters: Any, kind: ParameterKind) -> list[Field[Any]]:
+    """Return the parameters of one kind that have an effect with the present settings."""
+    return [field for field in effective_fields(parameters) if field.metadata["kind"] == kind]
 
 
 def _longer_timeouts(scenario: Scenario, needed: Collection[int]) -> Iterator[Mitigation]:
-    """Yield longer values for each timeout, and then for all together, since one may limit another.
-
-    Delays have tails and add up in queues, so against these it grows for as long as the run can test it.
-    """
+    """Yield longer values for each timeout, and then for all together, since one may limit another."""
     parameters = scenario.protocol.parameters
+    faults = _list_needed_faults(scenario, needed)
+    fault_ns = max((_measure_fault_ns(fault, scenario) for fault in faults), default=0)
+    # A cause without a length, such as clock drift, gives no hint at the right value.
+    guesses = 3 if len(faults) < len(needed) else 1
+    is_slow = _is_caused_by_delays(scenario, needed)
+
+    for group in _group_timeouts(parameters):
+        durations = [getattr(parameters, each.name) for each in group if each.metadata["unit"] == "duration"]
+        present_ns = max(durations, default=0) or timeout_ns(scenario)
+        allowed = _find_allowed_multiples(scenario, group)
+        outlasting = _choose_outlasting(allowed, present_ns, fault_ns)
+        if outlasting:
+            factors = outlasting
+        elif is_slow:
+            # Delays have tails and add up in queues, so the timeout grows for as long as the run can test it.
+            testable = sum(_TIMEOUTS_PER_RUN * each * present_ns <= scenario.duration_ns for each in allowed)
+            factors = list(allowed)[: max(guesses, testable)]
+        else:
+            factors = list(allowed)[:guesses]
+        for factor in factors:
+            yield _lengthen(parameters, allowed[factor], is_likely=is_slow or bool(outlasting))
+
+
+def _group_timeouts(parameters: Any) -> list[list[Field[Any]]]:
+    """Return each timeout that is worth lengthening by itself, and then all timeouts together."""
     timeouts = [field for field in timeout_fields(parameters) if field.metadata["kind"] not in (None, "tick")]
     groups = [[field] for field in timeouts if field.metadata["kind"] != "renew_deadline"]
     if len(timeouts) > 1:
         groups.append(timeouts)
-    faults = [fault for index, fault in enumerate(scenario.faults) if index in needed]
-    length_ns = max((_measure_fault_ns(fault, scenario) for fault in faults), default=0)
-    # A cause without a length, such as clock drift, gives no hint at the right value.
-    guesses = 3 if len(faults) < len(needed) else 1
-    is_slow = _is_caused_by_delays(scenario, needed)
-    factors = _LONGER + _FAR_LONGER
-    for group in groups:
-        durations = [getattr(parameters, each.name) for each in group if each.metadata["unit"] == "duration"]
-        present_ns = max(durations, default=0) or timeout_ns(scenario)
-        scaled = {by: {field.name: _scaled(parameters, field, by) for field in group} for by in factors}
-        allowed = [factor for factor, values in scaled.items() if _is_allowed(scenario, values)]
-        outlasting = _choose_outlasting(allowed, present_ns, length_ns)
-        testable = sum(_TIMEOUTS_PER_RUN * factor * present_ns <= scenario.duration_ns for factor in allowed)
-        reach = max(guesses, testable) if is_slow else guesses
-        for factor in outlasting or allowed[:reach]:
-            yield _lengthen(parameters, scaled[factor], is_likely=is_slow or bool(outlasting))
+    return groups
+
+
+def _find_allowed_multiples(scenario: Scenario, timeouts: Sequence[Field[Any]]) -> dict[int, dict[str, Any]]:
+    """Return the factors by which these timeouts may be lengthened, each with the resulting values."""
+    allowed = {}
+    for factor in _LONGER + _FAR_LONGER:
+        values = {field.name: _scaled(scenario.protocol.parameters, field, factor) for field in timeouts}
+        if _is_allowed(scenario, values):
+            allowed[factor] = values
+    return allowed
 
 
 def _measure_fault_ns(fault: Fault, scenario: Scenario) -> int:
@@ -348,7 +403,7 @@ def _measure_fault_ns(fault: Fault, scenario: Scenario) -> int:
     return min(lengths_ns, default=0)
 
 
-def _choose_outlasting(factors: Sequence[int], timeout_ns: int, fault_ns: int) -> list[int]:
+def _choose_outlasting(factors: Iterable[int], timeout_ns: int, fault_ns: int) -> list[int]:
     """Return the factors with which a timeout may outlast a fault, the smallest first.
 
     A leader survives only a part of its timeout: two thirds of a lease that is renewed after a third, or half
@@ -366,7 +421,7 @@ def _choose_outlasting(factors: Sequence[int], timeout_ns: int, fault_ns: int) -
 def _lengthen(parameters: Any, values: Mapping[str, Any], is_likely: bool) -> Mitigation:
     """Return a change to longer timeouts. It also raises the servers' cap on a lease, if that is too low."""
     settings = as_settings(parameters, values)
-    if not hasattr(parameters, "lease_cap"):
+    if not isinstance(parameters, _HasLeaseCap):
         return _delaying(settings, is_likely)
     cap, cap_ns = parameters.lease_cap
     lease = fields_of_kind(parameters, "lease")[0].name
@@ -387,15 +442,25 @@ def _shorter_timeouts(scenario: Scenario) -> Iterator[Mitigation]:
     kinds: tuple[ParameterKind, ...] = ("heartbeat", "election_timeout", "timeout")
     if fields_of_kind(parameters, "lease"):
         kinds = ("renewal", "poll", "renew_deadline", "lease")
-    effective = [field for field in effective_fields(parameters) if not field.metadata["mitigation"]]
-    timers = [field for kind in kinds for field in effective if field.metadata["kind"] == kind]
-    for factors in (_SHORTER[1:], _SHORTER):
-        values: dict[str, Any] = {}
-        for field in timers:
-            shorter = (values | {field.name: _scaled(parameters, field, factor)} for factor in factors)
-            values = next((each for each in shorter if _is_allowed(scenario, each)), values)
-        if values := {name: value for name, value in values.items() if value != getattr(parameters, name)}:
+    timers = []
+    for kind in kinds:
+        timers += [field for field in _list_effective(parameters, kind) if not field.metadata["mitigation"]]
+    for factors in (_SHORTER, _FAR_SHORTER):
+        if values := _shorten(scenario, timers, factors):
             yield Mitigation(as_settings(parameters, values), _GIVES_UP_SOONER, hastens_failover=True)
+
+
+def _shorten(scenario: Scenario, timers: Sequence[Field[Any]], factors: Sequence[float]) -> dict[str, Any]:
+    """Scale each timer in turn by the first factor that is allowed, and return the values that changed."""
+    parameters = scenario.protocol.parameters
+    values: dict[str, Any] = {}
+    for field in timers:
+        for factor in factors:
+            shorter = values | {field.name: _scaled(parameters, field, factor)}
+            if _is_allowed(scenario, shorter):
+                values = shorter
+                break
+    return {name: value for name, value in values.items() if value != getattr(parameters, name)}
 
 
 def _shorter_common_timeout(scenario: Scenario) -> Iterator[Mitigation]:
@@ -415,12 +480,13 @@ def _shorter_common_timeout(scenario: Scenario) -> Iterator[Mitigation]:
 
 def _scaled(parameters: Any, field: Field[Any], factor: float) -> Any:
     value = getattr(parameters, field.name)
-    if field.metadata["unit"] == "duration_range":
+    unit = field.metadata["unit"]
+    if unit == "duration_range":
         return tuple(int(end * factor) for end in value)
-    if field.metadata["unit"] == "ratio":
+    if unit == "ratio":
         return round(value * factor, 9)
     scaled = int(value * factor)
-    if field.metadata["unit"] == "duration" and value % SECOND == 0 and scaled > 2 * SECOND:
+    if unit == "duration" and value % SECOND == 0 and scaled > 2 * SECOND:
         return round_up(scaled, SECOND)  # some products accept only whole seconds
     return scaled
 
@@ -432,16 +498,13 @@ def _longer_pauses(scenario: Scenario) -> Iterator[Mitigation]:
     tolerated = strictest_assumptions(protocol.spec, protocol.parameters).pause_ns
     if field is None or tolerated is None:  # there is no such parameter, or it has no effect
         return
-    longest = max(
-        (_longest_ns(fault.duration_ns) for fault in scenario.faults if isinstance(fault, Pause)), default=0
-    )
-    parts = (longest // part for part in (1, 2, 4))
-    bound = next(
-        (part for part in parts if part > tolerated and _is_allowed(scenario, {field.name: part})), None
-    )
-    if bound is not None:
-        settings = as_settings(protocol.parameters, {field.name: bound})
-        yield Mitigation(settings, _SHORTER_LEASE)
+    pauses_ns = [_longest_ns(fault.duration_ns) for fault in scenario.faults if isinstance(fault, Pause)]
+    for divisor in (1, 2, 4):
+        bound_ns = max(pauses_ns, default=0) // divisor
+        values = {field.name: bound_ns}
+        if bound_ns > tolerated and _is_allowed(scenario, values):
+            yield Mitigation(as_settings(protocol.parameters, values), _SHORTER_LEASE)
+            return
 
 
 def _longest_ns(length: int | Distribution | None) -> int:
@@ -465,32 +528,39 @@ def fence(scenario: Scenario) -> Iterator[Mitigation]:
         yield Mitigation(FENCING, f"{cost}; this does not prevent split brain", is_likely=True)
 
 
-# What is accepted and safe --------------------------------------------------------------------------
+# The usual remedies ---------------------------------------------------------------------------------
 
 
 def likely_mitigations(incident: Result, scenario: Scenario) -> Iterator[Mitigation]:
     """Yield the usual remedies for what happened."""
-    parameters = scenario.protocol.parameters
-    if incident.metrics["stale_reads"] and getattr(parameters, "reads", "") in ("lease", "unsafe_lease"):
+    metrics = incident.metrics
+    reads_by_lease = getattr(scenario.protocol.parameters, "reads", "") in ("lease", "unsafe_lease")
+    if metrics["stale_reads"] and reads_by_lease:
         yield Mitigation(("protocol.reads=read_index",), "each read waits for a round of heartbeats")
-    if incident.metrics["stale_writes"]:  # only fencing also prevents them under longer faults
+    if metrics["stale_writes"]:  # only fencing also prevents them under longer faults
         yield from fence(scenario)
-    if incident.metrics["split_brain_time"]:
+    if metrics["split_brain_time"]:
         yield from _add_leader_lease(scenario)
-    if incident.metrics["anomalies.jobs_missed"] and scenario.workload is not None:
-        catch_up_s = ceil(2 * (incident.metrics["longest_outage"] or 0))
+    if metrics["anomalies.jobs_missed"] and scenario.workload is not None:
+        catch_up_s = ceil(2 * (metrics["longest_outage"] or 0))
         if getattr(scenario.workload.parameters, "catch_up", inf) < catch_up_s * SECOND:
             yield Mitigation((f"workload.catch_up={catch_up_s}s",), "overdue jobs start late")
-    for bound in incident.metrics.facts.of(BoundMeasured):
+    for bound in metrics.facts.of(BoundMeasured):
         if bound.bound == "clock_rate" and bound.assumed is not None and bound.measured > bound.assumed:
             yield from _wider_margins(scenario, ceil(bound.measured / PPB_PER_PPM))
-    if any(outage.reason is OutageReason.NO_QUORUM for outage in incident.metrics.facts.outages):
-        if len({len(change.voters) for change in incident.metrics.facts.of(MembersChanged)}) > 1:
-            # The quorum may have been lost because a server had lost its vote.
-            safeguards = {f"protocol.{field.name}" for field in fields_of_kind(parameters, "safeguard")}
-            yield from (each for each in _changes(scenario) if safeguards.issuperset(each.paths))
-        name = "servers" if hasattr(parameters, "servers") else "nodes"
-        yield Mitigation((f"protocol.{name}={getattr(parameters, name) + 2}",), "two more machines")
+    if any(outage.reason is OutageReason.NO_QUORUM for outage in metrics.facts.outages):
+        yield from _keep_quorum(scenario, metrics.facts.of(MembersChanged))
+
+
+def _keep_quorum(scenario: Scenario, changes: Sequence[MembersChanged]) -> Iterator[Mitigation]:
+    """Yield the remedies for a lost quorum. `changes` are the run's changes of membership."""
+    parameters = scenario.protocol.parameters
+    voter_counts = {len(change.voters) for change in changes}
+    if len(voter_counts) > 1:  # the quorum may have been lost because a server had lost its vote
+        safeguards = {f"protocol.{field.name}" for field in fields_of_kind(parameters, "safeguard")}
+        yield from (each for each in _changes(scenario) if safeguards.issuperset(each.paths))
+    name = "servers" if hasattr(parameters, "servers") else "nodes"
+    yield Mitigation((f"protocol.{name}={getattr(parameters, name) + 2}",), "two more machines")
 
 
 def _add_leader_lease(scenario: Scenario) -> Iterator[Mitigation]:
@@ -509,7 +579,8 @@ def _wider_margins(scenario: Scenario, drift_ppm: int) -> Iterator[Mitigation]:
     """
     spec = scenario.protocol.spec
     old = scenario.protocol.parameters
-    for field in (each for each in effective_fields(old) if each.metadata["unit"] == "ratio"):
+    ratios = [field for field in effective_fields(old) if field.metadata["unit"] == "ratio"]
+    for field in ratios:
         lowest = int(100 * getattr(old, field.name)) + 1
         for percent in range(lowest, lowest + 100):
             values = {field.name: percent / 100}
@@ -518,6 +589,9 @@ def _wider_margins(scenario: Scenario, drift_ppm: int) -> Iterator[Mitigation]:
             if (strictest_assumptions(spec, replace(old, **values)).clock_rate_ppm or 0) >= drift_ppm:
                 yield Mitigation(as_settings(old, values), _SHORTER_LEASE)
                 break
+
+
+# What is accepted and safe --------------------------------------------------------------------------
 
 
 def list_findings_without_allowances(result: Result) -> list[Finding]:
@@ -533,7 +607,8 @@ def tolerated_findings(incident: Result, explained: str) -> frozenset[str]:
     """
     found = list_findings_without_allowances(incident)
     tolerated = {finding.code for finding in found if finding.severity is Severity.INCONCLUSIVE}
-    tolerated |= {finding.code for finding in found if finding.code in (*WEAK_SCENARIO, *UNSAFE_SETTINGS)}
+    codes = {finding.code for finding in found}
+    tolerated |= codes & {*WEAK_SCENARIO, *UNSAFE_SETTINGS}
     if explained != "longest_outage":  # a write that is still on its way may be the very harm
         tolerated.discard("stale-writes-pending")
     if incident.metrics["not_recovered"]:  # the faults may have ended the cluster for good
@@ -542,13 +617,13 @@ def tolerated_findings(incident: Result, explained: str) -> frozenset[str]:
         tolerated.update([*WEAK_SCENARIO, "fault-missed"])
     if explained == "lost_writes" and incident.scenario and incident.scenario.protocol.spec.replication:
         # Synchronous replication saves the writes of a replaced primary, but that remains a primary.
-        tolerated |= {finding.code for finding in found if finding.code == "split-brain"}
+        tolerated |= codes & {"split-brain"}
     if incident.verdict.ok and explained != "longest_outage":  # the scenario may demand the very harm
         tolerated |= {"expectation-failed", "expectation-undecided", "nothing-to-time", "precondition-failed"}
     return frozenset(tolerated)
 
 
-def broken_rules(spec: ProtocolSpec, parameters: Any) -> int:
+def _count_broken_rules(spec: ProtocolSpec, parameters: Any) -> int:
     """Return how many validation rules the parameters break, ignoring `unsafe: true`."""
     checked = replace(parameters, unsafe=False) if getattr(parameters, "unsafe", False) else parameters
     return len([*spec.check(checked)])
@@ -558,21 +633,26 @@ def _is_allowed(scenario: Scenario, values: Mapping[str, Any]) -> bool:
     """Return whether new values are valid, have no part in a broken rule, and keep the fault model."""
     spec = scenario.protocol.spec
     old = scenario.protocol.parameters
-    for field in (each for each in fields(old) if each.name in values):
-        value = values[field.name]
-        lowest = min(value) if isinstance(value, tuple) else value
-        if not isinstance(lowest, str | bool) and lowest < max(field.metadata["minimum"] or 0, 1e-3):
+    for field in fields(old):
+        if field.name in values and _is_too_low(field, values[field.name]):
             return False
     new = replace(old, **values)
+    if _count_broken_rules(spec, new) > len(scenario.protocol.broken_rules):
+        return False
     environment = Topology(scenario).environment
-    if broken_rules(spec, new) > broken_rules(spec, old):
-        return False
-    before = {rule.code for rule in spec.rules(old, environment)}
-    if any(
-        rule.code not in before or values.keys() & rule.parameters for rule in spec.rules(new, environment)
-    ):
-        return False
+    already_broken = {rule.code for rule in spec.rules(old, environment)}
+    for rule in spec.rules(new, environment):
+        if rule.code not in already_broken or values.keys() & rule.parameters:
+            return False
     return _tolerates(combine(spec.assumptions_for(new)), combine(spec.assumptions_for(old)))
+
+
+def _is_too_low(field: Field[Any], value: Any) -> bool:
+    """Return whether a number, or the lower end of a range, is almost 0 or below the parameter's minimum."""
+    if isinstance(value, str | bool):
+        return False
+    lowest: float = min(value) if isinstance(value, tuple) else value
+    return lowest < max(field.metadata["minimum"] or 0, 1e-3)
 
 
 def _tolerates(new: Assumptions, old: Assumptions) -> bool:

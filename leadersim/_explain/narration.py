@@ -217,23 +217,27 @@ def _sentences(clauses: Sequence[_Clause]) -> Iterator[list[_Clause]]:
 
 
 def _combined(clauses: Iterable[_Clause]) -> Iterator[_Clause]:
-    """Yield one clause with a list for successive ones that differ only in one name, such as of a client."""
+    """Yield one clause with a list for successive ones that differ only in one name.
+
+    For example, "expired the session of n1" and "expired the session of n2" become "... of n1 and n2".
+    """
     for _, group in groupby(clauses, attrgetter("sentence")):
         distinct: dict[Hashable, _Clause] = {}
         for clause in group:
             distinct.setdefault(clause.meaning, clause)
-        similar = list(distinct.values())
-        first = similar[0]
-        differing = {
-            name for each in similar for name in first.fields if each.fields.get(name) != first.fields[name]
-        }
-        if len(differing) > 1 or not all(isinstance(first.fields[name], str) for name in differing):
-            yield from similar
-            continue
-        lists = {
-            name: join_words(sorted({str(each.fields.get(name)) for each in similar})) for name in differing
-        }
-        yield replace(first, fields={**first.fields, **lists})
+        first, *others = distinct.values()
+        differing = []
+        for name, value in first.fields.items():
+            if any(other.fields.get(name) != value for other in others):
+                differing.append(name)
+        match differing:
+            case []:
+                yield first
+            case [name] if isinstance(first.fields[name], str):
+                values = {str(each.fields.get(name)) for each in distinct.values()}
+                yield replace(first, fields={**first.fields, name: join_words(sorted(values))})
+            case _:
+                yield from distinct.values()
 
 
 def _step(repetitions: Sequence[Sequence[_Clause]]) -> ChainStep:

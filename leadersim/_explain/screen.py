@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, fields, replace
-from itertools import pairwise
 from typing import Any
 
 from analysis.checks import is_known_safe
@@ -80,6 +80,16 @@ class Explained:
     command: ReplayCommand
     overrides: Sequence[str] = ()
 
+    @property
+    def is_outage(self) -> bool:
+        """Whether it is the longest outage that is explained, because no check has failed."""
+        return self.finding.metric == "longest_outage"
+
+    @property
+    def threshold(self) -> str:
+        """For an outage, the length from which one in another run counts as the same, as text."""
+        return format_seconds(self.finding.fields["threshold"])
+
     def as_dict(self) -> dict[str, Any]:
         """Return the part of the JSON output that needs a finding."""
         diagnosis = self.diagnosis
@@ -89,59 +99,54 @@ class Explained:
             "runs": diagnosis.runs,
             "failures": diagnosis.failures,
             "significant": diagnosis.significant,
-            "faults": [
-                {
-                    "faults": list(ablation.faults),
-                    "names": [diagnosis.faults[index].name for index in ablation.faults],
-                    "failures_without": ablation.failures_without,
-                    "necessary": ablation.necessary,
-                    "irrelevant": ablation.irrelevant,
-                }
-                for ablation in diagnosis.ablations
-            ],
+            "faults": [_ablation_as_dict(ablation, diagnosis.faults) for ablation in diagnosis.ablations],
             "fault_classes": [
                 {"name": fault_class.name, "runs": runs, "text": fault_class.instead}
                 for fault_class, runs in diagnosis.fault_classes.items()
             ],
             "untested_fault_classes": list(diagnosis.untested_classes),
-            "mitigations": [
-                {
-                    "set": list(mitigation.settings),
-                    "runs": runs,
-                    "cost": {"text": mitigation.cost, "failover_time": mitigation.failover_s},
-                }
-                for mitigation, runs in diagnosis.mitigations.items()
-            ],
-            "stopgaps": [
-                {
-                    "set": list(stopgap.settings),
-                    "stretch": factor,
-                    "cost": {"text": stopgap.cost, "failover_time": stopgap.failover_s},
-                }
-                for stopgap, factor in diagnosis.stopgaps.items()
-            ],
-            "improvements": [
-                {
-                    "set": list(change.settings),
-                    "failures": failures,
-                    "runs": runs,
-                    "cost": {"text": change.cost, "failover_time": change.failover_s},
-                }
-                for change, (failures, runs) in diagnosis.improvements.items()
-            ],
-            "untried_mitigations": [list(mitigation.settings) for mitigation in diagnosis.untried],
+            **_changes_as_dict(diagnosis),
             "minimal": self.story.minimal,
-            "chain": [
-                {
-                    "time": step.at_ns / SECOND,
-                    "key": step.key,
-                    "fields": dict(step.fields),
-                    "raw": step.is_raw,
-                    "text": step.text,
-                }
-                for step in self.story.steps
-            ],
+            "chain": [_step_as_dict(step) for step in self.story.steps],
         }
+
+
+def _ablation_as_dict(ablation: Ablation, faults: Sequence[InjectedFault]) -> dict[str, object]:
+    return {
+        "faults": list(ablation.faults),
+        "names": [faults[index].name for index in ablation.faults],
+        "failures_without": ablation.failures_without,
+        "necessary": ablation.necessary,
+        "irrelevant": ablation.irrelevant,
+    }
+
+
+def _changes_as_dict(diagnosis: Diagnosis) -> dict[str, object]:
+    """Return the changes of settings, grouped by how much they helped."""
+
+    def entry(change: Mitigation, **counts: int) -> dict[str, object]:
+        cost = {"text": change.cost, "failover_time": change.failover_s}
+        return {"set": list(change.settings), **counts, "cost": cost}
+
+    improvements = []
+    for change, (failures, runs) in diagnosis.improvements.items():
+        improvements.append(entry(change, failures=failures, runs=runs))
+    return {
+        "mitigations": [entry(change, runs=runs) for change, runs in diagnosis.mitigations.items()],
+        "stopgaps": [entry(change, stretch=factor) for change, factor in diagnosis.stopgaps.items()],
+        "improvements": improvements,
+        "untried_mitigations": [list(change.settings) for change in diagnosis.untried],
+    }
+
+
+def _step_as_dict(step: ChainStep) -> dict[str, object]:
+    return {
+        "time": step.at_ns / SECOND,
+        "key": step.key,
+        "fields": dict(step.fields),
+        "raw": step.is_raw,
+        "text": step.text,
+    }
 
 
 def nothing_to_explain(incident: Result) -> Answer:
@@ -168,12 +173,13 @@ def for_page(incident: Result, explained: Explained) -> IncidentAnalysis:
     """Return what `explain` adds to the page of a run."""
     diagnosis = explained.diagnosis
     story = explained.story
-    finding = explained.finding
     # The page does not number the faults, so only their times tell those of the same name apart.
-    names = [fault.name for fault in diagnosis.faults]
-    names = [f.name if names.count(f.name) == 1 else f"{f.name} ({f.timing})" for f in diagnosis.faults]
+    counts = Counter(fault.name for fault in diagnosis.faults)
+    names = []
+    for fault in diagnosis.faults:
+        names.append(fault.name if counts[fault.name] == 1 else f"{fault.name} ({fault.timing})")
     causes = list(_causes(explained, names))
-    if diagnosis.necessary and not diagnosis.significant:
+    if diagnosis.is_tentative:
         causes.append(_too_few(diagnosis))
     if explained.blame not in (None, Blame.ASSUMPTION):  # a fault beyond the assumptions is the usual case
         causes.append(_BLAMES[explained.blame].format(protocol=incident.summary.protocol))
@@ -184,7 +190,7 @@ def for_page(incident: Result, explained: Explained) -> IncidentAnalysis:
     experiments = [*_faults(explained), *_conditions(diagnosis)]
     details.append(Section("How the cause was found", experiments, folded=True))
     return IncidentAnalysis(
-        finding,
+        explained.finding,
         " ".join(causes),
         list(_what_happened(incident, explained, False)),
         list(_remedies(incident, explained)),
@@ -196,11 +202,10 @@ def for_page(incident: Result, explained: Explained) -> IncidentAnalysis:
 
 def _remedies(incident: Result, explained: Explained) -> Iterator[Block]:
     """Yield what was searched for, what prevents it, and what the best setting means."""
-    finding = explained.finding
-    if finding.metric == "longest_outage":
-        goal = f"keeps the longest outage below {format_seconds(finding.fields['threshold'])}"
+    if explained.is_outage:
+        goal = f"keeps the longest outage below {explained.threshold}"
     else:
-        goal = f"prevents the main harm ({finding.title})"
+        goal = f"prevents the main harm ({explained.finding.title})"
     yield Paragraph(f"The incident was simulated again with other settings, in search of one that {goal}.")
     if explained.blame is Blame.BUG:
         yield Paragraph("No setting fixes a bug. A setting can at most hide it.")
@@ -247,15 +252,21 @@ def _what_happened(incident: Result, explained: Explained, verbose: bool) -> Ite
 
 
 def _chain(incident: Result, steps: Sequence[ChainStep]) -> Table:
-    """Return the steps as a table. It has milliseconds if tenths of a second would blur the story."""
-    gaps = [later.at_ns - earlier.at_ns for earlier, later in pairwise(steps)]
-    is_quick = sum(gaps[1:]) < 5 * SECOND  # the first step often only says who had been leading
-    decimals = 3 if is_quick or any(step.is_raw for step in steps) else 1
+    """Return the steps as a table, with a row for the end of the warm-up if they begin before it."""
+    decimals = 3 if _needs_milliseconds(steps) else 1
     time_of_day_ns = incident.metrics.facts.start.time_of_day_ns
     rows = [[format_instant(step.at_ns, time_of_day_ns, decimals), step.text] for step in steps]
     if in_warm_up := sum(step.at_ns < 0 for step in steps):
         rows.insert(in_warm_up, [format_instant(0, time_of_day_ns, decimals), "the warm-up ended"])
     return Table([Column(kind="number"), Column()], rows)
+
+
+def _needs_milliseconds(steps: Sequence[ChainStep]) -> bool:
+    """Return whether the steps follow each other so quickly that tenths of a second would blur them."""
+    if len(steps) < 2 or any(step.is_raw for step in steps):
+        return True
+    # The first step often only says who had been leading, so the time is counted from the second.
+    return steps[-1].at_ns - steps[1].at_ns < 5 * SECOND
 
 
 # What is needed, and what prevents it ---------------------------------------------------------------
@@ -281,12 +292,10 @@ def _faults(explained: Explained) -> Iterator[Block]:
 def _reruns(explained: Explained) -> Paragraph:
     """Return how often the unchanged scenario fails."""
     diagnosis = explained.diagnosis
-    finding = explained.finding
     runs = _of_runs(diagnosis.failures, diagnosis.runs)
-    if finding.metric == "longest_outage":
-        threshold = format_seconds(finding.fields["threshold"])
+    if explained.is_outage:
         text = (
-            f"With the whole scenario, this outage lasts {threshold} or more in {runs}, "
+            f"With the whole scenario, this outage lasts {explained.threshold} or more in {runs}, "
             "each with another seed."
         )
     else:
@@ -353,8 +362,41 @@ def _describe(mitigation: Mitigation) -> str:
 
 def _short(mitigation: Mitigation) -> str:
     """Return the settings of a mitigation as the product names them."""
-    settings = tuple(setting.removeprefix("protocol.") for setting in mitigation.settings)
-    return _describe(replace(mitigation, settings=settings))
+    return _describe(replace(mitigation, settings=_without_prefix(mitigation)))
+
+
+def _without_prefix(mitigation: Mitigation) -> tuple[str, ...]:
+    return tuple(setting.removeprefix("protocol.") for setting in mitigation.settings)
+
+
+def _tabulate_mitigations(explained: Explained) -> list[Block]:
+    """Return the table of the settings with which no run failed."""
+    mitigations = explained.diagnosis.mitigations
+    if not explained.is_outage:
+        rows = [[_short(each), _of_runs(0, runs), each.cost] for each, runs in mitigations.items()]
+        return [Table([Column("setting"), Column("happens in", "number"), Column("cost")], rows)]
+    rows = [[_short(each), format_seconds(each.outage_s), each.cost] for each in mitigations]
+    table = Table([Column("setting"), Column("longest\noutage", "number"), Column("cost")], rows)
+    runs = format_count(min(mitigations.values()), "run")
+    note = f"The table has the outage of this run. In all of {runs}, it stayed below {explained.threshold}."
+    return [table, Paragraph(note, minor=True)]
+
+
+def _describe_stopgaps(diagnosis: Diagnosis) -> Iterator[Paragraph]:
+    for stopgap, factor in diagnosis.stopgaps.items():
+        yield Paragraph(
+            f"Setting {_short(stopgap)} only outlasts these faults: it happened again when they were "
+            f"{factor} times as long or as large, and less may do. The cost: {stopgap.cost}."
+        )
+
+
+def _list_untried(diagnosis: Diagnosis) -> Iterator[Paragraph]:
+    settings: list[str] = []
+    for mitigation in diagnosis.untried:
+        settings += _without_prefix(mitigation)
+    if settings:
+        names = join_words(list(dict.fromkeys(settings)))
+        yield Paragraph(f"The search ended before it had tried {names}.", minor=True)
 
 
 def _describe_improvements(diagnosis: Diagnosis, is_outage: bool) -> Iterator[Block]:
@@ -380,39 +422,23 @@ def _list_failed_attempts(diagnosis: Diagnosis) -> Iterator[Paragraph]:
 
 
 def _prevention(incident: Result, explained: Explained) -> Iterator[Section]:
+    """Yield the section on the settings that were tried. For a bug, it appears only if one hides the bug."""
     diagnosis = explained.diagnosis
     is_bug = explained.blame is Blame.BUG
-    assert incident.scenario is not None  # `explain` has loaded it
-    blocks: list[Block] = [
-        Paragraph(f"The present settings break this rule: {rule.rstrip('.')}.")
-        for rule in incident.scenario.protocol.broken_rules
-    ]
-    is_outage = explained.finding.metric == "longest_outage"
-    if diagnosis.mitigations and is_outage:
-        rows = [[_short(each), format_seconds(each.outage_s), each.cost] for each in diagnosis.mitigations]
-        blocks.append(Table([Column("setting"), Column("longest\noutage", "number"), Column("cost")], rows))
-        threshold = format_seconds(explained.finding.fields["threshold"])
-        runs = format_count(min(diagnosis.mitigations.values()), "run")
-        text = f"The table has the outage of this run. In all of {runs}, it stayed below {threshold}."
-        blocks.append(Paragraph(text, minor=True))
-    elif diagnosis.mitigations:
-        rows = [
-            [_short(mitigation), _of_runs(0, runs), mitigation.cost]
-            for mitigation, runs in diagnosis.mitigations.items()
-        ]
-        blocks.append(Table([Column("setting"), Column("happens in", "number"), Column("cost")], rows))
-    elif is_bug:
+    if is_bug and not diagnosis.mitigations:
         return
+
+    blocks: list[Block] = []
+    assert incident.scenario is not None  # `explain` has loaded it
+    for rule in incident.scenario.protocol.broken_rules:
+        blocks.append(Paragraph(f"The present settings break this rule: {rule.rstrip('.')}."))
+    if diagnosis.mitigations:
+        blocks += _tabulate_mitigations(explained)
     elif diagnosis.tried:
-        blocks += _describe_improvements(diagnosis, is_outage)
+        blocks += _describe_improvements(diagnosis, explained.is_outage)
     else:
         blocks.append(Paragraph("No change of a setting was tested."))
-    for stopgap, factor in diagnosis.stopgaps.items():
-        text = (
-            f"Setting {_short(stopgap)} only outlasts these faults: it happened again when they were "
-            f"{factor} times as long or as large, and less may do. The cost: {stopgap.cost}."
-        )
-        blocks.append(Paragraph(text))
+    blocks += _describe_stopgaps(diagnosis)
     blocks += _list_failed_attempts(diagnosis)
     remarks = dict.fromkeys(change.remark for change in diagnosis.tried if change.remark)
     blocks += map(Paragraph, remarks)
@@ -422,12 +448,14 @@ def _prevention(incident: Result, explained: Explained) -> Iterator[Section]:
             "`workload: {name: external-store, fenced: true}`."
         )
         blocks.append(Paragraph(text))
-    if diagnosis.untried:
-        settings = (setting for each in diagnosis.untried for setting in each.settings)
-        names = join_words([*dict.fromkeys(setting.removeprefix("protocol.") for setting in settings)])
-        blocks.append(Paragraph(f"The search ended before it had tried {names}.", minor=True))
-    title = "What shortens it" if is_outage else "What prevents it"
-    yield Section("What hides it" if is_bug else title, blocks)
+    blocks += _list_untried(diagnosis)
+
+    if is_bug:
+        yield Section("What hides it", blocks)
+    elif explained.is_outage:
+        yield Section("What shortens it", blocks)
+    else:
+        yield Section("What prevents it", blocks)
 
 
 # The conclusion -------------------------------------------------------------------------------------
@@ -437,37 +465,42 @@ def _conclusion(incident: Result, explained: Explained) -> Conclusion:
     """Return a paragraph that can stand alone, at the top of a page or in a post-mortem."""
     diagnosis = explained.diagnosis
     summary = incident.summary
-    names = [
-        f"{fault.name} ({fault.setting or f'fault {number}'})"
-        for number, fault in enumerate(diagnosis.faults, 1)
-    ]
+    names = []
+    for number, fault in enumerate(diagnosis.faults, 1):
+        place = fault.setting or f"fault {number}"
+        names.append(f"{fault.name} ({place})")
     sentences = [explained.finding.text, *_causes(explained, names)]
-    if explained.finding.metric == "longest_outage" and is_known_safe(incident.verdict.checks):
+    if explained.is_outage and is_known_safe(incident.verdict.checks):
         sentences.insert(0, "Nothing unsafe happened.")
     label = "CONCLUSION"
-    if diagnosis.necessary and not diagnosis.significant:
+    if diagnosis.is_tentative:
         label = "TENTATIVE"
         sentences.append(_too_few(diagnosis))
     if explained.blame is not None:
         sentences.append(_BLAMES[explained.blame].format(protocol=summary.protocol))
+    sentences += _recommend(explained)
+    return Conclusion(summary.status, label, " ".join(sentences))
+
+
+def _recommend(explained: Explained) -> Iterator[str]:
+    """Yield the sentences on the best setting that was found."""
+    diagnosis = explained.diagnosis
     if advice := _advice(explained):
         setting = _describe(advice)
-        if explained.finding.metric == "longest_outage":
-            threshold = format_seconds(explained.finding.fields["threshold"])
-            sentences.append(f"This setting keeps the outage below {threshold}: {setting}.")
+        if explained.is_outage:
+            yield f"This setting keeps the outage below {explained.threshold}: {setting}."
         elif diagnosis.signature.needs_unfenced and advice.settings == FENCING:
-            sentences.append(f"This setting protects the data, but does not prevent the overlap: {setting}.")
+            yield f"This setting protects the data, but does not prevent the overlap: {setting}."
         else:
             runs = format_count(diagnosis.mitigations[advice], "run")
-            sentences.append(f"With this setting it happened in none of {runs}: {setting}.")
+            yield f"With this setting it happened in none of {runs}: {setting}."
         if advice.remaining:
-            sentences.append(f"The run then still fails, because of {join_words(advice.remaining)}.")
+            yield f"The run then still fails, because of {join_words(advice.remaining)}."
     elif diagnosis.improvements:
         best = next(iter(diagnosis.improvements))
-        sentences.append(f"This setting helps, but not in every run: {_describe(best)}.")
+        yield f"This setting helps, but not in every run: {_describe(best)}."
     elif diagnosis.stopgaps and explained.blame is not Blame.BUG:
-        sentences.append("No setting was found that also helps against longer faults.")
-    return Conclusion(summary.status, label, " ".join(sentences))
+        yield "No setting was found that also helps against longer faults."
 
 
 def _too_few(diagnosis: Diagnosis) -> str:
@@ -478,16 +511,17 @@ def _too_few(diagnosis: Diagnosis) -> str:
 
 def _causes(explained: Explained, named: Sequence[str]) -> Iterator[str]:
     """Yield the sentences that name the necessary faults. `named` has what to call each fault."""
-    necessary = explained.diagnosis.necessary
+    diagnosis = explained.diagnosis
+    necessary = diagnosis.necessary
     if not necessary:
         if fault := explained.finding.fields.get("fault"):
             yield f"In this run it began with: {fault}."
-        yield _without_cause(explained)
+        yield _without_cause(diagnosis)
         return
     singles = [named[each.faults[0]] for each in necessary if len(each.faults) == 1]
     groups = [each for each in necessary if len(each.faults) > 1]
     # Otherwise a fault that is not needed by itself may have a share in it.
-    is_complete = len(singles) + len(explained.diagnosis.irrelevant) == len(explained.diagnosis.faults)
+    is_complete = len(singles) + len(diagnosis.irrelevant) == len(diagnosis.faults)
     if len(singles) == 1 and is_complete:
         yield f"The cause was: {singles[0]}."
     elif len(singles) == 1:
@@ -506,12 +540,12 @@ def _causes(explained: Explained, named: Sequence[str]) -> Iterator[str]:
             yield f"This needs at least one of these faults: {join_words(names, 'or')}."
 
 
-def _without_cause(explained: Explained) -> str:
-    if not explained.diagnosis.faults:
+def _without_cause(diagnosis: Diagnosis) -> str:
+    if not diagnosis.faults:
         return "This happens although the scenario has no faults."
-    for ablation in explained.diagnosis.ablations:
-        if len(ablation.faults) == len(explained.diagnosis.faults):
-            runs = _of_runs(ablation.failures_without, explained.diagnosis.runs)
+    for ablation in diagnosis.ablations:
+        if len(ablation.faults) == len(diagnosis.faults):
+            runs = _of_runs(ablation.failures_without, diagnosis.runs)
             return f"This also happens without any of the faults, in {runs}."
     return "No fault could be singled out as the cause."
 

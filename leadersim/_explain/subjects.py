@@ -21,14 +21,14 @@ _OF_CHANGES = ("leader_changes", "leadership_lost", "leaderships", *TIMES)
 
 
 def subject_of(facts: Facts, name: str) -> Subject | None:
-    """Return the first harm of a property or metric. For other metrics, return the longest outage or change.
+    """Return the first incident of a property or metric. For other metrics, the longest outage or change.
 
     Of split brain it is the longest incident, which has the largest part in the total. The result is None
     if the run has no such incident.
     """
-    harms = _harms(facts, name.removeprefix(VIOLATION_PREFIX))
-    if harms is not None:
-        return next(iter(harms), None)
+    incidents = _list_incidents(facts, name.removeprefix(VIOLATION_PREFIX))
+    if incidents is not None:
+        return next(iter(incidents), None)
     longest_change = max(facts.leader_changes, key=lambda each: each.to_ns - each.from_ns, default=None)
     longest_outage = max(facts.outages, key=attrgetter("duration_ns"), default=None)
     if name in _OF_CHANGES:
@@ -36,8 +36,8 @@ def subject_of(facts: Facts, name: str) -> Subject | None:
     return longest_outage or longest_change
 
 
-def _harms(facts: Facts, name: str) -> Sequence[Subject] | None:
-    """Return the harms of a property or metric, or None if it is not about a harm."""
+def _list_incidents(facts: Facts, name: str) -> Sequence[Subject] | None:
+    """Return the incidents of a property or metric, or None if it is not about safety."""
     if name in ("stale_write", "stale_writes"):
         return facts.stale_writes
     if name in _OF_SPLIT_BRAIN:
