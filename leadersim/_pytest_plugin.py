@@ -24,7 +24,7 @@ import pytest
 
 import leadersim
 from leadersim import _pytest_results
-from leadersim._pytest_results import render_report
+from leadersim._pytest_results import defuse, render_report
 from leadersim._run import replay_command
 from leadersim._run.current_test import warn_in_test
 
@@ -363,12 +363,11 @@ class _Reporter:
     def failure(self, result: leadersim.Result) -> str:
         """Return what `leadersim run` would print, or after the first time only its verdict."""
         from analysis.render import LABELS
-        from sim.escaping import defuse_ci_commands, escape
 
         if self._has_reported:
             label = LABELS[result.verdict.status]
             finding = result.summary._main_finding
-            return defuse_ci_commands(escape(f"{label} with seed {result.seed}: {finding}"))
+            return defuse(f"{label} with seed {result.seed}: {finding}")
         self._has_reported = True
         return render_report(result._answer())
 

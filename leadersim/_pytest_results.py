@@ -77,7 +77,7 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) ->
         report.longrepr.addsection("leadersim", _describe(shown))
         crash = report.longrepr.reprcrash  # pytest's summary shows the first line of its message
         if crash and call.excinfo.errisinstance(AssertionError) and hasattr(shown, "_summarize"):
-            crash.message = f"{_defuse(shown._summarize())}\n{crash.message}"
+            crash.message = f"{defuse(shown._summarize())}\n{crash.message}"
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
@@ -86,14 +86,15 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
     for report in terminalreporter.stats.get("passed", ()):
         for name, line in getattr(report, "user_properties", ()):
             if name == EVIDENCE:
-                terminalreporter.write_line(_defuse(f"leadersim: {report.nodeid}: {line}"))
+                terminalreporter.write_line(defuse(f"leadersim: {report.nodeid}: {line}"))
             elif name == WARNING:
                 warned.setdefault((report.fspath, line), report.nodeid)
     for (_, line), nodeid in warned.items():
-        terminalreporter.write_line(_defuse(f"leadersim: warning: {nodeid}: {line}"), yellow=True)
+        terminalreporter.write_line(defuse(f"leadersim: warning: {nodeid}: {line}"), yellow=True)
 
 
-def _defuse(line: str) -> str:
+def defuse(line: str) -> str:
+    """Return a line in which no text from a scenario can control the terminal or a CI system."""
     from sim.escaping import defuse_ci_commands, escape
 
     return defuse_ci_commands(escape(line))
@@ -176,4 +177,6 @@ def _list_source_folders(test: RunningTest) -> list[str]:
     if environment != root and environment.is_relative_to(root):  # such as .venv
         inside = [folder for folder in inside if not folder.is_relative_to(environment)]
     folders = dict.fromkeys([*inside, *test.pythonpath, root])
-    return [os.path.relpath(folder) if Path.cwd() == root else str(folder) for folder in folders]
+    if Path.cwd() == root:
+        return [os.path.relpath(folder) for folder in folders]
+    return list(map(str, folders))

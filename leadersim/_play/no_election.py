@@ -20,7 +20,8 @@ class Replica:
     """A process that never talks to its peers."""
 
     def __init__(self, host: Host, group: Group, parameters: Parameters, storage: Any) -> None:
-        self.host, self.number = host, group.contenders.index(host.id) + 1
+        self.host = host
+        self.number = group.contenders.index(host.id) + 1
         self.handlers: dict[type, Handler] = {}
 
     def start(self) -> None:

@@ -123,10 +123,8 @@ class Playground:
         """The title and block of each protocol that can run this scenario. The file's own has no block."""
         if self.lesson:
             return self.lesson.protocols
-        name = self.own.protocol.name
-        own_key = next((key for key, (_, block) in ALTERNATIVES.items() if block["name"] == name), "own")
-        offered: dict[str, tuple[str, dict[str, Any]]] = {}
-        offered[own_key] = (ALTERNATIVES[own_key][0] if own_key in ALTERNATIVES else name, {})
+        own_key, own_title = _find_key_and_title(self.own.protocol.name)
+        offered: dict[str, tuple[str, dict[str, Any]]] = {own_key: (own_title, {})}
         nodes = len(Topology(self.own).group.contenders)
         written = self.own.written.get("protocol")
         timeout = written.get("timeout") if isinstance(written, Mapping) else None
@@ -170,7 +168,9 @@ class Playground:
                 raise UserError(f"this page takes at most {MAX_FAULTS} faults; use `leadersim run`")
             source = self.rows[setup["row"]] if setup.get("row") else self
             faults = [source._fault(fault) for fault in setup["faults"]]
-            changes: dict[str, Any] = {"faults": faults, **({"protocol": protocol} if protocol else {})}
+            changes: dict[str, Any] = {"faults": faults}
+            if protocol:
+                changes["protocol"] = protocol
             # Adding or removing a fault must not change what happens before it.
             changes["warm_up"] = write_warm_up(source.own)
             if edited := setup.get("timeouts", {}).get(setup["protocol"]):
@@ -215,26 +215,31 @@ class Playground:
 
     def start(self) -> dict[str, Any]:
         """Return what the page needs to know about the file before the first run."""
-        topologies = {key: self._topology(key) for key in self.protocols}
+        own_setup = self._untouched()
+        titles = {}
+        timeouts = {}
+        notes = {}
+        for key, (title, _) in self.protocols.items():
+            topology = self._topology(key)
+            titles[key] = title
+            timeouts[key] = _timeouts(topology)
+            notes[key] = _store_note(topology)
+        rows = []
+        for name, row in self.rows.items():
+            setup = row._untouched() | {"row": name}
+            rows.append({"title": row.own.title, "description": row.own.description, "setup": setup})
         is_in_course = self.lesson is not None or self.path == shipped(FREE_PLAY).path
         return {
             "name": self.own.name,
             "title": self.own.title,
             "description": self.own.description,
             "duration": self.own.duration_ns / 1e9,
-            "protocols": {key: title for key, (title, _) in self.protocols.items()},
-            "timeouts": {key: _timeouts(topology) for key, topology in topologies.items()},
-            "notes": {key: _store_note(topology) for key, topology in topologies.items()},
-            "setup": self._untouched(),
-            "lesson": self.lesson.for_page(self._untouched()) if self.lesson else None,
-            "rows": [
-                {
-                    "title": row.own.title,
-                    "description": row.own.description,
-                    "setup": row._untouched() | {"row": name},
-                }
-                for name, row in self.rows.items()
-            ],
+            "protocols": titles,
+            "timeouts": timeouts,
+            "notes": notes,
+            "setup": own_setup,
+            "lesson": self.lesson.for_page(own_setup) if self.lesson else None,
+            "rows": rows,
             "compared_seeds": COMPARED_SEEDS,
             "menu": menu() if is_in_course else [],
             "free_play": FREE_PLAY,
@@ -316,6 +321,14 @@ class Playground:
         return "\n".join(lines) + "\n"
 
 
+def _find_key_and_title(protocol: str) -> tuple[str, str]:
+    """Return what the URL and the page call the file's own protocol. It replaces its first alternative."""
+    for key, (title, block) in ALTERNATIVES.items():
+        if block["name"] == protocol:
+            return key, title
+    return "own", protocol
+
+
 @cache
 def _measure(playground: Playground, row: str, protocol: str, seed: int) -> Rows:
     """Return the rows of one run of a lesson's table."""
@@ -334,14 +347,15 @@ def _timeouts(topology: Topology) -> list[dict[str, Any]]:
     offered = []
     for declared in topology.main_timers():
         value = getattr(topology.parameters, declared.name)
+        if isinstance(value, str | bool):
+            continue
+        values = list(value) if isinstance(value, tuple) else [value]
         is_time = "duration" in declared.metadata["unit"]
-        if not isinstance(value, str | bool):
-            values = [
-                end / SECOND if is_time else end for end in (value if isinstance(value, tuple) else (value,))
-            ]
-            offered.append(
-                {"name": declared.name, "doc": declared.metadata["doc"], "seconds": is_time, "values": values}
-            )
+        if is_time:
+            values = [value_ns / SECOND for value_ns in values]
+        offered.append(
+            {"name": declared.name, "doc": declared.metadata["doc"], "seconds": is_time, "values": values}
+        )
     return offered
 
 
@@ -355,17 +369,25 @@ def _override_timeouts(topology: Topology, edited: Mapping[str, list[float]]) ->
 
 def _written_timeout(offered: Mapping[str, Any], numbers: list[float]) -> Any:
     """Return the page's numbers for one of `_timeouts` as a scenario has them."""
+    is_time = offered["seconds"]
+    lowest = min(offered["values"]) / TIMEOUT_FACTOR
+    highest = max(offered["values"]) * TIMEOUT_FACTOR
     written: list[str | float] = []
-    limits = min(offered["values"]) / TIMEOUT_FACTOR, max(offered["values"]) * TIMEOUT_FACTOR
     for number in map(float, numbers):
-        if not limits[0] <= number <= limits[1]:
-            low, high = (
-                write_duration(round(end * SECOND)) if offered["seconds"] else f"{end:g}" for end in limits
-            )
-            raise UserError(f"on this page, {offered['name']} must be between {low} and {high}")
-        plain = int(number) if number.is_integer() else number
-        written.append(write_duration(round(number * SECOND)) if offered["seconds"] else plain)
+        if not lowest <= number <= highest:
+            limits = f"{lowest:g} and {highest:g}"
+            if is_time:
+                limits = f"{_write_seconds(lowest)} and {_write_seconds(highest)}"
+            raise UserError(f"on this page, {offered['name']} must be between {limits}")
+        if is_time:
+            written.append(_write_seconds(number))
+        else:
+            written.append(int(number) if number.is_integer() else number)
     return written if len(written) > 1 else written[0]
+
+
+def _write_seconds(seconds: float) -> str:
+    return write_duration(round(seconds * SECOND))
 
 
 def _store_note(topology: Topology) -> str:
@@ -486,11 +508,16 @@ def _for_page(index: int, fault: Fault, entry: Mapping[str, Any]) -> dict[str, A
 
 def _who(kind: str, entry: Mapping[str, Any]) -> list[str] | None:
     """Return the nodes of a fault, or None if the page cannot express its selector."""
-    value: Any = entry.get("node" if kind == "drift" else kind)
-    if kind == "partition":
-        value = value[0] if len(value) == 2 and value[1] in ("others", ("others",)) else None
-    who = [value] if isinstance(value, str) else value
-    return list(who) if isinstance(who, tuple | list) and all(isinstance(n, str) for n in who) else None
+    selector: Any = entry.get("node" if kind == "drift" else kind)
+    if kind == "partition":  # the page can only separate some nodes from all others
+        if len(selector) != 2 or selector[1] not in ("others", ("others",)):
+            return None
+        selector = selector[0]
+    if isinstance(selector, str):
+        return [selector]
+    if isinstance(selector, tuple | list) and all(isinstance(node, str) for node in selector):
+        return list(selector)
+    return None
 
 
 def _flow(value: Any) -> str:

@@ -43,7 +43,9 @@ class PlayServer(ThreadingHTTPServer):
         """Listen on `port`, or on any free port if it is 0. Raise OSError if it is in use."""
         self.playground = playground
         self.token = token
-        self._running, self._submitting, self._closed = Lock(), Lock(), False
+        self._running = Lock()
+        self._submitting = Lock()
+        self._closed = False
         self._workers: LocalPool | None = None
         super().__init__(("127.0.0.1", port), _Handler)
 

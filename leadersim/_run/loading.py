@@ -183,7 +183,10 @@ def _hosts_user_code(scenario: model.Scenario) -> bool:
 def list_broken_rules(scenario: model.Scenario) -> list[BrokenRule]:
     """Return the rules that a scenario breaks. Each fix mends them all, and works as an override."""
     rules = rules_broken_by(scenario)
-    fix = _keep_derived_timers({name: value for rule in rules for name, value in rule.fix.items()}, scenario)
+    fix: dict[str, Any] = {}
+    for rule in rules:
+        fix.update(rule.fix)
+    fix = _keep_derived_timers(fix, scenario)
     return [replace(rule, fix=fix) if rule.fix else rule for rule in rules]
 
 

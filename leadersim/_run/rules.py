@@ -29,8 +29,10 @@ def finding_of(rule: BrokenRule, parameters: Any, spelled: Sequence[str] | None 
     settings = as_settings(parameters, rule.fix)
     if spelled is None:
         spelled = settings
-    units = {field.name: field.metadata["unit"] for field in fields(parameters)}
-    fix = {name: value / SECOND if units[name] == "duration" else value for name, value in rule.fix.items()}
+    fix = dict(rule.fix)
+    for field in fields(parameters):
+        if field.name in fix and field.metadata["unit"] == "duration":
+            fix[field.name] /= SECOND  # the fields of a finding are in seconds
     remedy = f"Set {join_words(spelled)}." if spelled else "No setting can mend this."
     values = {"parameters": list(rule.parameters), "fix": fix, "set": list(settings), "source": rule.source}
     return Finding(rule.code, {**rule.fields, **values, "remedy": remedy})
