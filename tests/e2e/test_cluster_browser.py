@@ -15,7 +15,7 @@ from leadersim._play.course import lessons
 from leadersim._play.server import PlayServer
 from sim.scenario import find
 from tests.e2e.browsing import Page
-from tests.e2e.test_play_browser import Play, serving
+from tests.e2e.playing import Play, serving
 
 pytestmark = [pytest.mark.slow, pytest.mark.browser]
 PHONE, PROJECTOR = {"width": 390, "height": 844}, {"width": 1280, "height": 800}

@@ -22,7 +22,7 @@ from urllib.request import urlopen
 
 import pytest
 
-from tests.e2e.test_untrusted_folder import SCENARIO, SHADOWED
+from tests.e2e.untrusted import SCENARIO, SHADOWED
 from tests.support.paths import ROOT
 from tests.support.program import COMMAND, leadersim, script
 

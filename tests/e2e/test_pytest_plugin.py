@@ -2,26 +2,22 @@
 
 from __future__ import annotations
 
-import io
 import os
 import re
 import subprocess
 import sys
-import warnings
 import xml.etree.ElementTree as ET
-from contextlib import redirect_stderr, redirect_stdout
 from pathlib import Path
 
 import pytest
 
 from leadersim._pytest_plugin import SCENARIO_KEYS
 from sim.scenario import Scenario
+from tests.support.nested_pytest import ENVIRONMENT, OPTIONS, pytest_in
 from tests.support.paths import ROOT
 
 pytestmark = pytest.mark.slow
 
-ENVIRONMENT = {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "COLUMNS": "80"}
-OPTIONS = ("-p", "no:cacheprovider", "-p", "leadersim._pytest_plugin")
 GOOD = """\
 schema: 2
 name: toy
@@ -44,22 +40,6 @@ def folder(tmp_path: Path) -> Path:
     """Return a project with its own ini file, so that this repository's does not count."""
     (tmp_path / "pytest.ini").write_text("[pytest]\naddopts = --strict-markers\n")
     return tmp_path
-
-
-def pytest_in(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
-    """Run pytest in a folder, with no other plugin. It runs in this process, which has the engine loaded."""
-    out, err = io.StringIO(), io.StringIO()
-    with pytest.MonkeyPatch.context() as patch, warnings.catch_warnings():
-        warnings.resetwarnings()
-        patch.chdir(folder)
-        patch.syspath_prepend(folder)
-        for name, value in ENVIRONMENT.items():
-            patch.setenv(name, value)
-        with redirect_stdout(out), redirect_stderr(err):
-            code = pytest.main([*OPTIONS, "--assert=plain", "-p", "no:unraisableexception", *arguments])
-    for name in ("conftest", "other", "test_it"):
-        sys.modules.pop(name, None)
-    return subprocess.CompletedProcess(arguments, code, out.getvalue(), err.getvalue())
 
 
 def pytest_process(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]:

@@ -10,27 +10,14 @@ import sys
 import time
 from contextlib import suppress
 from pathlib import Path
-from typing import Any
 
 import psutil
-import pyarrow.parquet as pq
 import pytest
 
+from tests.e2e.sweeping import TOY, content, environment, wait_until
 from tests.support.paths import ROOT
 from tests.support.program import leadersim
 
-TOY = """\
-schema: 2
-name: toy
-description: The leader is killed.
-duration: 1s
-protocol: {name: raft, nodes: 3}
-faults:
-  - {at: 500ms, crash: leader}
-expect:
-  same_term: 0
-"""
-TABLES = ("runs", "leader_changes", "split_brain", "outages")
 # However fast the machine is, workers run all but the first seed, in many small parts.
 SMALL_PARTS = """\
 import leadersim._sweep
@@ -53,11 +40,6 @@ def command(*arguments: str | Path) -> list[str]:
     return [sys.executable, "-m", "leadersim", "run", *map(str, arguments)]
 
 
-def environment(**more: str) -> dict[str, str]:
-    """Return an environment in which the packages are found."""
-    return {**os.environ, "PYTHONPATH": os.pathsep.join([str(ROOT), *sys.path]), **more}
-
-
 def sweep(*arguments: str | Path, **more: str) -> subprocess.CompletedProcess[str]:
     """Run the program to its end."""
     return subprocess.run(
@@ -77,18 +59,6 @@ def customised(folder: Path, code: str) -> str:
     """Return the PYTHONPATH with which every process runs this code first."""
     (folder / "sitecustomize.py").write_text(code)
     return os.pathsep.join([str(folder), str(ROOT), *sys.path])
-
-
-def content(folder: Path) -> dict[str, list[dict[str, Any]]]:
-    """Return the rows of every table, in the order of the parts' names."""
-    return {
-        table: [
-            row
-            for path in sorted((folder / table).glob("*.parquet"))
-            for row in pq.read_table(path).to_pylist()
-        ]
-        for table in TABLES
-    }
 
 
 def parts(folder: Path) -> int:
@@ -120,16 +90,6 @@ def is_running(pid: int) -> bool:
         return psutil.Process(pid).status() != psutil.STATUS_ZOMBIE
     except psutil.NoSuchProcess:
         return False
-
-
-def wait_until(holds: Any, what: str, process: subprocess.Popen[Any], patience_s: float = 120) -> None:
-    """Wait until something holds, or the process is over."""
-    deadline = time.monotonic() + patience_s
-    while not holds():
-        assert time.monotonic() < deadline, f"waited in vain for {what}"
-        if process.poll() is not None:
-            return
-        time.sleep(0.01)
 
 
 @pytest.mark.slow

@@ -10,7 +10,7 @@ import pytest
 
 from leadersim._cli import status
 from protocols import registry
-from tests.e2e.test_sweep import TOY
+from tests.e2e.sweeping import TOY
 from tests.support.program import leadersim
 
 

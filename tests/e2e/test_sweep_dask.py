@@ -24,7 +24,7 @@ import pytest
 import leadersim as api
 from leadersim._sweep import dispatch, pools
 from tests.addons.library import specs
-from tests.e2e.test_sweep import TOY, content, environment, wait_until
+from tests.e2e.sweeping import TOY, content, environment, wait_until
 from tests.support.paths import ROOT
 from tests.support.program import leadersim
 

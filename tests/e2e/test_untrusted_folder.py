@@ -10,28 +10,10 @@ from pathlib import Path
 
 import pytest
 
+from tests.e2e.untrusted import SCENARIO, SHADOWED
 from tests.support.paths import ROOT
 from tests.support.program import ALWAYS_WORKERS, COMMAND, python, script
 
-SCENARIO = """\
-schema: 2
-name: theirs
-duration: 2s
-protocol: {name: raft, nodes: 3}
-faults: [{at: 1s, crash: leader}]
-"""
-# What a new interpreter imports first, what leadersim needs, and what libraries try although it is missing.
-SHADOWED = (
-    "multiprocessing",
-    "linecache",
-    "signal",
-    "yaml",
-    "numpy",
-    "leadersim",
-    "org",
-    "cython",
-    "numexpr",
-)
 TRAP = "open(__file__ + '.executed', 'w').close()\n"
 pytestmark = pytest.mark.slow
 

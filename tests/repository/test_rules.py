@@ -11,6 +11,7 @@ from tests.support.repository_rules import (
     Source,
     names_say_something,
     no_module_is_quoted,
+    no_test_module_is_imported,
     nothing_but_the_seed_decides,
     parse,
     sources,
@@ -34,6 +35,7 @@ RULES: dict[FileRule, tuple[tuple[str, ...], str, str]] = {
         "import_module(f'analysis.{name}')",
         "from protocols import registry\nimport_module(f'{__package__}.raft')",
     ),
+    no_test_module_is_imported: (("tests",), "from .test_disk import SMALL", "from .support import SMALL"),
     sets_decide_no_order: (ENGINE, "for x in {1, 2}: pass", "for x in sorted({1, 2}): pass"),
     messages_stay_as_sent(lambda: sources(*ENGINE)): (
         ENGINE,
@@ -197,3 +199,13 @@ def test_messages_of_the_contract_are_known() -> None:
 def test_vague_module_name_is_found() -> None:
     """The name of the file counts, not only those of classes."""
     assert lines(names_say_something, "", "sim/utils.py") == [1]
+
+
+@pytest.mark.parametrize(
+    "form",
+    ["import tests.sim.{}", "from tests.sim import {}", "from tests.sim.{} import A", "'tests.sim.{}:SPEC'"],
+)
+def test_a_test_module_may_be_named_only_by_itself(form: str) -> None:
+    assert lines(no_test_module_is_imported, form.format("test_disk"), "tests/sim/test_host.py") == [1]
+    assert lines(no_test_module_is_imported, form.format("test_host"), "tests/sim/test_host.py") == []
+    assert lines(no_test_module_is_imported, form.format("support"), "tests/sim/test_host.py") == []

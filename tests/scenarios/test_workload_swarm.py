@@ -16,7 +16,7 @@ from analysis.result import Result
 from leadersim import run
 from protocols import registry
 from sim.rng.streams import Seed, Stream
-from tests.scenarios.test_workloads import QUICK, WORK
+from tests.scenarios.workload_settings import QUICK, WORK
 
 PROTOCOLS = (
     "raft",

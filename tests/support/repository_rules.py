@@ -168,3 +168,32 @@ def no_module_is_quoted(source: Source) -> Iterator[Finding]:
     for node in ast.walk(source.tree):
         if isinstance(node, ast.Constant) and isinstance(node.value, str) and _MODULE.fullmatch(node.value):
             yield Finding(source.path, node.lineno, f"import {node.value}, or name it after __package__")
+
+
+# Tests -------------------------------------------------------------------------------------------
+
+_TEST_MODULE = re.compile(r"(?:\btests|^)\.(?:\w*\.)*test_\w+")
+"""The absolute or relative name of a test module."""
+
+
+def no_test_module_is_imported(source: Source) -> Iterator[Finding]:
+    """A test file can be moved or deleted without breaking another one.
+
+    Strings count too, because a scenario loads a protocol by its name. A module may name itself.
+    """
+    own_name = source.path.removesuffix(".py").replace("/", ".")
+    for node in ast.walk(source.tree):
+        match node:
+            case ast.Import():
+                texts = [alias.name for alias in node.names]
+            case ast.ImportFrom():
+                package = "." * node.level + (node.module or "")
+                texts = [f"{package}.{alias.name}" for alias in node.names]
+            case ast.Constant(value=str(text)):
+                texts = [text]
+            case _:
+                continue
+        for text in texts:
+            for module in _TEST_MODULE.findall(text):
+                if module != own_name:
+                    yield Finding(source.path, node.lineno, f"move what {module} shares to a support module")

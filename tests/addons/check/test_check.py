@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
@@ -15,49 +14,17 @@ from leadersim._addons.check import battery, runner
 from leadersim._addons.check.deployment import deployment_of
 from leadersim._addons.check.election import Options
 from leadersim._addons.check.readers import read
-from leadersim._addons.check.systems import coordination
 from leadersim._addons.check.systems.base import FaultCase
 from leadersim._cli import status
 from leadersim._play.playground import Playground
 from leadersim.errors import UserError
 from protocols.api import MS, SECOND
 from sim.interface import command_line
-from tests.support.paths import ROOT
-
-Run = Callable[..., tuple[int, str, str]]
-CONFIGS = ROOT / "tests/data/configs"
-CASES = ROOT / "tests/data/check"
-
-
-def deployment(name: str, lease: str = "15s", deadline: str = "10s", replicas: int = 2) -> str:
-    flags = f"--leader-elect-lease-duration={lease}, --leader-elect-renew-deadline={deadline}"
-    flags += ", --leader-elect-retry-period=2s"
-    container = f"{{name: manager, args: [--leader-elect, {flags}, --password=hunter2]}}"
-    return (
-        f"---\nkind: Deployment\nmetadata: {{name: {name}}}\n"
-        f"spec: {{replicas: {replicas}, template: {{spec: {{containers: [{container}]}}}}}}\n"
-    )
+from tests.addons.check.support import CASES, CONFIGS, Run, timed_deployment
 
 
 @pytest.fixture
-def run(capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Run:
-    """Return the command, with `a.yaml` in its directory. Figures take few runs, and tests share them."""
-    monkeypatch.setenv("LEADERSIM_CACHE_DIR", str(ROOT / ".cache" / "check-with-few-runs"))
-    monkeypatch.setattr("leadersim._sweep.pools.cores", lambda: 1)
-    monkeypatch.setattr(coordination, "LIMIT_RUNS", 3)
-    monkeypatch.setattr(coordination, "FAILOVER_RUNS", 5)
-    monkeypatch.chdir(tmp_path)
-    Path("a.yaml").write_text(deployment("shop"))
-
-    def command(*arguments: str) -> tuple[int, str, str]:
-        code = status(["check", *arguments])
-        return code, *capsys.readouterr()
-
-    return command
-
-
-@pytest.fixture
-def simulated(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, run: Run) -> list[str]:
+def simulated(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, run_check: Run) -> list[str]:
     """Return a list that receives the fault of each run. The cache starts empty."""
     faults, trial = [], battery.trial
 
@@ -71,8 +38,8 @@ def simulated(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, run: Run) -> list
 
 
 @pytest.mark.slow
-def test_the_screen_begins_with_the_answers_and_uses_the_files_names(run: Run) -> None:
-    code, text, errors = run("a.yaml")
+def test_the_screen_begins_with_the_answers_and_uses_the_files_names(run_check: Run) -> None:
+    code, text, errors = run_check("a.yaml")
     lines = text.splitlines()
 
     assert (code, errors) == (0, "")
@@ -87,9 +54,9 @@ def test_the_screen_begins_with_the_answers_and_uses_the_files_names(run: Run) -
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("hasty")
-def test_each_row_replays_and_no_output_has_a_secret(run: Run) -> None:
-    _, text, errors = run("a.yaml", "--full", "--json", "--out", "out")
-    run("a.yaml", "--full", "--out", "out/report.html")
+def test_each_row_replays_and_no_output_has_a_secret(run_check: Run) -> None:
+    _, text, errors = run_check("a.yaml", "--full", "--json", "--out", "out")
+    run_check("a.yaml", "--full", "--out", "out/report.html")
     (election,) = json.loads(text)["elections"]
 
     assert "data:image/svg+xml" in Path("out/report.html").read_text()
@@ -111,9 +78,9 @@ def test_each_row_replays_and_no_output_has_a_secret(run: Run) -> None:
 
 
 @pytest.mark.slow
-def test_the_recommended_values_meet_the_requirements(run: Run) -> None:
+def test_the_recommended_values_meet_the_requirements(run_check: Run) -> None:
     wanted = ("--require", "survives.coordinator_latency >= 7s", "--require", "failover_time.max < 40s")
-    code, text, _ = run("a.yaml", *wanted, "--json")
+    code, text, _ = run_check("a.yaml", *wanted, "--json")
     (election,) = json.loads(text)["elections"]
 
     assert (code, [each["ok"] for each in election["requirements"]]) == (1, [False, True])
@@ -122,15 +89,15 @@ def test_the_recommended_values_meet_the_requirements(run: Run) -> None:
         "--leader-elect-lease-duration=20s",
         "--leader-elect-renew-deadline=15s",
     ]
-    Path("b.yaml").write_text(deployment("shop", "20s", "15s"))
-    assert run("b.yaml", *wanted, "--out", "a.md")[0] == 0
+    Path("b.yaml").write_text(timed_deployment("shop", "20s", "15s"))
+    assert run_check("b.yaml", *wanted, "--out", "a.md")[0] == 0
     assert "| 7.4 s | met |" in Path("a.md").read_text()
 
 
 @pytest.mark.slow
-def test_conflicting_requirements_get_no_recommendation(run: Run) -> None:
+def test_conflicting_requirements_get_no_recommendation(run_check: Run) -> None:
     # The deadline must exceed 14 s, and a standby waits for a lease that is longer still.
-    code, text, _ = run(
+    code, text, _ = run_check(
         "a.yaml", "--require", "survives.coordinator_latency >= 7s", "--require", "failover_time.p50<15s"
     )
 
@@ -152,7 +119,7 @@ def test_conflicting_requirements_get_no_recommendation(run: Run) -> None:
     ],
 )
 def test_timers_are_found_where_they_exist(
-    run: Run, file: str, required: list[str], timers: list[str]
+    run_check: Run, file: str, required: list[str], timers: list[str]
 ) -> None:
     path = file if Path(file).exists() else CASES / file
     (election,) = leadersim.check(path, require=required).as_dict()["elections"]
@@ -161,7 +128,7 @@ def test_timers_are_found_where_they_exist(
 
 
 @pytest.mark.slow
-def test_the_real_timers_of_a_known_program_decide(run: Run) -> None:
+def test_the_real_timers_of_a_known_program_decide(run_check: Run) -> None:
     """The program's lease is 60 s. With the usual 15 s, the requirement would be met."""
     path = CASES / "crossplane.yaml"
     result = leadersim.check(path, require="failover_time.max < 58s", detail="findings")
@@ -183,10 +150,12 @@ def test_safety_is_judged_by_the_guarantee(simulated: list[str]) -> None:
 
 
 def test_an_unresolved_election_hides_no_other_and_equal_ones_are_simulated_once(
-    run: Run, simulated: list[str]
+    run_check: Run, simulated: list[str]
 ) -> None:
-    Path("b.yaml").write_text(deployment("one") + deployment("two", "$(LEASE)") + deployment("three"))
-    code, text, _ = run("b.yaml", "--require", "failover_time.p50 < 30s")
+    Path("b.yaml").write_text(
+        timed_deployment("one") + timed_deployment("two", "$(LEASE)") + timed_deployment("three")
+    )
+    code, text, _ = run_check("b.yaml", "--require", "failover_time.p50 < 30s")
 
     assert (code, text.count("Kubernetes Lease, 2 replicas"), simulated.count("machine_dead")) == (2, 1, 5)
     assert text.startswith("b.yaml:8: error [value-unresolved] two/manager: ")
@@ -194,25 +163,27 @@ def test_an_unresolved_election_hides_no_other_and_equal_ones_are_simulated_once
     assert "--leader-elect-lease-duration=15s (line 4; line 12)" in text
 
 
-def test_findings_are_printed_before_the_simulation_starts(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_findings_are_printed_before_the_simulation_starts(
+    run_check: Run, monkeypatch: pytest.MonkeyPatch
+) -> None:
     def fail(*_: object) -> None:
         raise UserError("the simulation")
 
     monkeypatch.setattr(runner.ExperimentRunner, "run", fail)
-    Path("b.yaml").write_text(deployment("shop", "15s", "14s"))
+    Path("b.yaml").write_text(timed_deployment("shop", "15s", "14s"))
 
-    assert "[unsafe-timers]" in run("b.yaml")[1]
+    assert "[unsafe-timers]" in run_check("b.yaml")[1]
 
 
-def test_a_gate_measures_only_its_figure(run: Run, simulated: list[str]) -> None:
-    assert run("a.yaml", "--findings-only")[0] == 0
+def test_a_gate_measures_only_its_figure(run_check: Run, simulated: list[str]) -> None:
+    assert run_check("a.yaml", "--findings-only")[0] == 0
     assert simulated == []
-    assert run("a.yaml", "--require", "failover_time.p50 < 30s")[0] == 0
+    assert run_check("a.yaml", "--require", "failover_time.p50 < 30s")[0] == 0
     assert simulated == ["machine_dead"] * 5
 
 
 @pytest.mark.slow
-def test_a_recommendation_keeps_the_guarantee(run: Run) -> None:
+def test_a_recommendation_keeps_the_guarantee(run_check: Run) -> None:
     """The guarantee needs a session of 13 ticks, which is 26 s unless the tick is shortened."""
     Path("zoo.cfg").write_text(
         "tickTime=2000\ninitLimit=10\nsyncLimit=5\nserver.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2"
@@ -225,15 +196,15 @@ def test_a_recommendation_keeps_the_guarantee(run: Run) -> None:
     assert 13 * int(changes["tickTime"]) <= int(changes["sessionTimeout"]) < 26_000
 
 
-def test_a_failover_gate_warns_of_a_single_replica(run: Run) -> None:
-    Path("a.yaml").write_text(deployment("shop", replicas=1))
+def test_a_failover_gate_warns_of_a_single_replica(run_check: Run) -> None:
+    Path("a.yaml").write_text(timed_deployment("shop", replicas=1))
     result = leadersim.check("a.yaml", require="failover_time.p50 < 30s")
 
     assert [each.code for each in result.findings] == ["no-standby"]
 
 
 @pytest.mark.slow
-def test_rendering_simulates_nothing(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_rendering_simulates_nothing(run_check: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     result = leadersim.check("a.yaml")
     monkeypatch.delattr(runner.ExperimentRunner, "run")
 
@@ -242,33 +213,33 @@ def test_rendering_simulates_nothing(run: Run, monkeypatch: pytest.MonkeyPatch) 
 
 @pytest.mark.parametrize(("old", "new"), [(".*", ""), (".*", "[]"), (r".{9}$", ""), (r"\[1(\d\.)", r"[9\1")])
 def test_a_result_is_cached_and_a_damaged_one_is_computed_again(
-    run: Run, simulated: list[str], old: str, new: str
+    run_check: Run, simulated: list[str], old: str, new: str
 ) -> None:
     arguments = ("a.yaml", "--require", "failover_time.p50 < 30s", "--json")
-    first = run(*arguments)
-    assert (run(*arguments), len(simulated)) == (first, 5)
+    first = run_check(*arguments)
+    assert (run_check(*arguments), len(simulated)) == (first, 5)
 
     (entry,) = Path("cache").rglob("*.json")
     entry.write_text(re.sub(old, new, entry.read_text(), count=1))
-    assert (run(*arguments), len(simulated)) == (first, 10)
+    assert (run_check(*arguments), len(simulated)) == (first, 10)
 
 
 def test_other_settings_other_code_and_an_unwritable_cache_are_simulated(
-    run: Run, simulated: list[str], monkeypatch: pytest.MonkeyPatch
+    run_check: Run, simulated: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     arguments = ("a.yaml", "--require", "failover_time.p50 < 30s")
-    first = run(*arguments)
-    run(*arguments, "--rtt", "2ms")
+    first = run_check(*arguments)
+    run_check(*arguments, "--rtt", "2ms")
     monkeypatch.setattr(runner, "CODE", "other")
-    run(*arguments)
+    run_check(*arguments)
     monkeypatch.setenv("LEADERSIM_CACHE_DIR", "a.yaml")
 
-    assert (run(*arguments), len(simulated)) == (first, 20)
+    assert (run_check(*arguments), len(simulated)) == (first, 20)
 
 
-def test_a_network_that_is_slower_than_the_timeout_has_no_stable_leader(run: Run) -> None:
+def test_a_network_that_is_slower_than_the_timeout_has_no_stable_leader(run_check: Run) -> None:
     Path("etcd.conf.yml").write_text("heartbeat-interval: 100\nelection-timeout: 500")
-    code, text, _ = run(
+    code, text, _ = run_check(
         "etcd.conf.yml", "--rtt", "10s", "--members", "3", "--require", "failover_time.max < 1min"
     )
 
@@ -294,8 +265,8 @@ def test_a_network_that_is_slower_than_the_timeout_has_no_stable_leader(run: Run
         (["a.yaml", "--rtt", "1h"], "rtt: found"),
     ],
 )
-def test_bad_input_is_one_line(run: Run, arguments: list[str], told: str) -> None:
-    code, text, errors = run(*arguments)
+def test_bad_input_is_one_line(run_check: Run, arguments: list[str], told: str) -> None:
+    code, text, errors = run_check(*arguments)
 
     assert (code, errors.count("\n") + text.count(": error [")) == (2, 1)
     assert (told in text + errors, "hunter2" in text + errors) == (True, False)
@@ -328,25 +299,25 @@ def test_fsyncs_beyond_the_last_bucket_are_simulated_as_its_bound(tmp_path: Path
     assert fsync["histogram"]["buckets"] == {"1ms": 90, "8s": 90, "+Inf": 100}
 
 
-def test_python_gives_what_the_command_prints(run: Run) -> None:
+def test_python_gives_what_the_command_prints(run_check: Run) -> None:
     with command_line():  # apart from the names of arguments
         result = leadersim.check("a.yaml")
         shown = f"{result}\n"
 
-    assert (shown, result.status) == (run("a.yaml")[1], "pass")
+    assert (shown, result.status) == (run_check("a.yaml")[1], "pass")
     assert result.figures.set_index("figure").value["survives.coordinator_latency"] == 4.9
     with pytest.raises(UserError, match="rtt: found"):
         leadersim.check("a.yaml", rtt="fast")
 
 
-def test_names_from_files_are_not_markup(run: Run) -> None:
-    Path("<b>@x.yaml").write_text(deployment("shop"))
+def test_names_from_files_are_not_markup(run_check: Run) -> None:
+    Path("<b>@x.yaml").write_text(timed_deployment("shop"))
     result = leadersim.check("<b>@x.yaml")
 
     assert ("<b>@" in result.as_html(), r"\<b\>\@x" in result.as_markdown()) == (False, True)
 
 
-def test_a_recommendation_for_ingress_nginx_holds_when_its_only_flag_is_set(run: Run) -> None:
+def test_a_recommendation_for_ingress_nginx_holds_when_its_only_flag_is_set(run_check: Run) -> None:
     def write(*flags: str) -> None:
         container = {"name": "c", "image": "registry.k8s.io/ingress-nginx/controller:v1.12.0", "args": flags}
         spec = {"replicas": 2, "template": {"spec": {"containers": [container]}}}
@@ -354,14 +325,14 @@ def test_a_recommendation_for_ingress_nginx_holds_when_its_only_flag_is_set(run:
 
     arguments = ("a.yaml", "--require", "failover_time.max < 20s", "--findings-only", "--json")
     write("/nginx-ingress-controller")
-    [flag] = json.loads(run(*arguments)[1])["elections"][0]["recommended"]
+    [flag] = json.loads(run_check(*arguments)[1])["elections"][0]["recommended"]
     write("/nginx-ingress-controller", flag)
 
     assert flag.startswith("--election-ttl=")
-    assert run(*arguments)[0] == 0
+    assert run_check(*arguments)[0] == 0
 
 
-def test_a_setup_of_vault_that_outlasts_its_timeout_adds_to_the_failover(run: Run) -> None:
+def test_a_setup_of_vault_that_outlasts_its_timeout_adds_to_the_failover(run_check: Run) -> None:
     """The followers wait for one to three timeouts of 1 s, and up to two more after a split vote."""
     settings = {"performance_multiplier": 1, "setup_time": "20s"}
     result = leadersim.check("vault", members=3, settings=settings, require="failover_time.p50 < 25s")

@@ -20,8 +20,7 @@ from leadersim._addons.check.systems.database import LAGGING
 from leadersim._addons.check.systems.patroni import Patroni
 from leadersim._addons.check.systems.sentinel import RedisSentinel
 from leadersim._addons.hosted import patroni
-from tests.addons.check.test_check import CASES, CONFIGS, Run
-from tests.addons.check.test_check import run as run
+from tests.addons.check.support import CASES, CONFIGS, Run
 
 SIZES = ("--members=3", "--set=servers=3")
 SENTINEL = """\
@@ -40,12 +39,14 @@ postgresql: {listen: ':5432', data_dir: /data, authentication: {superuser: {pass
 
 
 @pytest.fixture
-def sentinel(run: Run, monkeypatch: pytest.MonkeyPatch) -> Run:
+def sentinel(run_check: Run, monkeypatch: pytest.MonkeyPatch) -> Run:
     """Return the command for a sentinel.conf, with one run of each fault."""
     monkeypatch.setattr(RedisSentinel, "runs", lambda *_: 1)
     Path("sentinel.conf").write_text(SENTINEL)
     Path("redis.conf").write_text("appendonly no")
-    return lambda *arguments: run("sentinel.conf", "redis.conf", "--members=3", "--replicas=2", *arguments)
+    return lambda *arguments: run_check(
+        "sentinel.conf", "redis.conf", "--members=3", "--replicas=2", *arguments
+    )
 
 
 def worst(rows: dict[str, Any], fault: str, measure: str, statistic: str = "max") -> Any:
@@ -135,9 +136,13 @@ def test_a_quorum_that_cannot_be_reached_has_no_failover(sentinel: Run) -> None:
     assert (code, "cannot reach a quorum of 2" in text) == (1, True)
 
 
-def test_without_patroni_one_line_says_how_to_install_it(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_without_patroni_one_line_says_how_to_install_it(
+    run_check: Run, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(patroni, "is_installed", lambda: False)
-    code, text, errors = run(str(CONFIGS / "patroni.yml"), *SIZES, "--require", "failover_time.max < 1min")
+    code, text, errors = run_check(
+        str(CONFIGS / "patroni.yml"), *SIZES, "--require", "failover_time.max < 1min"
+    )
 
     assert (code, errors, "[not-simulated]" in text, "[patroni]" in text) == (3, "", True, True)
 
@@ -174,7 +179,12 @@ def test_with_a_short_cycle_the_standbys_stream_before_the_fault() -> None:
     ],
 )
 def test_a_requirement_that_depends_on_a_dcs_that_is_not_simulated_is_inconclusive(
-    run: Run, monkeypatch: pytest.MonkeyPatch, store: str, required: list[str], code: int, oks: list[Any]
+    run_check: Run,
+    monkeypatch: pytest.MonkeyPatch,
+    store: str,
+    required: list[str],
+    code: int,
+    oks: list[Any],
 ) -> None:
     """Each run is made up: it has an outage of 30 s, and loses 10 writes unless it is synchronous."""
 
@@ -190,8 +200,8 @@ def test_a_requirement_that_depends_on_a_dcs_that_is_not_simulated_is_inconclusi
     Path("patroni.yml").write_text(PATRONI.replace("etcd3", store))
     servers = [] if store == "kubernetes" else ["--set=servers=3"]
     arguments = ["patroni.yml", "--members=3", *servers, *(f"--require={each}" for each in required)]
-    (election,) = json.loads(run(*arguments, "--json")[1])["elections"]
-    found, text, _ = run(*arguments)
+    (election,) = json.loads(run_check(*arguments, "--json")[1])["elections"]
+    found, text, _ = run_check(*arguments)
 
     assert (found, [each["ok"] for each in election["requirements"]]) == (code, oks)
     assert text.count("[requirement-undecided]") == oks.count(None)
@@ -199,10 +209,10 @@ def test_a_requirement_that_depends_on_a_dcs_that_is_not_simulated_is_inconclusi
 
 
 @pytest.mark.soak
-def test_the_check_of_patroni_agrees_with_the_real_one(run: Run) -> None:
+def test_the_check_of_patroni_agrees_with_the_real_one(run_check: Run) -> None:
     """The expected values are those of validation/calibration/patroni.csv."""
     Path("patroni.yml").write_text(PATRONI)
-    code, text, errors = run("patroni.yml", *SIZES, "--full", "--json", "--out", "out")
+    code, text, errors = run_check("patroni.yml", *SIZES, "--full", "--json", "--out", "out")
     (election,) = json.loads(text)["elections"]
     demoted = [row["demoted"] for row in election["faults"] if row["fault"] == "coordinator_outage"]
 

@@ -10,24 +10,14 @@ import leadersim
 from leadersim._addons.check.deployment import deployments_of
 from leadersim._addons.check.election import Options
 from leadersim._addons.check.readers import read
-from tests.addons.check.test_readers import ZOO
-from tests.addons.check.test_statements import write
-
-Files = dict[str, str]
+from tests.addons.check.reader_forms import ZOO
+from tests.addons.check.support import Files, check, list_codes
+from tests.support.files import write
 
 
 @pytest.fixture(autouse=True)
 def _in_a_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
-
-
-def check(files: Files, *settings: str) -> leadersim.Check:
-    write(files)
-    return leadersim.check(list(files), settings=settings, detail="findings")
-
-
-def list_codes(result: leadersim.Check) -> list[str]:
-    return [finding.code for finding in result.findings]
 
 
 def peers(*hosts: str) -> str:

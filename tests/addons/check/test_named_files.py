@@ -12,9 +12,10 @@ import pytest
 
 import leadersim
 from leadersim._addons.check.readers import read
-from tests.addons.check.test_database_readers import MONITOR
-from tests.addons.check.test_readers import ZOO, pod, told
-from tests.addons.check.test_statements import codes, deployment, write
+from tests.addons.check.database_forms import DOWN, MONITOR
+from tests.addons.check.reader_forms import ZOO
+from tests.addons.check.support import codes, deployment, pod, told
+from tests.support.files import write
 
 
 @pytest.fixture(autouse=True)
@@ -22,7 +23,6 @@ def _in_a_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
 
 
-DOWN = "sentinel down-after-milliseconds m {}\n"
 LAST_FILE_DECIDES = {
     "Sentinel's include": (
         {"s.conf": f"{MONITOR}{DOWN.format(3000)}include b.conf", "b.conf": DOWN.format(60000)},

@@ -7,74 +7,16 @@ import re
 import sys
 from collections.abc import Callable
 from pathlib import Path
-from textwrap import dedent
 
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from leadersim._addons.check.election import ConfiguredElection, FileSetting, ParsedFiles
 from leadersim._addons.check.readers import read
 from protocols.api import MS
-from tests.support.paths import ROOT
+from tests.addons.check.reader_forms import FORMS, TEXTS
+from tests.addons.check.support import CONFIGS, NOT_READ, SECRET, sample, summary, told, written
 
-SAMPLES = ROOT / "tests" / "data" / "configs"
-SECRET = "hunter2"
-
-
-def brief(election: ConfiguredElection) -> str:
-    """Return the system with its members and values, or else with a status that no option can change.
-
-    A default is in parentheses, an assumption in brackets, and a missing value is `?`. A `>` precedes an
-    adjusted value. Durations are milliseconds.
-    """
-
-    def show(setting: FileSetting) -> str:
-        scale = 1 if setting.unit in ("count", "flag") else MS
-        text = f"{setting.value // scale}" + (f">{setting.adjusted // scale}" if setting.adjusted else "")
-        return {"default": f"({text})", "assumed": f"[{text}]", "missing": "?"}.get(setting.origin, text)
-
-    if election.status != "ok" and not election.findings[0].missing:
-        return f"{election.system} {election.status}"
-    values = [show(setting) for key, setting in election.settings.items() if key != "release_on_cancel"]
-    return " ".join([election.system, show(election.sizes["members"]), *values])
-
-
-def summary(found: ParsedFiles) -> list[str]:
-    assert SECRET not in repr(found)
-    assert "\n" not in told(found)
-    assert all(election.name for election in found.elections)
-    return [*map(brief, found.elections), *("error" for _ in found.findings)]
-
-
-def told(found: ParsedFiles) -> str:
-    """Return the findings, each after its place, and the notes."""
-    findings = [*found.findings, *(each for e in found.elections for each in e.findings)]
-    notes = (note for election in found.elections for note in election.notes)
-    return " ".join([*(f"{each.location}: {each.text}" for each in findings), *notes])
-
-
-def sample(*names: str) -> ParsedFiles:
-    return read(SAMPLES / name for name in names)
-
-
-def written(folder: Path, *texts: str, **files: str) -> ParsedFiles:
-    """Read these texts. A keyword names its file, with `_` for `.`."""
-    named = {f"file{n}": text for n, text in enumerate(texts)} | files
-    for name, text in named.items():
-        (folder / name.replace("_", ".")).write_text(dedent(text), "utf-8")
-    return read(folder / name.replace("_", ".") for name in named)
-
-
-def pod(container: str, kind: str = "Deployment") -> str:
-    return f"kind: {kind}\nmetadata: {{name: a}}\nspec: {{containers: [{{{container}}}]}}"
-
-
-NOT_READ = (
-    "ansible-vars.yml", "broken-secret.yml", "etcd-compose.yml", "etcd-static-pod.yaml", "etcd.env",
-    "etcd.service", "helm-template.yaml", "helm-values.yaml", "k3s-config.yaml", "kubeadm-v1beta4.yaml",
-    "zoo.cfg.dynamic.200000004",
-)  # fmt: skip
 EXPECTED = {
     **{name: ["error"] for name in NOT_READ},
     "consul.hcl": ["consul 5 2"],
@@ -105,7 +47,7 @@ EXPECTED = {
 }
 
 
-@pytest.mark.parametrize("name", sorted(path.name for path in SAMPLES.iterdir()))
+@pytest.mark.parametrize("name", sorted(path.name for path in CONFIGS.iterdir()))
 def test_samples_give_their_values(name: str) -> None:
     assert summary(sample(name)) == EXPECTED[name]
 
@@ -126,7 +68,7 @@ def test_reasons_and_notes_use_the_names_of_the_file(name: str, said: str) -> No
 
 @pytest.mark.parametrize("name", [name for name, found in EXPECTED.items() if re.search(r"\d\d", str(found))])
 def test_a_written_setting_is_on_its_line(name: str) -> None:
-    lines = (SAMPLES / name).read_text("utf-8").split("\n")
+    lines = (CONFIGS / name).read_text("utf-8").split("\n")
     for election in sample(name).elections:
         for setting in election.settings.values():
             assert (setting.origin == "written") == (setting.location is not None)
@@ -163,43 +105,6 @@ def test_metrics() -> None:
     assert 25.6 * MS < metrics.round_trip_ns["b2" * 8] < 51.2 * MS
 
 
-FSYNC = "etcd_disk_wal_fsync_duration_seconds_bucket"
-ZOO = "tickTime=500\ninitLimit=5\nsyncLimit=2\n"
-FORMS = {
-    "flow style": ("{name: a, heartbeat-interval: 200, election-timeout: 2000}", "etcd ? 200 2000 (1)"),
-    "an octal number": ("election-timeout: 05000", "etcd ? (100) ? (1)"),
-    "etcd's peers in a variable": ("initial-cluster: ${PEERS}", "etcd ? (100) (1000) (1)"),
-    "a member that joined": (
-        "initial-cluster: a=x,b=y\ninitial-cluster-state: existing",
-        "etcd ? (100) (1000) (1)",
-    ),
-    "empty metrics": (f'{FSYNC}{{le="0.1"}} 0\n{FSYNC}{{le="+Inf"}} 0', "error"),
-    "cut metrics": (f'{FSYNC}{{le="0.1"}} 7', "error"),
-    "no limits": ("tickTime=2000\nserver.1=a:1:2\nserver.2=b:1:2", "zookeeper invalid"),
-    "no tick": ("initLimit=5\nsyncLimit=2\nminSessionTimeout=-1", "zookeeper 1 (3000) 5 2 (6000) (60000)"),
-    "comment after a value": ("tickTime=2000 # ms", "zookeeper invalid"),
-    "groups": ("tickTime=2000\ngroup.1=1:2:3", "zookeeper unsupported"),
-    "servers in a variable": (ZOO + "server.${n}=a:1:2", "zookeeper ? 500 5 2 (1000) (10000)"),
-    "lines in a variable": (ZOO + "${more}", "error"),
-    "a here-document": (f"cat >> zoo.cfg <<EOF\n{ZOO}EOF", "error"),
-    "a script": (f"#!/bin/sh\n{ZOO}", "error"),
-    "a command line": ("kube-scheduler --leader-elect-lease-duration=30s", "error"),
-    "nomad": ("server {\n enabled = true, bootstrap_expect = 3\n}", "nomad 3 (1)"),
-    "multiplier too large": ('{"server": true, "performance": {"raft_multiplier": 11}}', "consul invalid"),
-    "consul client": ("server = false", "consul disabled"),
-    "consul in variables": ("server = true\nbootstrap_expect = ${n}\nperformance = ${p}", "consul ? ?"),
-    "no least quorum": ("server = true\nautopilot { min_quorum = 0 }", "consul ? (5) 0"),
-    "vault with its lock in consul": (
-        'storage "s3" {}\nha_storage "consul" {\n session_ttl = "1m"\n}',
-        "vault ? 60000 (15000) ?",
-    ),
-    "vault with a bare session_ttl": ('storage "consul" { session_ttl = "20" }', "vault invalid"),
-    "vault with a short session": ('storage "consul" { session_ttl = "5s" }', "vault invalid"),
-    "a forced new cluster": ("initial-cluster: a=x,b=y,c=z\nforce-new-cluster: true", "etcd unsupported"),
-    "vault on files": ('storage "file" {}', "vault disabled"),
-}
-
-
 @pytest.mark.parametrize("form", FORMS)
 def test_forms(form: str, tmp_path: Path) -> None:
     text, expected = FORMS[form]
@@ -209,7 +114,7 @@ def test_forms(form: str, tmp_path: Path) -> None:
 def test_files_complete_each_other(tmp_path: Path) -> None:
     found = written(tmp_path, "server = true\nbootstrap_expect = 3", "performance { raft_multiplier = 1 }")
     assert summary(found) == ["consul 3 1"]
-    servers = (SAMPLES / "zoo.cfg.dynamic.200000004").read_text("utf-8")
+    servers = (CONFIGS / "zoo.cfg.dynamic.200000004").read_text("utf-8")
     found = written(tmp_path, "initLimit=5\nsyncLimit=2\ndynamicConfigFile=/a/b", b=servers)
     assert summary(found) == ["zookeeper 4 (3000) 5 2 (6000) (60000)"]
 
@@ -254,10 +159,6 @@ def test_a_missing_file_is_one_line(tmp_path: Path) -> None:
     assert summary(read([tmp_path / "missing"])) == ["error"]
 
 
-TEXTS = [
-    *(path.read_text("utf-8") for path in sorted(SAMPLES.iterdir())),
-    *(text for text, _ in FORMS.values()),
-]
 DAMAGE = ["", "0", "-1", "9" * 30, "{}", "[]", "[a]", "{a: b}", '"', "\n", "$A", "{{ a }}", "*a", "\x1b"]
 
 
@@ -274,7 +175,7 @@ def test_damaged_files_raise_nothing_and_show_no_secret(text: str, damage: str, 
 
 @pytest.mark.parametrize("name", [name for name, found in EXPECTED.items() if re.search(r"\d\d", str(found))])
 def test_a_secret_in_place_of_a_value_is_not_shown(name: str, tmp_path: Path) -> None:
-    text = re.sub(r"""(?<=[=: "'])\d+(m?s)?(?=["'\s]|$)""", SECRET, (SAMPLES / name).read_text("utf-8"))
+    text = re.sub(r"""(?<=[=: "'])\d+(m?s)?(?=["'\s]|$)""", SECRET, (CONFIGS / name).read_text("utf-8"))
     summary(written(tmp_path, text))
 
 

@@ -9,11 +9,10 @@ import pytest
 from leadersim._addons.check.election import ConfiguredElection
 from leadersim._addons.check.readers import read
 from protocols.api import SECOND
-from tests.addons.check.test_database_readers import MONITOR
-from tests.addons.check.test_members import check, list_codes
-from tests.addons.check.test_named_files import DOWN
-from tests.addons.check.test_readers import ZOO
-from tests.addons.check.test_statements import write
+from tests.addons.check.database_forms import DOWN, MONITOR
+from tests.addons.check.reader_forms import ZOO
+from tests.addons.check.support import check, list_codes
+from tests.support.files import write
 
 CONSUL = "server = true\nbootstrap_expect = 3"
 ACL = "acl { enabled = true }"

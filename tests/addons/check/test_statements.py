@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import shlex
 from pathlib import Path
-from textwrap import dedent
 
 import pytest
 
@@ -14,34 +13,18 @@ from leadersim._addons.check.readers import read
 from leadersim._addons.check.readers.programs import programs
 from protocols.products.kubernetes import PRESETS, KubernetesParameters, check
 from sim.errors import UserError
-from tests.addons.check import test_database_readers, test_kubernetes_reader
-from tests.addons.check.test_readers import TEXTS, pod, summary
+from tests.addons.check import database_forms, kubernetes_forms
+from tests.addons.check.reader_forms import TEXTS
+from tests.addons.check.support import CASES, codes, deployment, pod, summary
+from tests.support.files import write
 from tests.support.paths import ROOT
 
-CASES = ROOT / "tests" / "data" / "check"
 TIMERS = ("lease_duration=60s", "renew_deadline=40s", "retry_period=5s")
 
 
 @pytest.fixture(autouse=True)
 def _in_a_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
-
-
-def write(files: dict[str, str]) -> None:
-    for name, text in files.items():
-        Path(name).parent.mkdir(parents=True, exist_ok=True)
-        Path(name).write_text(dedent(text), "utf-8")
-
-
-def deployment(args: str = "--leader-elect", replicas: int = 2, name: str = "shop", more: str = "") -> str:
-    return (
-        f"kind: Deployment\nmetadata: {{name: {name}}}\nspec:\n  replicas: {replicas}\n"
-        f"  template: {{spec: {{containers: [{{name: manager, image: a, args: [{args}], {more}}}]}}}}\n"
-    )
-
-
-def codes(found: ParsedFiles) -> list[str]:
-    return [each.code for part in (found.findings, *(e.findings for e in found.elections)) for each in part]
 
 
 def read_text(text: str, *settings: str) -> ParsedFiles:
@@ -52,8 +35,8 @@ def read_text(text: str, *settings: str) -> ParsedFiles:
 ALL_TEXTS = [
     *TEXTS,
     *(path.read_text("utf-8") for path in sorted(CASES.iterdir())),
-    *(case[0] for case in test_database_readers.FORMS.values()),
-    *(case[0] for case in test_kubernetes_reader.CASES.values()),
+    *(case[0] for case in database_forms.FORMS.values()),
+    *(case[0] for case in kubernetes_forms.CASES.values()),
 ]
 
 
@@ -80,11 +63,11 @@ FINDINGS = {
     "archiving with room": (ARCHIVE.replace("1048576", "33554432"), ["value-unresolved"]),
     "paused": ("loop_wait: 10\npause: true", ["cluster-paused"]),
     "tag": (
-        test_database_readers.MEMBER + "tags: {nofailover: true}\nbootstrap: {}",
+        database_forms.MEMBER + "tags: {nofailover: true}\nbootstrap: {}",
         ["value-unresolved", "member-tagged"],
     ),
     "unit": (
-        test_database_readers.MONITOR + "sentinel down-after-milliseconds m 5s",
+        database_forms.MONITOR + "sentinel down-after-milliseconds m 5s",
         ["value-unresolved", "unit-ignored"],
     ),
     "no replicas": (deployment(replicas=0), ["no-election"]),

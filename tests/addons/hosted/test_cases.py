@@ -12,7 +12,7 @@ import pytest
 import leadersim
 from leadersim._addons.hosted import fork_server
 from sim.trace.records import BecameLeader, Exited, ProcessRaised
-from tests.addons.hosted.test_locks import scenario
+from tests.addons.hosted.support import lock_scenario
 from tests.support.paths import ROOT
 from tests.support.verdicts import list_reasons
 
@@ -23,7 +23,7 @@ CRASH = {"at": "20s", "crash": "leader", "restart_after": "30s"}
 def run(case: str, *faults: dict[str, Any]) -> leadersim.Result:
     """Run a service of `cases` for a minute."""
     protocol = {"protocol": {"name": f"tests.addons.hosted.cases.together:{case}"}}
-    return leadersim.run(scenario("", list(faults)) | protocol)
+    return leadersim.run(lock_scenario("", list(faults)) | protocol)
 
 
 def of(kind: type, result: leadersim.Result) -> list[Any]:

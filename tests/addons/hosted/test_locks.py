@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import subprocess
 import sys
-from typing import Any
 
 import pytest
 
@@ -12,45 +11,28 @@ import leadersim
 from leadersim._addons.hosted import fork_server
 from sim.scenario import Scenario
 from sim.trace.records import BecameLeader, LostLeadership
+from tests.addons.hosted.support import CUT, lock_scenario
 
-STORE = {"name": "external-store", "rate": "20/s", "work": "10ms"}
 LOCKS = ("COROUTINE", "THREAD")
-
-
-def scenario(lock: str, faults: list[dict[str, Any]], **settings: Any) -> dict[str, Any]:
-    """Return a one-minute scenario for the service of that name in `lock.py`."""
-    return {
-        "schema": 2,
-        "name": "lock",
-        "description": "Three copies of a service want a lock.",
-        "duration": "60s",
-        "protocol": {"name": f"tests.addons.hosted.lock:{lock}", **settings},
-        "network": {"latency": {"uniform": ["1ms", "5ms"]}},
-        "workload": STORE,
-        "faults": faults,
-    }
-
-
-CUT = [{"at": "20s", "isolate": "leader", "for": "20s"}]
 
 
 @pytest.mark.slow
 def test_a_run_is_the_same_alone_in_a_sequence_and_in_another_process() -> None:
     """This service uses asyncio. `test_gallery` has the same test for threads."""
     lock = "COROUTINE"
-    sequence = [leadersim.run(scenario(lock, CUT), seed=seed).digest for seed in range(4)]
-    program = f"import leadersim; print(leadersim.run({scenario(lock, CUT)}, seed=3).digest)"
+    sequence = [leadersim.run(lock_scenario(lock, CUT), seed=seed).digest for seed in range(4)]
+    program = f"import leadersim; print(leadersim.run({lock_scenario(lock, CUT)}, seed=3).digest)"
     alone = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
 
     assert len(set(sequence)) == 4
-    assert leadersim.run(scenario(lock, CUT), seed=3).digest == sequence[3] == alone.stdout.strip()
+    assert leadersim.run(lock_scenario(lock, CUT), seed=3).digest == sequence[3] == alone.stdout.strip()
 
 
 @pytest.mark.parametrize("lock", [pytest.param("COROUTINE", marks=pytest.mark.slow), "THREAD"])
 @pytest.mark.slow
 def test_failover_follows_the_expiry_of_an_isolated_leaders_lease(lock: str) -> None:
     """The 5 s lease was renewed at most 1.5 s before the partition, and the others poll every 1.5 s."""
-    result = leadersim.run(scenario(lock, CUT))
+    result = leadersim.run(lock_scenario(lock, CUT))
     (change,) = result.metrics.facts.leader_changes
     successor = next(r.at_ns for r in result.records if type(r) is BecameLeader and r.at_ns > 20e9)
 
@@ -65,7 +47,7 @@ def test_failover_follows_the_expiry_of_an_isolated_leaders_lease(lock: str) -> 
 def test_a_pause_of_the_holder_costs_it_the_lock(lock: str) -> None:
     """The holder keeps the lock only if the pause is shorter than the remaining lease."""
     for duration, changes in (("3s", 0), ("12s", 1)):
-        result = leadersim.run(scenario(lock, [{"at": "20s", "pause": "leader", "for": duration}]))
+        result = leadersim.run(lock_scenario(lock, [{"at": "20s", "pause": "leader", "for": duration}]))
         assert result.metrics["leader_changes"] == changes
 
 
@@ -74,7 +56,7 @@ def test_a_pause_of_the_holder_costs_it_the_lock(lock: str) -> None:
 def test_a_slow_clock_stretches_the_timers_of_real_code(lock: str) -> None:
     """At a tenth of the speed 1.5 s become 15 s, so that a lease of 5 s is lost; at half speed 3 s do not."""
     for rate, changes in (("-50%", 0), ("-90%", 1)):
-        result = leadersim.run(scenario(lock, [{"at": "20s", "clock": {"of": "leader", "rate": rate}}]))
+        result = leadersim.run(lock_scenario(lock, [{"at": "20s", "clock": {"of": "leader", "rate": rate}}]))
         assert result.metrics["leader_changes"] == changes
 
 
@@ -85,8 +67,8 @@ def test_checking_the_lease_on_the_local_clock_prevents_only_split_brain() -> No
     With it, the write that was sent into the partition on the one open connection still arrives late.
     """
     seeds = range(3)
-    unchecked = [leadersim.run(scenario("THREAD", CUT), seed=seed) for seed in seeds]
-    checked = [leadersim.run(scenario("THREAD", CUT, checked=True), seed=seed) for seed in seeds]
+    unchecked = [leadersim.run(lock_scenario("THREAD", CUT), seed=seed) for seed in seeds]
+    checked = [leadersim.run(lock_scenario("THREAD", CUT, checked=True), seed=seed) for seed in seeds]
 
     assert all(run.metrics["stale_writes"] and run.metrics["split_brain_time"] for run in unchecked)
     assert [run.metrics["stale_writes"] for run in checked] == [1, 1, 1]
@@ -95,7 +77,7 @@ def test_checking_the_lease_on_the_local_clock_prevents_only_split_brain() -> No
 
 def test_a_lease_ends_at_the_time_that_the_service_names() -> None:
     """The lease ends at its deadline even though the service's loop is blocked on an unreachable server."""
-    result = leadersim.run(scenario("THREAD", CUT, checked=True))
+    result = leadersim.run(lock_scenario("THREAD", CUT, checked=True))
     ended = next(r.at_ns for r in result.records if type(r) is LostLeadership)
 
     assert 20 + 5 - 1.5 - 0.02 <= ended / 1e9 <= 20 + 5
@@ -104,7 +86,7 @@ def test_a_lease_ends_at_the_time_that_the_service_names() -> None:
 @pytest.mark.slow
 def test_arguments_of_main_are_settings() -> None:
     """An argument of `main` can be set in a scenario, so that `--vary` can try other leases."""
-    runs = [leadersim.run(scenario("COROUTINE", CUT, lease=lease)) for lease in ("3s", "9s")]
+    runs = [leadersim.run(lock_scenario("COROUTINE", CUT, lease=lease)) for lease in ("3s", "9s")]
     short, long = (run.metrics["failover_time"] or 0 for run in runs)
 
     assert long - short == pytest.approx(6, abs=3)
@@ -112,7 +94,7 @@ def test_arguments_of_main_are_settings() -> None:
 
 def test_a_leak_is_named_with_the_line_that_made_the_first_difference() -> None:
     """The line of the library, and that of the service."""
-    divergence = leadersim.verify_determinism(scenario("LEAKING", []))
+    divergence = leadersim.verify_determinism(lock_scenario("LEAKING", []))
 
     assert not divergence.ok
     assert divergence.first is not None
@@ -126,7 +108,7 @@ def is_hosted(scenario: Scenario, seed: int) -> tuple[bool, bool]:
 
 
 def test_a_service_is_hosted_inside_the_fork_server_too() -> None:
-    loaded = leadersim.load(scenario("THREAD", []))
+    loaded = leadersim.load(lock_scenario("THREAD", []))
 
     assert is_hosted(loaded, 1) == (False, True)
     assert fork_server.run_service(is_hosted, loaded, 1, echo=False) == (True, True)

@@ -14,27 +14,15 @@ from leadersim._run.loading import from_dict
 from sim.errors import UserError
 from sim.trace.records import BecameLeader, LinksCut, LinksHealed
 from tests.addons.hosted import planted
+from tests.addons.hosted.support import PAUSE, planted_scenario
 from tests.support.verdicts import list_failed_properties
 
 SECOND_COUNT = {"event": "request_sent", "request": "INCR c*t", "nth": 2}
 
 
-def scenario(name: str, *faults: dict[str, Any], nodes: int = 2, **keys: Any) -> dict[str, Any]:
-    """Return a short scenario for the service of that name in `planted.py`."""
-    protocol = {"name": f"tests.addons.hosted.planted:{name}", "nodes": nodes}
-    return {
-        "warm_up": "0s",
-        "duration": "10s",
-        "protocol": protocol,
-        "faults": [*faults],
-        "expect": "safety",
-        **keys,
-    }
-
-
 @pytest.mark.parametrize(("lose", "executed"), [("request", 2), ("reply", 3)])
 def test_only_a_request_whose_reply_is_lost_is_executed(lose: str, executed: int) -> None:
-    run = leadersim.run(scenario("COUNTING", {"when": SECOND_COUNT, "lose": lose}, nodes=1))
+    run = leadersim.run(planted_scenario("COUNTING", {"when": SECOND_COUNT, "lose": lose}, nodes=1))
 
     assert [record.term for record in run.records if type(record) is BecameLeader] == [executed]
     (reported,) = (each for each in run.verdict.findings if each.code == "exception-reported")
@@ -44,7 +32,7 @@ def test_only_a_request_whose_reply_is_lost_is_executed(lose: str, executed: int
 
 def test_the_isolation_follows_the_loss_and_ends() -> None:
     fault = {"when": SECOND_COUNT, "lose": "reply", "isolate_for": "200ms"}
-    run = leadersim.run(scenario("COUNTING", fault, nodes=1))
+    run = leadersim.run(planted_scenario("COUNTING", fault, nodes=1))
 
     cut, healed = (record.at_ns for record in run.records if type(record) in (LinksCut, LinksHealed))
     assert healed - cut == 200_000_000
@@ -79,7 +67,7 @@ def test_zookeeper_s_pipelined_requests_are_apart_and_a_notification_is_no_reply
     ],
 )
 def test_a_fault_without_a_request_is_rejected(fault: dict[str, Any], protocol: str | None, key: str) -> None:
-    case = scenario("CORRECT", fault)
+    case = planted_scenario("CORRECT", fault)
     with pytest.raises(leadersim.errors.ScenarioError) as raised:
         from_dict(case | {"protocol": protocol or case["protocol"]})
 
@@ -89,7 +77,7 @@ def test_a_fault_without_a_request_is_rejected(fault: dict[str, Any], protocol: 
 @pytest.mark.parametrize(("name", "stuck"), [("CORRECT", 0), ("WITHOUT_EXPIRY", 2)])
 def test_each_copy_must_lead_after_the_one_before_was_killed(name: str, stuck: int) -> None:
     liveness = {"heal_at": "500ms", "within": "8s", "each_must_lead": True}
-    run = leadersim.run(scenario(name, nodes=3, liveness=liveness))
+    run = leadersim.run(planted_scenario(name, nodes=3, liveness=liveness))
 
     assert len({record.node for record in run.records if type(record) is BecameLeader}) == 3 - stuck
     assert [(each.property, len(each.nodes)) for each in run.violations] == [("progress", stuck)] * bool(
@@ -101,7 +89,7 @@ def test_each_copy_must_lead_after_the_one_before_was_killed(name: str, stuck: i
 def test_a_wait_on_a_half_open_connection_does_not_count() -> None:
     fault = {"at": "1s", "power_off": "s1", "restart_after": "1s"}
     liveness = {"heal_at": "3s", "within": "6s", "each_must_lead": True}
-    run = leadersim.run(scenario("WAITING", fault, nodes=1, liveness=liveness))
+    run = leadersim.run(planted_scenario("WAITING", fault, nodes=1, liveness=liveness))
 
     assert [each.property for each in run.violations] == ["progress"]
     assert run.verdict.ok is True
@@ -110,12 +98,11 @@ def test_a_wait_on_a_half_open_connection_does_not_count() -> None:
 def test_a_half_open_connection_that_only_redis_keeps_breaks_no_assumption() -> None:
     fault = {"at": "1s", "power_off": "n1", "restart_after": "1s"}
     liveness = {"heal_at": "3s", "within": "6s", "each_must_lead": True}
-    run = leadersim.run(scenario("CONNECTED", fault, liveness=liveness))
+    run = leadersim.run(planted_scenario("CONNECTED", fault, liveness=liveness))
 
     assert set(list_failed_properties(run.verdict)) == {"progress"}
 
 
-PAUSE = {"when": {"event": "leader_elected"}, "pause": "that node", "for": "5s"}
 RESTART = {"at": "300ms", "crash": "s1", "restart_after": "1ms"}
 
 
@@ -123,7 +110,7 @@ RESTART = {"at": "300ms", "crash": "s1", "restart_after": "1ms"}
 def test_two_leaders_after_a_pause_fail_only_if_the_service_guarantees_one(
     name: str, is_guaranteed: bool
 ) -> None:
-    run = leadersim.run(scenario(name, PAUSE))
+    run = leadersim.run(planted_scenario(name, PAUSE))
 
     assert {each.property for each in run.violations} == {"exclusive_leadership"}
     assert run.verdict.ok != is_guaranteed
@@ -133,7 +120,7 @@ def test_two_leaders_after_a_pause_fail_only_if_the_service_guarantees_one(
 def test_a_deadline_guarantees_to_outlast_a_reset_unless_the_lock_is_advisory(
     name: str, is_guaranteed: bool
 ) -> None:
-    run = leadersim.run(scenario(name, {"at": "1s", "reset_connections": "n1"}))
+    run = leadersim.run(planted_scenario(name, {"at": "1s", "reset_connections": "n1"}))
 
     assert {each.property for each in run.violations} == {"exclusive_leadership"}
     assert run.verdict.ok != is_guaranteed
@@ -142,7 +129,7 @@ def test_a_deadline_guarantees_to_outlast_a_reset_unless_the_lock_is_advisory(
 @pytest.mark.parametrize(("name", "is_guaranteed"), [("CORRECT", False), ("FORGETFUL", True)])
 def test_redis_is_not_assumed_to_keep_a_lock_through_a_restart(name: str, is_guaranteed: bool) -> None:
     """With the deadline, the service tolerates the partition that a restart includes."""
-    run = leadersim.run(scenario(name, RESTART))
+    run = leadersim.run(planted_scenario(name, RESTART))
 
     assert {each.property for each in run.violations} == {"exclusive_leadership"}
     assert run.verdict.ok != is_guaranteed

@@ -13,7 +13,7 @@ import leadersim
 from leadersim import leading, servers, service
 from sim.errors import UserError
 from sim.trace.records import BecameLeader
-from tests.addons.hosted.test_locks import scenario
+from tests.addons.hosted.support import lock_scenario
 
 
 def ask_zookeeper() -> None:
@@ -37,7 +37,7 @@ SPEC = service(main, {"zookeeper": servers.zookeeper})
 @pytest.mark.slow
 def test_servers_answer_what_libraries_ask_first() -> None:
     """A wrong response makes the service raise, and the run reports the line."""
-    asked = scenario("", []) | {"protocol": {"name": f"{__name__}:SPEC", "nodes": 1}, "duration": "10s"}
+    asked = lock_scenario("", []) | {"protocol": {"name": f"{__name__}:SPEC", "nodes": 1}, "duration": "10s"}
 
     assert any(type(record) is BecameLeader for record in leadersim.run(asked).records)
 
@@ -56,4 +56,4 @@ def test_library_whose_sockets_are_in_c_is_refused_by_name(
     )
 
     with pytest.raises(UserError, match=r"MySQLdb._mysql is not simulated \(called at .* in C, so use a"):
-        leadersim.run(scenario("", []) | {"protocol": {"name": "with_a_database:THREAD"}})
+        leadersim.run(lock_scenario("", []) | {"protocol": {"name": "with_a_database:THREAD"}})

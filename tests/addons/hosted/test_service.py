@@ -16,13 +16,13 @@ from sim.excerpt import excerpt
 from sim.run import simulate
 from sim.trace.records import AnomalyDetected, Exited
 from tests.addons.hosted.lock import paying
-from tests.addons.hosted.test_locks import CUT, scenario
+from tests.addons.hosted.support import CUT, lock_scenario
 
 
 @pytest.mark.slow
 def test_stale_writes_of_a_service_are_counted_with_their_line() -> None:
     """Each call of `pay` is a write. A leader that is paused for 20 s keeps paying when it resumes."""
-    result = leadersim.run(scenario("PAYING", [{"at": "20s", "pause": "leader", "for": "20s"}]))
+    result = leadersim.run(lock_scenario("PAYING", [{"at": "20s", "pause": "leader", "for": "20s"}]))
     stale = [record for record in result.records if type(record) is AnomalyDetected]
 
     assert stale
@@ -37,7 +37,7 @@ def test_stale_writes_of_a_service_are_counted_with_their_line() -> None:
 def test_declared_writes_that_are_not_confirmed_are_an_outage() -> None:
     """For 10 s no write arrives, though the store is up. The leader writes at least every 0.6 s."""
     plain, stalled = (
-        leadersim.run(scenario("PAYING", faults)).metrics
+        leadersim.run(lock_scenario("PAYING", faults)).metrics
         for faults in ([], [{"at": "20s", "degrade": {"to": "r1", "loss": "99.99%"}, "for": "10s"}])
     )
 
@@ -48,7 +48,7 @@ def test_declared_writes_that_are_not_confirmed_are_an_outage() -> None:
 
 def test_a_program_that_ends_is_started_again() -> None:
     """When the leader is isolated, `reacquire` eventually raises and the process exits."""
-    result = leadersim.run(scenario("PAYING", CUT))
+    result = leadersim.run(lock_scenario("PAYING", CUT))
     ended = [record.reason for record in result.records if type(record) is Exited]
 
     assert ended
@@ -58,7 +58,7 @@ def test_a_program_that_ends_is_started_again() -> None:
 
 def test_a_store_cannot_refuse_leaders_without_tokens() -> None:
     """redis-py's lock has no fencing tokens, and the simulator must not invent them."""
-    fenced = scenario("THREAD", CUT) | {"workload": {"name": "external-store", "fenced": True}}
+    fenced = lock_scenario("THREAD", CUT) | {"workload": {"name": "external-store", "fenced": True}}
 
     with pytest.raises(UserError, match="fencing tokens"):
         leadersim.run(fenced)
@@ -90,18 +90,18 @@ def test_libraries_need_not_be_installed_in_the_interpreter(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """With `pip install --target`, Bazel or Nix, they are found only through `sys.path`."""
-    expected = leadersim.run(scenario("THREAD", CUT)).digest
+    expected = leadersim.run(lock_scenario("THREAD", CUT)).digest
     venv.create(tmp_path, symlinks=True)
     monkeypatch.setattr("sys.executable", str(tmp_path / "bin" / "python"))
     monkeypatch.setattr(fork_server, "_servers", {})
 
-    assert leadersim.run(scenario("THREAD", CUT)).digest == expected
+    assert leadersim.run(lock_scenario("THREAD", CUT)).digest == expected
 
 
 @pytest.mark.slow
 def test_an_excerpt_is_a_part_of_the_same_run() -> None:
     """`play` and reports rely on this to show a trace excerpt of a service."""
-    ready = from_dict(scenario("THREAD", CUT))
+    ready = from_dict(lock_scenario("THREAD", CUT))
     whole = simulate(ready, 1, "full").details
     part = [record for record in excerpt(ready, 1, 20 * 10**9, 21 * 10**9) if record.at_ns >= 20 * 10**9]
 

@@ -21,8 +21,7 @@ from protocols.api import SECOND
 from sim.engine.run_limits import RunLimits, work_s
 from sim.errors import UserError
 from sim.syntax.yaml_document import to_yaml
-from tests.addons.hosted import test_requests
-from tests.addons.hosted.test_locks import CUT, scenario
+from tests.addons.hosted.support import CUT, PAUSE, lock_scenario, planted_scenario
 from tests.support.verdicts import list_failed_properties
 
 TWO = FailureSignature("exclusive_leadership", beyond_assumptions=True)
@@ -31,7 +30,7 @@ TWO = FailureSignature("exclusive_leadership", beyond_assumptions=True)
 @pytest.mark.slow
 def test_the_partition_explains_the_split_brain() -> None:
     """A long isolation of the holder of an unchecked lock causes split brain. A short pause does not."""
-    case = scenario("THREAD", [{"at": "5s", "pause": "leader", "for": "1s"}, *CUT]) | {"seed": 3}
+    case = lock_scenario("THREAD", [{"at": "5s", "pause": "leader", "for": "1s"}, *CUT]) | {"seed": 3}
     begun = work_s()
     found = diagnose(case, TWO, budget_s=0.5)
 
@@ -50,7 +49,7 @@ def test_shrinking_a_service_ends_with_its_budget() -> None:
         return TWO.occurs_at(case)
 
     workload = {"name": "external-store", "rate": "1/s"}  # so that one run costs less than the budget
-    shrink(scenario("THREAD", CUT) | {"seed": 1, "workload": workload}, fails, budget_s=0.2)
+    shrink(lock_scenario("THREAD", CUT) | {"seed": 1, "workload": workload}, fails, budget_s=0.2)
 
     assert 1 < len(tried) < 12
 
@@ -141,9 +140,7 @@ def test_scripts_are_distinct_requests_but_no_trigger_has_their_hash() -> None:
 
 @pytest.mark.slow
 def test_what_no_lease_prevents_is_listed_apart(tmp_path: Path) -> None:
-    (tmp_path / "pause.yaml").write_text(
-        to_yaml(test_requests.scenario("WITHOUT_DEADLINE", test_requests.PAUSE))
-    )
+    (tmp_path / "pause.yaml").write_text(to_yaml(planted_scenario("WITHOUT_DEADLINE", PAUSE)))
     result = search("WITHOUT_DEADLINE", cases=13, start_with=tmp_path, out=tmp_path / "out.yaml")
 
     assert result.coverage is not None
@@ -194,7 +191,7 @@ def test_a_search_cannot_pass_without_the_requests_after_a_crash() -> None:
 
 def test_refused_run_is_counted_in_real_time() -> None:
     """The simulated uptime of a service's host, one day, must not count as the fuzzer's CPU time."""
-    fenced = scenario("THREAD", []) | {"workload": {"name": "external-store", "fenced": True}}
+    fenced = lock_scenario("THREAD", []) | {"workload": {"name": "external-store", "fenced": True}}
     with pytest.raises(UserError, match="fencing tokens"):
         leadersim.run(fenced)
 
@@ -211,6 +208,6 @@ def test_a_service_is_found_from_other_folders(tmp_path: Path, monkeypatch: pyte
     monkeypatch.chdir("/")
 
     assert (
-        check_case(scenario("COROUTINE", []) | {"seed": 1, "protocol": {"name": "in_this_folder:SPEC"}})
+        check_case(lock_scenario("COROUTINE", []) | {"seed": 1, "protocol": {"name": "in_this_folder:SPEC"}})
         is None
     )

@@ -12,7 +12,7 @@ import pytest
 
 import leadersim
 from sim.trace.records import BecameLeader, LostLeadership
-from tests.addons.hosted.test_locks import CUT, scenario
+from tests.addons.hosted.support import CUT, lock_scenario
 
 pytestmark = pytest.mark.slow
 SESSION, PING, TICK = 10, 10 / 3, 2
@@ -23,7 +23,7 @@ SLACK = 0.1
 def run(fault: dict[str, Any]) -> leadersim.Result:
     """Run a minute in which the leader suffers that fault at 20 s."""
     kazoo = {"protocol": {"name": "validation.gallery.hardened.kazoo_election:SPEC"}}
-    return leadersim.run(scenario("", [{"at": "20s", **fault}]) | kazoo)
+    return leadersim.run(lock_scenario("", [{"at": "20s", **fault}]) | kazoo)
 
 
 def test_an_isolated_leader_steps_down_before_its_session_expires() -> None:

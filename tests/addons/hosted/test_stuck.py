@@ -20,7 +20,7 @@ from leadersim import leading, servers, service
 from leadersim._addons.hosted import fork_server, waiting
 from leadersim._explain.failure import FailureSignature, full_trace
 from sim.trace.records import ProcessWaiting
-from tests.addons.hosted.test_locks import scenario
+from tests.addons.hosted.support import lock_scenario
 from tests.support.answers import finding_of
 
 
@@ -61,7 +61,7 @@ TURNS = service(take_turns)
 
 
 def case(**settings: Any) -> dict[str, Any]:
-    return scenario("", []) | {
+    return lock_scenario("", []) | {
         "duration": "5s",
         "seed": 1,
         "protocol": {"name": f"{__name__}:SPEC", **settings},

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from leadersim import read, report, run, sweep
-from tests.e2e.test_pytest_plugin import pytest_in
+from tests.support.nested_pytest import pytest_in
 from tests.support.program import leadersim
 from tests.support.screens import visible
 

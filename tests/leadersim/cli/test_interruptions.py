@@ -19,7 +19,7 @@ from leadersim._sweep import SweepPlan, run_sweep
 from leadersim.errors import SweepLost
 from protocols import registry
 from sim.errors import UserError
-from tests.leadersim.fuzz.test_fuzzing import NOT_FINISHED
+from tests.support.faulty_locks import NOT_FINISHED
 from tests.support.program import leadersim
 
 TOY = "schema: 2\nname: toy\nduration: 2s\nprotocol: raft\nfaults: [{at: 1s, crash: leader}]\n"

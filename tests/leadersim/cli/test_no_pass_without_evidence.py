@@ -14,8 +14,8 @@ import pytest
 
 import leadersim
 from leadersim._fuzz.search import CASES_MIN
-from tests.addons.check.test_statements import write
-from tests.e2e.test_pytest_plugin import pytest_in
+from tests.support.files import write
+from tests.support.nested_pytest import pytest_in
 from tests.support.paths import ROOT
 from tests.support.program import leadersim as command
 from tests.support.verdicts import list_expected, list_reasons

@@ -12,7 +12,7 @@ from leadersim._cli import status
 from leadersim.errors import ScenarioError
 from sim.scenario.loading import library
 from sim.untrusted.file_kinds import FileKind, detect_file_kind, mismatch
-from tests.addons.check.test_readers import NOT_READ
+from tests.addons.check.support import NOT_READ
 
 DATA = Path(__file__).parents[2] / "data"
 RIGHT = {

@@ -33,8 +33,6 @@ from leadersim._fuzz.scenarios.probe import probe
 from leadersim._run.loading import from_dict
 from leadersim.examples import raft
 from protocols import registry
-from protocols.classic import lock_server
-from protocols.lease.base import contender_role
 from protocols.raft import make_spec
 from protocols.raft.server import Raft
 from sim.errors import UserError
@@ -43,22 +41,11 @@ from sim.syntax.quantities import duration
 from sim.trace.records import Crashed
 from tests.mutants.coincidences import COINCIDENCES
 from tests.support.faults import scenario
+from tests.support.faulty_locks import MUTANT, NOT_FINISHED
 from tests.support.paths import ROOT
 from validation.corpus import alarms
 from validation.corpus.alarms import FIRST, fuzz_further
 from validation.corpus.mutants import corpus
-
-
-class HoldsOn(lock_server.LockContender):
-    """A mutant: a holder believes in its lease for a second more."""
-
-    def _valid_until(self, sent: int) -> int:
-        return super()._valid_until(sent) + 1_000_000_000
-
-
-MUTANT = replace(
-    lock_server.SPEC, name="lock-mutant", roles=(contender_role(HoldsOn), lock_server.SPEC.roles[1])
-)
 
 
 @pytest.mark.slow
@@ -116,18 +103,6 @@ def test_result_without_a_counterexample_says_what_was_searched(tmp_path: Path) 
     assert "Ignored: exception." in result._repr_html_()
     assert result.command.endswith("--from 42")
     assert not [*tmp_path.iterdir()]
-
-
-class FailsAtStart(lock_server.LockContender):
-    """A protocol that is not finished."""
-
-    def start(self) -> None:
-        raise ValueError("not written yet")
-
-
-NOT_FINISHED = replace(
-    MUTANT, name="lock-not-finished", roles=(contender_role(FailsAtStart), lock_server.SPEC.roles[1])
-)
 
 
 @pytest.fixture(autouse=True)

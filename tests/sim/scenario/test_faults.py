@@ -7,43 +7,17 @@ from typing import Any
 
 import pytest
 
-from leadersim._run.loading import loads
 from protocols.api import MS, NOTES, Group
 from sim.engine.network.spec import Loss
-from sim.errors import ScenarioError
 from sim.faults import FAULTS, Fault
 from sim.faults.base import TimeRange
 from sim.faults.triggers import EVENTS, TermCondition
 from sim.rng.distributions import Constant, Exponential, Uniform
 from sim.syntax.selectors import EACH, WORDS, Selector
-
-SMALL = """\
-schema: 2
-name: small
-description: Nothing happens.
-duration: 30s
-protocol: {name: raft, nodes: 5, leadership_transfer: true, membership: single}
-workload: {name: database-primary, rate: 10/s, clients: 3}
-network:
-  regions: {matrix: {eu: {us: 80ms}}, place: {n1: eu, n2: us}}
-faults:
-"""
+from tests.sim.scenario.small_faults import faults
 
 S = 1_000_000_000
 LEADER, OTHERS, FOLLOWERS = Selector(("leader",)), Selector(("others",)), Selector(("followers",))
-
-
-def faults(*entries: str) -> tuple[Fault, ...]:
-    """Load the small scenario with these faults; the first one is in line 10."""
-    overrides = ["protocol.leadership_transfer=true", "protocol.membership=single"]
-    return loads(SMALL + "".join(f"  - {{{entry}}}\n" for entry in entries), "x.yaml", overrides).faults
-
-
-def wrong(*entries: str) -> list[str]:
-    """Return what is wrong with these faults, a line each."""
-    with pytest.raises(ScenarioError) as refused:
-        faults(*entries)
-    return [str(each) for each in refused.value.problems]
 
 
 def check(fault: Fault, expected: dict[str, Any]) -> None:

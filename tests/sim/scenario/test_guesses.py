@@ -15,7 +15,7 @@ from sim.errors import ScenarioError, UserError
 from sim.rng.distributions import Uniform
 from sim.syntax.corrections import LINE_MAX
 from sim.syntax.quantities import duration
-from tests.sim.scenario.test_json_schema import mistakes
+from tests.sim.scenario.schema_validation import mistakes
 
 
 def complete(line: str) -> str:

@@ -8,7 +8,7 @@ import pytest
 
 from leadersim._run.loading import load
 from sim.errors import ScenarioError
-from tests.sim.scenario.test_loading import SMALL, problems, wrong
+from tests.sim.scenario.small_scenario import SMALL, problems, wrong
 
 
 @pytest.mark.parametrize(

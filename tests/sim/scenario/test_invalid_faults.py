@@ -6,7 +6,7 @@ import pytest
 
 from leadersim._run.loading import loads
 from sim.errors import ScenarioError
-from tests.sim.scenario.test_faults import SMALL, faults, wrong
+from tests.sim.scenario.small_faults import SMALL, faults, wrong
 
 
 @pytest.mark.parametrize(

@@ -8,19 +8,15 @@ import re
 import subprocess
 import sys
 from collections.abc import Iterator
-from functools import cache
-from importlib import import_module
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from leadersim._run.loading import json_schema, loads
+from leadersim._run.loading import loads
 from sim.scenario.loading import folder
-from sim.syntax.yaml_document import parse
+from tests.sim.scenario.schema_validation import SCHEMA, mistakes, validator
 from tests.support.scenarios import all_scenarios
-
-SCHEMA = json_schema()
 
 FULL = """\
 # yaml-language-server: $schema=../scenario.schema.json
@@ -94,25 +90,6 @@ expect:
   messages_per_second: < 1000/s
   violations.election_safety: 0
 """
-
-
-def plain(value: Any) -> Any:
-    """Return what a JSON Schema validator understands: lists for tuples."""
-    if isinstance(value, dict):
-        return {key: plain(item) for key, item in value.items()}
-    return [plain(item) for item in value] if isinstance(value, tuple) else value
-
-
-@cache
-def validator() -> Any:
-    """Return the class that validates; it ships no types, and takes seconds to import."""
-    return import_module("jsonschema").Draft202012Validator
-
-
-def mistakes(text: str) -> list[str]:
-    """Return where the schema finds fault with a text."""
-    errors = validator()(SCHEMA).iter_errors(plain(parse(text, "x.yaml").values))
-    return sorted(".".join(map(str, error.path)) for error in errors)
 
 
 def descriptions(schema: Any, path: str = "") -> Iterator[tuple[str, bool]]:

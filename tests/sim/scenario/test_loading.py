@@ -14,14 +14,7 @@ from sim.errors import ScenarioError
 from sim.rng.distributions import Constant, Exponential, Lognormal, Normal, Pareto, Uniform
 from sim.scenario import Scenario
 from sim.trace.expectation import Expectation
-
-SMALL = """\
-schema: 2
-name: small
-description: Nothing happens.
-duration: 30s
-protocol: {name: raft, nodes: 5}
-"""
+from tests.sim.scenario.small_scenario import SMALL, wrong
 
 S = 1_000_000_000
 
@@ -29,18 +22,6 @@ S = 1_000_000_000
 def scenario(extra: str = "") -> Scenario:
     """Load the small scenario with more lines."""
     return loads(SMALL + extra, "x.yaml")
-
-
-def problems(text: str) -> list[str]:
-    """Return what is wrong with a text, a line each."""
-    with pytest.raises(ScenarioError) as refused:
-        loads(text, "x.yaml")
-    return [str(each) for each in refused.value.problems]
-
-
-def wrong(extra: str) -> list[str]:
-    """Return what is wrong with more lines after the small scenario; they begin at line 6."""
-    return problems(SMALL + extra)
 
 
 def test_defaults() -> None:

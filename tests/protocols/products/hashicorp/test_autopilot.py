@@ -17,36 +17,12 @@ import leadersim
 from analysis.summary.events import events
 from leadersim._explain.mitigations import likely_mitigations
 from leadersim._run.loading import from_dict
-from sim.run import simulate
-from sim.trace.records import BecameLeader, Crashed, MembersChanged, Record
+from sim.trace.records import BecameLeader, Crashed, MembersChanged
+from tests.protocols.products.hashicorp.support import FAULT_S, at, records_of, voter_counts
 from tests.support.paths import ROOT
 
-FAULT_S = 30
-"""When the first fault strikes. The first election is over by then."""
 REPAIR_S = FAULT_S + 40
 SEEDS = 12
-
-
-def records_of(
-    *faults: dict[str, Any], seconds: int = 150, seed: int = 0, name: str = "consul-cluster", **settings: Any
-) -> list[Record]:
-    """Return the records of a run, from the first fault on."""
-    values = {
-        "warm_up": "0s",
-        "duration": f"{seconds}s",
-        "protocol": {"name": name, **settings},
-        "faults": [*faults],
-    }
-    return [record for record in simulate(from_dict(values), seed).records if record.at_ns >= FAULT_S * 1e9]
-
-
-def at(seconds: float, **fault: Any) -> dict[str, Any]:
-    return {"at": f"{seconds}s", **fault}
-
-
-def voter_counts(records: list[Record]) -> list[int]:
-    """Return the number of voters after each change of the members."""
-    return [len(record.voters) for record in records if type(record) is MembersChanged]
 
 
 # Real Consul ----------------------------------------------------------------------------------------

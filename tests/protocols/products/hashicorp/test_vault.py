@@ -12,7 +12,7 @@ import pytest
 import leadersim
 from sim.errors import UserError
 from sim.trace.records import BecameLeader, MembersChanged
-from tests.protocols.products.hashicorp.test_autopilot import FAULT_S, at, records_of, voter_counts
+from tests.protocols.products.hashicorp.support import FAULT_S, at, records_of, voter_counts
 from tests.support.paths import ROOT
 
 CLEANUP: dict[str, Any] = {"nodes": 5, "cleanup_dead_servers": True, "min_quorum": 3}

@@ -1,0 +1,25 @@
+"""What a stranger's folder holds: a scenario, and modules with the names of those that leadersim imports."""
+
+from __future__ import annotations
+
+SCENARIO = """\
+schema: 2
+name: theirs
+duration: 2s
+protocol: {name: raft, nodes: 3}
+faults: [{at: 1s, crash: leader}]
+"""
+
+
+# What a new interpreter imports first, what leadersim needs, and what libraries try although it is missing.
+SHADOWED = (
+    "multiprocessing",
+    "linecache",
+    "signal",
+    "yaml",
+    "numpy",
+    "leadersim",
+    "org",
+    "cython",
+    "numexpr",
+)
