@@ -55,7 +55,7 @@ def sweep(**arguments):
 HARMLESS = CELL.replace('on.nodes[0].crash("killed")', "pass")
 
 
-def run(folder: Path, script: str, name: str = "-") -> list[str]:
+def run_script(folder: Path, script: str, name: str = "-") -> list[str]:
     """Run a script from standard input or from a file, and return the lines that it prints."""
     (folder / name).write_text(script, "utf-8")
     environment = {**os.environ, "PYTHONPATH": os.pathsep.join([str(ROOT), *sys.path])}
@@ -69,20 +69,20 @@ def run(folder: Path, script: str, name: str = "-") -> list[str]:
 def test_workers_run_the_code_of_a_script_without_running_the_script(tmp_path: Path) -> None:
     end = "print('once'); runs = sweep(jobs=2); print(runs.equals(sweep(jobs=1)), *runs.leader_changes)"
 
-    assert run(tmp_path, CELL + SCENARIO + end, "script.py") == ["once", "True 1 1 1"]
+    assert run_script(tmp_path, CELL + SCENARIO + end, "script.py") == ["once", "True 1 1 1"]
     assert len([*tmp_path.glob("*.pid")]) > 1
 
 
 def test_workers_fuzz_the_protocol_of_a_script(tmp_path: Path) -> None:
     end = "print(leadersim.fuzz('mine', cases=2, jobs=2).stats.cases, os.path.exists(f'{os.getpid()}.pid'))"
 
-    assert run(tmp_path, CELL + end) == ["2 False"]
+    assert run_script(tmp_path, CELL + end) == ["2 False"]
 
 
 def test_an_existing_scenario_runs_the_edited_cell(tmp_path: Path) -> None:
     before, after = (f"print(*sweep(jobs={jobs}).leader_changes)" for jobs in (1, 2))
 
-    assert run(tmp_path, CELL + SCENARIO + before + HARMLESS + after) == ["1 1 1", "0 0 0"]
+    assert run_script(tmp_path, CELL + SCENARIO + before + HARMLESS + after) == ["1 1 1", "0 0 0"]
 
 
 def test_a_sweep_is_resumed_after_a_restart_but_not_after_an_edit(tmp_path: Path) -> None:
@@ -92,7 +92,7 @@ try:
 except leadersim.errors.UserError as error:
     print(str(error).split()[-1])
 """
-    run(tmp_path, CELL + SCENARIO + resume)
+    run_script(tmp_path, CELL + SCENARIO + resume)
     cells = ["\n" + CELL + SCENARIO, "", HARMLESS, CELL, "def mark(): pass", ""]
 
-    assert run(tmp_path, resume.join(cells)) == ["3", "3", "changed", "3", "changed"]
+    assert run_script(tmp_path, resume.join(cells)) == ["3", "3", "changed", "3", "changed"]

@@ -23,7 +23,7 @@ S = 1_000_000_000
 
 
 @pytest.fixture
-def scenario(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
+def page_scenario(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
     """Return the path of the page's scenario, beside the page's other files."""
     for name, text in re.findall(r"`([\w.]+)`:\n\n```\w+\n(.*?)```", PAGE.read_text("utf-8"), re.DOTALL):
         (tmp_path / name).write_text(text, encoding="utf-8")
@@ -32,9 +32,9 @@ def scenario(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
 
 
 @pytest.mark.slow
-def test_the_page_does_what_it_says(scenario: str) -> None:
+def test_the_page_does_what_it_says(page_scenario: str) -> None:
     """Every server restarts in its turn, clients count on, and a second run is the same."""
-    result = run(scenario, trace="summary")
+    result = run(page_scenario, trace="summary")
     crashes = [(r.at_ns // S, r.node, r.cause) for r in result.records if type(r) is Crashed]
     starts = [(r.at_ns // S, r.node) for r in result.records if type(r) is Started and r.at_ns > 0]
     begun, ended = (
@@ -48,12 +48,12 @@ def test_the_page_does_what_it_says(scenario: str) -> None:
     assert begun == [(5, "rolling_restart")]
     assert ended == [(20, "rolling_restart")]
     assert (result.metrics["operations.ok"] or 0) > 1000
-    assert run(scenario).digest == result.digest
+    assert run(page_scenario).digest == result.digest
 
 
-def test_the_events_tell_what_a_custom_fault_did(scenario: str) -> None:
+def test_the_events_tell_what_a_custom_fault_did(page_scenario: str) -> None:
     """Its category says nothing about which nodes were down, and for how long."""
-    Path(scenario).with_name("stepwise_faults.py").write_text(
+    Path(page_scenario).with_name("stepwise_faults.py").write_text(
         "from leadersim.faults import Fault, Targets\n\n"
         "class OneAtATime(Fault):\n"
         "    category = 'crash'\n"
@@ -80,10 +80,10 @@ def test_the_events_tell_what_a_custom_fault_did(scenario: str) -> None:
 
 
 @pytest.mark.slow
-def test_a_fault_that_ends_before_its_process_cleans_up(scenario: str) -> None:
+def test_a_fault_that_ends_before_its_process_cleans_up(page_scenario: str) -> None:
     """When its time is over, and also at the end of the run: never later, when Python collects it."""
-    shorter = run(scenario, overrides=["faults.0.for=500ms", "preconditions=[]"])
-    shortened = run(scenario, overrides=["duration=5500ms", "preconditions=[]"])
+    shorter = run(page_scenario, overrides=["faults.0.for=500ms", "preconditions=[]"])
+    shortened = run(page_scenario, overrides=["duration=5500ms", "preconditions=[]"])
 
     assert [(r.at_ns, r.node) for r in shorter.records if type(r) is Started and r.at_ns > 0] == [
         (5 * S + S // 2, "n1")
@@ -94,15 +94,15 @@ def test_a_fault_that_ends_before_its_process_cleans_up(scenario: str) -> None:
 
 
 @pytest.mark.slow
-def test_a_fault_may_be_over_at_once(scenario: str) -> None:
+def test_a_fault_may_be_over_at_once(page_scenario: str) -> None:
     """Its start event says so, and it has no end event."""
-    Path(scenario).with_name("quick_faults.py").write_text(
+    Path(page_scenario).with_name("quick_faults.py").write_text(
         "from leadersim.faults import Fault, Targets\n\n"
         "class Jump(Fault):\n    at_once = True\n    nodes: Targets\n\n"
         "    def begin(self, on):\n        for node in on.nodes:\n            node.clock.step(1000)\n"
     )
     result = run(
-        scenario, overrides=["faults.0={at: 5s, name: quick_faults:Jump, nodes: n1}", "preconditions=[]"]
+        page_scenario, overrides=["faults.0={at: 5s, name: quick_faults:Jump, nodes: n1}", "preconditions=[]"]
     )
 
     (start,) = (r for r in result.records if isinstance(r, FaultStarted | FaultEnded))
@@ -124,34 +124,34 @@ def test_a_fault_may_be_over_at_once(scenario: str) -> None:
         ("workload.name=my_work:count", "my_work:count is not a WorkloadSpec"),
     ],
 )
-def test_keys_are_checked_like_ours(scenario: str, changed: str, complaint: str) -> None:
+def test_keys_are_checked_like_ours(page_scenario: str, changed: str, complaint: str) -> None:
     with pytest.raises(ScenarioError, match=re.escape(complaint)):
-        run(scenario, overrides=[changed])
+        run(page_scenario, overrides=[changed])
 
 
-def test_a_key_that_every_fault_has_cannot_be_redefined(scenario: str) -> None:
+def test_a_key_that_every_fault_has_cannot_be_redefined(page_scenario: str) -> None:
     """Else `every: 5s` would be a timing for us, and something else for its author."""
-    faults = Path(scenario).with_name("their_faults.py")
+    faults = Path(page_scenario).with_name("their_faults.py")
     faults.write_text(
         "from leadersim.faults import Fault, PositiveDuration\n\n"
         "class Mine(Fault):\n    every: PositiveDuration\n"
     )
 
     with pytest.raises(ScenarioError, match="their_faults:Mine redefines every, which every fault has"):
-        run(scenario, overrides=["faults.0.name=their_faults:Mine"])
+        run(page_scenario, overrides=["faults.0.name=their_faults:Mine"])
 
 
-def test_clients_need_a_log_to_write_to(scenario: str) -> None:
+def test_clients_need_a_log_to_write_to(page_scenario: str) -> None:
     with pytest.raises(UserError, match="count: the nodes of bully keep no log"):
-        run(scenario, protocol="bully")
+        run(page_scenario, protocol="bully")
 
 
 @pytest.mark.slow
 def test_the_scenario_of_the_page_is_built_run_and_saved(
-    scenario: str, monkeypatch: pytest.MonkeyPatch
+    page_scenario: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The saved file gives the same run."""
-    monkeypatch.chdir(Path(scenario).parent)
+    monkeypatch.chdir(Path(page_scenario).parent)
     names = runpy.run_path("build.py")
 
     assert names["result"].verdict.status == "pass"
@@ -159,9 +159,9 @@ def test_the_scenario_of_the_page_is_built_run_and_saved(
     assert run("crash.yaml", seed=7).digest == names["result"].digest
 
 
-def test_a_later_step_of_a_custom_fault_is_the_cause_of_its_outage(scenario: str) -> None:
+def test_a_later_step_of_a_custom_fault_is_the_cause_of_its_outage(page_scenario: str) -> None:
     """The pause is too short for an election, and comes two seconds after the fault has begun."""
-    Path(scenario).with_name("late_faults.py").write_text(
+    Path(page_scenario).with_name("late_faults.py").write_text(
         "from leadersim.faults import Fault, Targets\n\n"
         "class LatePause(Fault):\n"
         "    nodes: Targets\n\n"

@@ -25,7 +25,7 @@ def internal(protocol: str) -> set[str]:
     return {each.name for each in fields(registry.get(protocol).parameters) if each.metadata["internal"]}
 
 
-def scenario(**protocol: Any) -> dict[str, Any]:
+def one_second_of(**protocol: Any) -> dict[str, Any]:
     return {"duration": "1s", "protocol": protocol}
 
 
@@ -41,7 +41,7 @@ def test_etcd_election_lists_the_settings_of_etcd_and_its_client() -> None:
 
 
 def test_an_internal_setting_can_be_set() -> None:
-    assert from_dict(scenario(name="etcd", snapshot_entries=4)).protocol.parameters.snapshot_entries == 4
+    assert from_dict(one_second_of(name="etcd", snapshot_entries=4)).protocol.parameters.snapshot_entries == 4
 
 
 @pytest.fixture(scope="module")
@@ -54,7 +54,7 @@ def test_neither_show_nor_the_stubs_nor_explain_offer_it(protocol: str, stubs: a
     screen = CliRunner().invoke(show, ["protocols", protocol, "--verbose"]).output
     (stub,) = (node for node in stubs.body if getattr(node, "name", "") == protocol.title().replace("-", ""))
     arguments = {node.arg for node in ast.walk(stub) if isinstance(node, ast.arg)}
-    advice = " ".join(str(each) for each in mitigations(from_dict(scenario(name=protocol))))
+    advice = " ".join(str(each) for each in mitigations(from_dict(one_second_of(name=protocol))))
 
     # Some names are ordinary words too, so only keys and words with an underscore count on the screen.
     shown = {*re.findall(r"^ +(\w+): ", screen, re.MULTILINE), *re.findall(r"\w+_\w+", screen)}
@@ -64,7 +64,7 @@ def test_neither_show_nor_the_stubs_nor_explain_offer_it(protocol: str, stubs: a
 
 def test_an_error_message_does_not_suggest_it() -> None:
     with pytest.raises(ScenarioError, match="unknown key 'snapshot_entry'; choose from nodes") as caught:
-        from_dict(scenario(name="etcd", snapshot_entry=4))
+        from_dict(one_second_of(name="etcd", snapshot_entry=4))
 
     assert "priorities" not in str(caught.value)
 
@@ -82,10 +82,10 @@ def test_no_shipped_example_sets_it() -> None:
 
 def test_it_is_not_taken_over_from_a_replaced_protocol() -> None:
     """`compare` must not simulate an etcd without CheckQuorum, which does not exist."""
-    values = scenario(name="raft", nodes=3, check_quorum=False)
+    values = one_second_of(name="raft", nodes=3, check_quorum=False)
 
     assert from_dict(values, protocol="etcd").dropped == ("check_quorum",)
-    assert from_dict(scenario(name="raft", snapshot_entries=4), protocol="raft").dropped == ()
+    assert from_dict(one_second_of(name="raft", snapshot_entries=4), protocol="raft").dropped == ()
 
 
 @pytest.mark.parametrize(
@@ -93,4 +93,4 @@ def test_it_is_not_taken_over_from_a_replaced_protocol() -> None:
 )
 def test_a_protocol_with_one_recipe_refuses_another(protocol: str) -> None:
     with pytest.raises(ScenarioError, match="unknown key 'recipe'"):
-        from_dict(scenario(name=protocol, recipe="mutex", unsafe=True))
+        from_dict(one_second_of(name=protocol, recipe="mutex", unsafe=True))

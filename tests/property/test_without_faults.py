@@ -25,7 +25,9 @@ LOCK_SERVICES = {
 }  # fmt: skip
 
 
-def run(protocol: str | Entry, workload: str | Entry | None, seed: int = 1, **keys: Any) -> leadersim.Result:
+def run_without_faults(
+    protocol: str | Entry, workload: str | Entry | None, seed: int = 1, **keys: Any
+) -> leadersim.Result:
     """Run for longer than the slowest first election, and end in the middle of a second."""
     scenario = {"duration": "12.7s", "protocol": protocol, "network": NETWORKS[1], **keys}
     if workload is not None:
@@ -59,7 +61,7 @@ def assert_undamaged(result: leadersim.Result) -> None:
 def test_every_protocol_with_every_workload(protocol: str, workload: str | None) -> None:
     duration = "11min" if protocol == "shedlock" else "70s"  # longer than any lease
     for network in NETWORKS:
-        assert_undamaged(run(protocol, workload, network=network, duration=duration))
+        assert_undamaged(run_without_faults(protocol, workload, network=network, duration=duration))
 
 
 @pytest.mark.parametrize(
@@ -67,17 +69,19 @@ def test_every_protocol_with_every_workload(protocol: str, workload: str | None)
     list(zip([name for name in PROTOCOLS if not registry.get(name).is_hosted], cycle(WORKLOADS))),
 )
 def test_each_protocol_with_one_workload(protocol: str, workload: str | None) -> None:
-    assert_undamaged(run(protocol, workload))
+    assert_undamaged(run_without_faults(protocol, workload))
 
 
 @pytest.mark.parametrize("workload", WORKLOADS)
 def test_each_workload_after_a_slow_first_election(workload: str | None) -> None:
-    assert_undamaged(run("consul-cluster", workload))
+    assert_undamaged(run_without_faults("consul-cluster", workload))
 
 
 @pytest.mark.parametrize("workload", WORKLOADS)
 def test_each_workload_over_several_runs_of_a_scheduled_job(workload: str | None) -> None:
-    assert_undamaged(run({"name": "shedlock", "interval": "3s", "lock_at_most_for": "5s"}, workload))
+    assert_undamaged(
+        run_without_faults({"name": "shedlock", "interval": "3s", "lock_at_most_for": "5s"}, workload)
+    )
 
 
 @pytest.mark.parametrize(
@@ -92,17 +96,17 @@ def test_each_workload_over_several_runs_of_a_scheduled_job(workload: str | None
     ],
 )
 def test_configured_delays_are_not_anomalies(protocol: str | Entry, workload: Entry, duration: str) -> None:
-    assert_undamaged(run(protocol, workload, duration=duration))
+    assert_undamaged(run_without_faults(protocol, workload, duration=duration))
 
 
 def test_a_short_job_ends_the_extension_of_its_run() -> None:
     """The lock is free at 12.7 s. The run at 1 min takes 0.1 s, between two looks at the cluster."""
-    assert 60 < run("shedlock", "distributed-lock").records[-1].at_ns / 1e9 < 62
+    assert 60 < run_without_faults("shedlock", "distributed-lock").records[-1].at_ns / 1e9 < 62
 
 
 @pytest.mark.parametrize("protocol", [name for name in PROTOCOLS if not registry.get(name).is_hosted])
 def test_only_a_lock_service_releases_the_lock_and_the_result_says_so(protocol: str) -> None:
-    result = run(protocol, "distributed-lock")
+    result = run_without_faults(protocol, "distributed-lock")
     was_released = any(isinstance(record, LostLeadership) for record in result.records)
 
     assert_undamaged(result)
@@ -122,7 +126,7 @@ def test_only_a_lock_service_releases_the_lock_and_the_result_says_so(protocol: 
     ],
 )
 def test_the_result_names_the_store(protocol: str, external: bool, store: str) -> None:
-    result = run(protocol, {"name": "database-primary", "external": external}, duration="1s")
+    result = run_without_faults(protocol, {"name": "database-primary", "external": external}, duration="1s")
 
     assert result.summary.system.endswith(f"database-primary ({store})")
 

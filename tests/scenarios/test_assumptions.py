@@ -15,6 +15,7 @@ from sim.engine.run_limits import EVENTS_MAX
 from sim.trace.records import Violated
 from tests.support.answers import finding_of
 from tests.support.scenarios import scenario_file
+from tests.support.short_scenarios import list_codes
 from tests.support.verdicts import list_reasons
 
 SLOW_READ_LEASE = """
@@ -39,16 +40,12 @@ faults:
 MUST_TOLERATE = "must_tolerate={clock_rate: 60%}"
 
 
-def run(text: str, *overrides: str) -> Result:
+def run_text(text: str, *overrides: str) -> Result:
     return leadersim.run(leadersim.loads(text), overrides=overrides)
 
 
-def list_codes(result: Result) -> list[str]:
-    return [finding.code for finding in result.summary.findings]
-
-
 def test_stale_reads_fail_a_run_beyond_the_assumptions_which_are_named() -> None:
-    result = run(SLOW_READ_LEASE)
+    result = run_text(SLOW_READ_LEASE)
 
     assert list_reasons(result.verdict) == ("stale-read",)
     assert {violation.property for violation in result.violations} >= {"read_lease", "linearizability"}
@@ -71,12 +68,12 @@ def test_stale_reads_are_the_same_at_every_trace_level_and_in_a_sweep() -> None:
 def test_expecting_stale_reads_allows_no_violation_that_counts() -> None:
     expect = "expect={stale_reads: '>= 1'}"
 
-    assert run(SLOW_READ_LEASE, expect).status == "unsafe_as_expected"
-    assert run(SLOW_READ_LEASE, expect, MUST_TOLERATE).status == "fail"
+    assert run_text(SLOW_READ_LEASE, expect).status == "unsafe_as_expected"
+    assert run_text(SLOW_READ_LEASE, expect, MUST_TOLERATE).status == "fail"
 
 
 def test_a_read_lease_that_lasts_too_long_passes_if_nobody_reads() -> None:
-    result = run(SLOW_READ_LEASE, "workload.reads=0%")
+    result = run_text(SLOW_READ_LEASE, "workload.reads=0%")
 
     assert [violation.property for violation in result.violations] == ["read_lease"]
     assert result.metrics["stale_reads"] is None
@@ -85,7 +82,7 @@ def test_a_read_lease_that_lasts_too_long_passes_if_nobody_reads() -> None:
 
 @pytest.mark.parametrize("harmless", ["protocol.reads=read_index", "faults.0.clock.rate=-100ppm"])
 def test_reads_within_the_assumptions_raise_no_alarm(harmless: str) -> None:
-    result = run(SLOW_READ_LEASE, harmless)
+    result = run_text(SLOW_READ_LEASE, harmless)
 
     assert result.metrics["stale_reads"] == 0
     assert not any(finding.is_serious for finding in result.summary.findings)
@@ -102,12 +99,12 @@ def test_reads_that_are_declared_as_possibly_stale_are_counted_and_pass() -> Non
 
 @pytest.mark.parametrize("text", [SLOW_READ_LEASE, SLOW_SESSION], ids=["raft", "zookeeper"])
 def test_must_tolerate_widens_the_bound_of_a_single_property(text: str) -> None:
-    assert run(text, "expect=safety").verdict.status == "unsafe_as_expected"
-    assert list_reasons(run(text, "expect=safety", MUST_TOLERATE).verdict) == ("invariant-violated",)
+    assert run_text(text, "expect=safety").verdict.status == "unsafe_as_expected"
+    assert list_reasons(run_text(text, "expect=safety", MUST_TOLERATE).verdict) == ("invariant-violated",)
 
 
 def test_must_tolerate_creates_no_guarantee() -> None:
-    result = run(SLOW_SESSION, "protocol.recipe=kazoo", "expect=safety", MUST_TOLERATE)
+    result = run_text(SLOW_SESSION, "protocol.recipe=kazoo", "expect=safety", MUST_TOLERATE)
 
     assert result.verdict.status == "unsafe_as_expected"
 
@@ -119,20 +116,22 @@ def test_the_fuzzer_judges_only_within_the_assumptions(text: str) -> None:
 
 def test_a_fenced_zookeeper_passes_under_a_pause() -> None:
     pause = "faults=[{at: 10s, pause: leader, for: 20s}]"
-    result = run(SLOW_SESSION, pause, "workload={name: external-store, rate: 2/s, fenced: true}")
+    result = run_text(SLOW_SESSION, pause, "workload={name: external-store, rate: 2/s, fenced: true}")
 
     assert result.metrics["violations.exclusive_leadership"] == 1
     assert result.verdict.status == "pass"
 
 
 def test_liveness_is_not_demanded_where_it_is_not_guaranteed() -> None:
-    result = run("{duration: 60s, protocol: shedlock, liveness: {heal_at: 30s, within: 1s}}", MUST_TOLERATE)
+    result = run_text(
+        "{duration: 60s, protocol: shedlock, liveness: {heal_at: 30s, within: 1s}}", MUST_TOLERATE
+    )
 
     assert result.metrics["violations.convergence"] is None
 
 
 def test_drift_is_named_even_if_the_settings_give_no_guarantee() -> None:
-    result = run("""
+    result = run_text("""
         duration: 50s
         protocol: zookeeper
         clocks: {drift: {contenders: -30%, servers: 30%}}
@@ -158,12 +157,12 @@ def test_an_assumption_concerns_only_its_roles(
 ) -> None:
     text = f"{{duration: 20s, protocol: {protocol}, faults: [{{at: 10s, {fault}}}]}}"
 
-    assert "safety-not-guaranteed" in list_codes(run(text.replace("NODE", concerned)))
-    assert "safety-not-guaranteed" not in list_codes(run(text.replace("NODE", unconcerned)))
+    assert "safety-not-guaranteed" in list_codes(run_text(text.replace("NODE", concerned)))
+    assert "safety-not-guaranteed" not in list_codes(run_text(text.replace("NODE", unconcerned)))
 
 
 def test_a_picture_marks_no_violation_that_the_verdict_passes_over() -> None:
-    result = run(SLOW_READ_LEASE, "workload.reads=0%")
+    result = run_text(SLOW_READ_LEASE, "workload.reads=0%")
 
     assert result.violations
     assert result.verdict.status == "pass"

@@ -5,21 +5,14 @@ from __future__ import annotations
 import json
 import shlex
 from pathlib import Path
-from typing import Any
 
 import pytest
-import yaml
 
 import leadersim
 from leadersim._cli.program import status
 from sim.scenario import loading
+from tests.support.short_scenarios import lease_scenario, write_lease_scenario
 
-LEASE = {
-    "warm_up": "auto",
-    "duration": "20s",
-    "protocol": {"name": "lease", "nodes": 3, "timeout": "4s"},
-    "network": {"latency": "2ms"},
-}
 RAFT = "protocol: {name: raft, nodes: 3, timeout: 4s, pre_vote: true, check_quorum: true}"
 IDLE = "workload: {name: external-store, rate: 2/s}"
 BUSY = "workload: {name: external-store, rate: 2/s, work: 490ms}"
@@ -27,17 +20,6 @@ FENCED = "workload: {name: external-store, rate: 2/s, fenced: true}"
 PAUSE = "faults: [{at: 5s..7s, pause: leader, for: 8s}]"
 CRASH = "faults: [{at: 5s, crash: leader, for: 10s}]"
 EXIT_CODES = {"pass": 0, "unsafe_as_expected": 0, "fail": 1, "inconclusive": 3}
-
-
-def scenario(*lines: str) -> dict[str, Any]:
-    """Return a lease of 4 s that runs for 20 s, with these lines of YAML."""
-    return {**LEASE, **yaml.safe_load("\n".join(lines))}
-
-
-def write(folder: Path, *lines: str) -> str:
-    """Write that scenario, and return its path."""
-    (folder / "s.yaml").write_text(json.dumps(scenario(*lines)))
-    return str(folder / "s.yaml")
 
 
 CASES = {
@@ -59,7 +41,7 @@ CASES = {
 @pytest.mark.parametrize("case", CASES)
 def test_every_way_to_run_gives_one_verdict_even_if_the_default_is_stated(case: str, tmp_path: Path) -> None:
     expected, *lines = CASES[case]
-    path = write(tmp_path, *lines)
+    path = write_lease_scenario(tmp_path, *lines)
     result = leadersim.run(path, seed=0)
     result.write(tmp_path / "saved")
     sweep = leadersim.sweep(path, seeds=1, jobs=1)
@@ -86,7 +68,10 @@ def test_every_way_to_run_gives_one_verdict_even_if_the_default_is_stated(case: 
 )
 def test_a_limit_on_election_time_is_met_if_the_leader_survives_a_fault(fault: str, expected: str) -> None:
     for name in ("election_time", "election_time.p50"):
-        assert leadersim.run(scenario(f"faults: [{fault}]", f"expect: {{{name}: < 1s}}")).status == expected
+        assert (
+            leadersim.run(lease_scenario(f"faults: [{fault}]", f"expect: {{{name}: < 1s}}")).status
+            == expected
+        )
 
 
 @pytest.mark.parametrize(
@@ -107,7 +92,7 @@ def test_a_limit_on_election_time_is_met_if_the_leader_survives_a_fault(fault: s
 def test_one_seed_shows_a_random_fault_or_demanded_harm(
     expected: str, lines: list[str], tmp_path: Path
 ) -> None:
-    path = write(tmp_path, *lines)
+    path = write_lease_scenario(tmp_path, *lines)
     sweep = leadersim.sweep(path, seeds=8, jobs=1)
 
     assert set(sweep.runs["verdict"]) > {expected}
@@ -116,7 +101,9 @@ def test_one_seed_shows_a_random_fault_or_demanded_harm(
 
 
 def test_a_harmless_seed_cancels_no_unknown_one() -> None:
-    sweep = leadersim.sweep(scenario(IDLE, "faults: [{rate: 6/min, pause: n1, for: 6s}]"), seeds=8, jobs=1)
+    sweep = leadersim.sweep(
+        lease_scenario(IDLE, "faults: [{rate: 6/min, pause: n1, for: 6s}]"), seeds=8, jobs=1
+    )
 
     assert set(sweep.runs["verdict"]) == {"pass", "inconclusive"}
     assert sweep.status == "inconclusive"
@@ -129,7 +116,7 @@ def test_a_percentile_of_a_time_that_was_still_growing_is_unknown() -> None:
         "expect: {stale_leader_time.p50: < 1min}",
     )
 
-    assert leadersim.sweep(scenario(*lines), seeds=2, jobs=1).status == "inconclusive"
+    assert leadersim.sweep(lease_scenario(*lines), seeds=2, jobs=1).status == "inconclusive"
 
 
 @pytest.mark.parametrize(
@@ -143,13 +130,13 @@ def test_a_percentile_of_a_time_that_was_still_growing_is_unknown() -> None:
     ],
 )
 def test_an_entry_of_expect_covers_only_what_it_measures(expected: str, lines: list[str]) -> None:
-    assert leadersim.run(scenario(*lines)).status == expected
+    assert leadersim.run(lease_scenario(*lines)).status == expected
 
 
 def test_the_extension_adds_the_leader_changes_of_a_fault_but_no_writes() -> None:
     """Without Pre-Vote, the follower deposes the leader when it returns, 5 s after the duration."""
     faults = "faults: [{at: 10s, isolate: a follower, for: 15s}]"
-    metrics = leadersim.run(scenario("protocol: {name: raft, timeout: 1s}", FENCED, faults)).metrics
+    metrics = leadersim.run(lease_scenario("protocol: {name: raft, timeout: 1s}", FENCED, faults)).metrics
 
     assert (metrics["leader_changes"], metrics["outages"], metrics["downtime"]) == (1, 1, 0)
     assert metrics["accepted_writes"] == 2 * 20
@@ -200,7 +187,7 @@ ADVICE: dict[str, tuple[int, *tuple[str, ...]]] = {
 @pytest.mark.parametrize("case", ADVICE)
 def test_the_suggested_line_decides(case: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     exit_code, *lines = ADVICE[case]
-    command = ["run", write(tmp_path, *lines), "--seeds", "2", "--jobs", "1"]
+    command = ["run", write_lease_scenario(tmp_path, *lines), "--seeds", "2", "--jobs", "1"]
 
     assert status([*command, "--json"]) == 3
     advice = json.loads(capsys.readouterr().out)["text"]["steps"][0]["command"]
@@ -226,4 +213,4 @@ def test_a_users_file_among_the_examples_keeps_its_limits(
     monkeypatch.setattr(loading, "folder", lambda: tmp_path)
     (tmp_path / "README.md").write_text("[other](other.yaml)")
 
-    assert leadersim.load(write(tmp_path, "expect: {downtime: < 1s}"), protocol="raft").expect
+    assert leadersim.load(write_lease_scenario(tmp_path, "expect: {downtime: < 1s}"), protocol="raft").expect

@@ -18,7 +18,7 @@ BOUND = 0.01
 RATES = (-0.25, -0.05, -0.01, -0.001, 0.001, 0.01, 0.05, 0.25)
 
 
-def scenario(of: str, rate: float) -> dict[str, Any]:
+def with_wrong_clock(of: str, rate: float) -> dict[str, Any]:
     """Return a run in which the clocks of `of` are off by `rate`, from before the last renewals."""
     return {
         "schema": 2,
@@ -54,7 +54,7 @@ def test_overlap_is_the_difference_of_the_clocks(of: str, rate: float) -> None:
 
     A violation is outside the envelope if and only if the clock is off by more than the bound.
     """
-    result = run(scenario(of, rate), seed=4)
+    result = run(with_wrong_clock(of, rate), seed=4)
     expected = overlap_s(of, rate)
     measured = result.metrics["stale_leader_time"]
 

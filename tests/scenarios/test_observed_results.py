@@ -7,13 +7,10 @@ from typing import Any
 import pytest
 
 import leadersim
+from tests.support.runs import run
 
 RAFT = {"name": "raft", "nodes": 3}
 CLIENTS = {"name": "database-primary", "rate": "20/s"}
-
-
-def run(protocol: Any, duration: str, *faults: dict[str, Any], **more: Any) -> leadersim.Result:
-    return leadersim.run({"protocol": protocol, "duration": duration, "faults": list(faults), **more})
 
 
 def test_a_run_does_not_end_before_hanging_requests_are_overdue() -> None:

@@ -1,33 +1,28 @@
 """Election time, downtime and split brain have the right values, and the commands conclude rightly.
 
-The table of scenarios and values is tests/data/right_values.yaml.
+The table of scenarios and values is tests/data/reference_values.yaml.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable
 from pathlib import Path
 from statistics import fmean, median_low
-from typing import Any
 
 import pytest
 import yaml
 
 import leadersim
 from analysis.measures.columns import Row
-from leadersim import Scenario, Summary
+from leadersim import Summary
 from leadersim._addons.hosted import patroni
 from leadersim._cli.output.console import Exit
 from protocols.api import MS, SECOND
-from tests.support.paths import ROOT
+from tests.support.reference_values import CASES, Written, completed, load_completed, p50, swept
 from tests.support.screens import command
 
 pytestmark = pytest.mark.slow
 
-Written = dict[str, Any]
-CASES = yaml.safe_load((ROOT / "tests" / "data" / "right_values.yaml").read_text("utf-8"))
-NETWORK = {"latency": {"uniform": ["1ms", "3ms"]}}
 PER_RUN = {
     "downtime": "downtime",
     "split_brain": "split_brain_time",
@@ -39,31 +34,11 @@ PER_RUN = {
 """The metric behind each key of `per_run`."""
 
 
-def completed(written: Written) -> Written:
-    """Return a scenario with the keys that the table leaves out."""
-    return {"schema": 2, "network": NETWORK} | written
-
-
-def scenario(written: Written) -> Scenario:
-    """Return the validated scenario."""
-    return leadersim.from_dict(completed(written))
-
-
-def swept(written: Written, seeds: int) -> Summary:
-    """Return the summary of the seeds from 0."""
-    return leadersim.sweep(scenario(written), seeds=seeds, jobs=1).summaries[0]
-
-
 def saved(written: Written, folder: Path) -> Path:
     """Write a scenario to a file, for the command line."""
     path = folder / "scenario.yaml"
     path.write_text(yaml.safe_dump(completed(written), sort_keys=False), "utf-8")
     return path
-
-
-def p50(values: Iterable[float]) -> float:
-    """Return the nearest-rank median, to three significant digits."""
-    return float(f"{median_low(values):.3g}")
 
 
 # The table ------------------------------------------------------------------------------------------
@@ -111,7 +86,7 @@ def test_each_case_has_its_expected_leader_changes_and_figures(name: str) -> Non
 def test_stop_that_takes_the_successors_quorum_away_is_a_failure() -> None:
     """One member is still down after a crash when the leader hands over and exits."""
     faults = [{"at": "8s", "crash": "a follower", "restart_after": "5s"}, {"at": "10s", "stop": "leader"}]
-    result = leadersim.run(scenario({"duration": "20s", "protocol": "etcd-cluster", "faults": faults}))
+    result = leadersim.run(load_completed({"duration": "20s", "protocol": "etcd-cluster", "faults": faults}))
     handover, failure = result.metrics.facts.leader_changes
 
     assert handover.planned is True
@@ -160,7 +135,7 @@ def test_quiet_database_fails_over_as_fast_as_a_busy_one() -> None:
 
 def test_split_brain_of_a_restarted_master_is_blamed_on_its_crash() -> None:
     """The run fails although no write is lost after the restart."""
-    result = leadersim.run(scenario(CASES["sentinel-restart"]["scenario"]))
+    result = leadersim.run(load_completed(CASES["sentinel-restart"]["scenario"]))
 
     assert result.verdict.status == "fail"
     assert result.split_brain["fault"].tolist() == [0]
@@ -178,7 +153,7 @@ ISOLATED = {
 def test_compare_measures_an_isolated_holder_by_the_wait_for_its_successor() -> None:
     """A node that reaches nobody cannot serve, so a long lease is not an advantage."""
     protocols = ["kubernetes", "zookeeper", "lease", "lock-server"]
-    sweep = leadersim.compare(scenario(ISOLATED), protocols, seeds=10, jobs=1)
+    sweep = leadersim.compare(load_completed(ISOLATED), protocols, seeds=10, jobs=1)
     by_protocol = {summary.protocol: summary for summary in sweep.summaries}
 
     # ZooKeeper's session lasts 10 s, Kubernetes' lease 15 s, and the others 30 s.
@@ -190,7 +165,7 @@ def test_compare_measures_an_isolated_holder_by_the_wait_for_its_successor() -> 
 def test_compare_charges_a_long_lease_in_full() -> None:
     """The successor waits for two thirds to all of the TTL, and for up to one poll of a second."""
     written = ISOLATED | {"protocol": "lock-server"}
-    sweep = leadersim.compare(scenario(written), vary={"protocol.ttl": ["60s", "6s"]}, seeds=20, jobs=1)
+    sweep = leadersim.compare(load_completed(written), vary={"protocol.ttl": ["60s", "6s"]}, seeds=20, jobs=1)
 
     for summary, ttl_s in zip(sweep.summaries, (60, 6), strict=True):
         downtimes = summary.values("downtime").values()
@@ -217,7 +192,7 @@ def runs_that_a_fault_missed(summary: Summary) -> set[int]:
 
 
 def test_random_fault_that_finds_no_leader_in_a_few_runs_is_a_valid_sample() -> None:
-    sweep = leadersim.compare(scenario(RANDOM), ["kubernetes", "lock-server"], seeds=30, jobs=1)
+    sweep = leadersim.compare(load_completed(RANDOM), ["kubernetes", "lock-server"], seeds=30, jobs=1)
 
     assert runs_that_a_fault_missed(sweep.summaries[0])
     assert [summary.status for summary in sweep.summaries] == ["pass", "pass"]
@@ -227,7 +202,9 @@ def test_random_fault_that_finds_no_leader_in_a_few_runs_is_a_valid_sample() -> 
 def test_random_faults_cost_raft_less_than_a_lease() -> None:
     """Raft elects within a second, and Kubernetes' lease lasts 15 s. Some runs end in an outage."""
     raft = {"name": "raft", "check_quorum": True, "leader_lease_timeout": "120ms"}  # against split brain
-    sweep = leadersim.compare(scenario(RANDOM), {"kubernetes": "kubernetes", "raft": raft}, seeds=5, jobs=1)
+    sweep = leadersim.compare(
+        load_completed(RANDOM), {"kubernetes": "kubernetes", "raft": raft}, seeds=5, jobs=1
+    )
 
     assert sweep.configurations.set_index("protocol")["downtime"].idxmin() == "raft"
     assert sweep.summary.status == "pass"

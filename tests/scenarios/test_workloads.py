@@ -24,7 +24,9 @@ SPLIT_BRAIN_ANOMALY = {
 """The anomaly that split brain causes in each workload."""
 
 
-def scenario(protocol: str, job: str, fenced: bool, *faults: dict[str, Any], **parts: Any) -> dict[str, Any]:
+def workload_scenario(
+    protocol: str, job: str, fenced: bool, *faults: dict[str, Any], **parts: Any
+) -> dict[str, Any]:
     """Return a scenario of a few seconds."""
     return {
         "schema": 2,
@@ -51,7 +53,7 @@ def test_every_workload_runs_on_every_protocol(protocol: str, fenced: bool) -> N
     """
     assert set(WORK) == set(workloads.names())
     for workload in WORK:
-        result = run(scenario(protocol, workload, fenced, duration="6s"), seed=3)
+        result = run(workload_scenario(protocol, workload, fenced, duration="6s"), seed=3)
         spec = workloads.get(workload)
         anomalies = [anomaly_metric(name) for name in spec.anomalies if ANOMALIES[name].unit == "count"]
 
@@ -75,7 +77,7 @@ def test_paused_leader_causes_anomalies_unless_it_is_fenced(protocol: str, workl
     """There are four pauses of two leases each. Fencing rejects no rightful leader, so as much is written."""
 
     def done(fenced: bool) -> tuple[Any, Any]:
-        described = scenario(protocol, workload, fenced, PAUSES, duration="30s")
+        described = workload_scenario(protocol, workload, fenced, PAUSES, duration="30s")
         metrics = run(described, seed=5).metrics
         return metrics[anomaly_metric(SPLIT_BRAIN_ANOMALY[workload])], metrics["accepted_writes"]
 
@@ -93,7 +95,7 @@ RESIGNING = ("lease", "etcd", "lock-server", "redlock", "zookeeper")
 def test_holder_that_resigns_hands_the_lock_over(protocol: str) -> None:
     """Contenders take turns, there are no anomalies, and the handover time is measured."""
     lock = {"name": "distributed-lock", "hold": ["0s", "100ms"]}
-    described = scenario(protocol, "distributed-lock", False, workload=lock, duration="10s")
+    described = workload_scenario(protocol, "distributed-lock", False, workload=lock, duration="10s")
     result = run(described, seed=2)
 
     assert len(result.leaderships) > 3

@@ -20,7 +20,7 @@ pytestmark = pytest.mark.slow
 CRASH = {"at": "20s", "crash": "leader", "restart_after": "30s"}
 
 
-def run(case: str, *faults: dict[str, Any]) -> leadersim.Result:
+def run_service(case: str, *faults: dict[str, Any]) -> leadersim.Result:
     """Run a service of `cases` for a minute."""
     protocol = {"protocol": {"name": f"tests.addons.hosted.cases.together:{case}"}}
     return leadersim.run(lock_scenario("", list(faults)) | protocol)
@@ -33,7 +33,7 @@ def of(kind: type, result: leadersim.Result) -> list[Any]:
 
 def test_the_documented_example_holds_under_a_pause() -> None:
     """The leadership ends at its deadline. On resuming, Redis tells the service that it has lost the lock."""
-    result = run("careful", {"at": "20s", "pause": "leader", "for": "30s"})
+    result = run_service("careful", {"at": "20s", "pause": "leader", "for": "30s"})
     source = (ROOT / "tests" / "addons" / "hosted" / "cases" / "careful.py").read_text()
 
     assert source[source.index("def main") :] in (ROOT / "docs" / "guides" / "service.md").read_text()
@@ -47,7 +47,7 @@ def test_an_exit_during_a_partition_frees_the_advisory_lock_afterwards() -> None
     The holder's next query leaves within 2 s of the cut. Its first retransmission after the partition comes
     64 timeouts of 200 to 220 ms later, and the FIN follows it.
     """
-    result = run("exit_in_partition", {"at": "10s", "isolate": "leader", "for": "10s"})
+    result = run_service("exit_in_partition", {"at": "10s", "isolate": "leader", "for": "10s"})
 
     assert result.verdict.status == "pass"
     first, second = of(BecameLeader, result)
@@ -58,7 +58,7 @@ def test_an_exit_during_a_partition_frees_the_advisory_lock_afterwards() -> None
 @pytest.mark.parametrize("case", ["library_writes", "pod_name", "with_httpx"])
 def test_one_node_leads_a_run_without_faults(case: str) -> None:
     """A write counts for its caller only, each node has its HOSTNAME, and trio is optional for httpx."""
-    result = run(case)
+    result = run_service(case)
 
     assert result.verdict.status == "pass"
     assert len(of(BecameLeader, result)) == 1
@@ -71,7 +71,7 @@ def test_one_node_leads_a_run_without_faults(case: str) -> None:
 )
 def test_a_programming_error_fails_the_run(case: str, exception: str) -> None:
     """The run fails although there is one leader throughout."""
-    result = run(case)
+    result = run_service(case)
 
     assert result.verdict.status == "fail"
     assert [violation.property for violation in result.violations] == ["uncaught_exception"]
@@ -80,14 +80,14 @@ def test_a_programming_error_fails_the_run(case: str, exception: str) -> None:
 
 def test_a_service_that_releases_its_lock_at_sigterm_hands_over_at_once() -> None:
     """The standbys ask twice a second, and the lease would last 20 s."""
-    result = run("releasing", {"at": "20s", "stop": "leader", "restart_after": "30s"})
+    result = run_service("releasing", {"at": "20s", "stop": "leader", "restart_after": "30s"})
 
     assert (result.metrics["handover_time"] or 20) < 1
 
 
 def test_os_exit_ends_only_that_program() -> None:
     """The exit is reported, and does not fail the run."""
-    result = run("exiting", {"at": "20s", "isolate": "leader", "for": "30s"})
+    result = run_service("exiting", {"at": "20s", "isolate": "leader", "for": "30s"})
 
     assert of(Exited, result)[0].reason == "exited with status 0"
     assert of(ProcessRaised, result)[0].traceback.endswith("os._exit(0)\n")
@@ -98,7 +98,7 @@ def test_os_exit_ends_only_that_program() -> None:
 @pytest.mark.parametrize("case", ["background_thread", "with_django", "with_fastapi", "in_cluster"])
 def test_another_node_takes_over_after_a_crash(case: str) -> None:
     """No program ends by itself or raises."""
-    result = run(case, CRASH)
+    result = run_service(case, CRASH)
 
     assert result.verdict.status == "pass"
     assert result.metrics["leader_changes"] == 1
@@ -129,7 +129,7 @@ def test_a_known_bug_fails_only_the_version_that_has_it(
     case: str, buggy: str, faults: list[dict[str, Any]], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Each bug leaves the lock with a holder that does not use it. The test installs the old version."""
-    assert run(case, *faults).verdict.status == "pass"
+    assert run_service(case, *faults).verdict.status == "pass"
 
     subprocess.run(
         [sys.executable, "-m", "pip", "install", "-q", "--no-deps", "-t", tmp_path, buggy], check=True
@@ -137,4 +137,4 @@ def test_a_known_bug_fails_only_the_version_that_has_it(
     monkeypatch.syspath_prepend(tmp_path)
     monkeypatch.setattr(fork_server, "_servers", {})
 
-    assert run(case, *faults).verdict.status == "fail"
+    assert run_service(case, *faults).verdict.status == "fail"

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import time
-from typing import Any
 
 import pytest
 
@@ -11,6 +10,7 @@ import leadersim
 from leadersim.errors import NotSimulated, ScenarioError
 from sim.trace.records import BecameLeader, LockDeleted, Violated
 from tests.addons.hosted.patroni import support
+from tests.support.runs import run
 
 pytestmark = pytest.mark.slow
 DELETE = {"at": "5s", "delete_lock": "leader"}
@@ -48,13 +48,9 @@ def standing_by() -> None:
 STANDING_BY = leadersim.service(standing_by, {"redis": leadersim.servers.redis})
 
 
-def scenario(protocol: str, fault: dict[str, Any]) -> dict[str, Any]:
-    return {"duration": "12s", "protocol": protocol, "faults": [fault]}
-
-
 @pytest.mark.parametrize("library", ["redis_threads", "kubernetes_threads", "kazoo_election", "etcd3gw_lock"])
 def test_the_lock_of_a_library_is_found_and_the_library_is_not_blamed(library: str) -> None:
-    records = leadersim.run(scenario(f"validation.gallery.hardened.{library}:SPEC", DELETE)).records
+    records = run(f"validation.gallery.hardened.{library}:SPEC", "12s", DELETE).records
     holder = next(record for record in records if type(record) is BecameLeader)
 
     assert [record.node for record in records if type(record) is LockDeleted] == [holder.node]
@@ -63,19 +59,19 @@ def test_the_lock_of_a_library_is_found_and_the_library_is_not_blamed(library: s
 
 def test_of_several_keys_the_user_must_name_the_lock() -> None:
     with pytest.raises(NotSimulated, match="key:"):
-        leadersim.run(scenario(f"{__name__}:REGISTERING", DELETE))
-    result = leadersim.run(scenario(f"{__name__}:REGISTERING", DELETE | {"key": "lock"}))
+        run(f"{__name__}:REGISTERING", "12s", DELETE)
+    result = run(f"{__name__}:REGISTERING", "12s", DELETE | {"key": "lock"})
 
     assert result.metrics["split_brain_time"] == pytest.approx(12 - 5, abs=1.05)
 
 
 def test_the_older_key_of_a_standby_is_not_taken_for_the_lock() -> None:
-    assert leadersim.run(scenario(f"{__name__}:STANDING_BY", DELETE)).metrics["split_brain_incidents"] == 1
+    assert run(f"{__name__}:STANDING_BY", "12s", DELETE).metrics["split_brain_incidents"] == 1
 
 
 def test_a_lock_in_postgres_is_refused() -> None:
     with pytest.raises(ScenarioError, match=r"faults\.delete_lock:"):
-        leadersim.run(scenario("validation.gallery.hardened.psycopg_advisory:SPEC", DELETE))
+        run("validation.gallery.hardened.psycopg_advisory:SPEC", "12s", DELETE)
 
 
 @support.needs_patroni
@@ -83,7 +79,7 @@ def test_a_lock_in_postgres_is_refused() -> None:
 def test_the_primary_of_patroni_takes_its_deleted_key_again(store: str) -> None:
     """The replicas ask it over its REST API, and do not race for the key while it is alive."""
     faults = ({"at": at, "delete_lock": "leader"} for at in ("12s", "22s"))
-    result = leadersim.run(support.scenario(*faults, duration="25s", store=store, **support.SHORT))
+    result = leadersim.run(support.patroni_scenario(*faults, duration="25s", store=store, **support.SHORT))
     ((_, primary),) = support.primaries(result)
 
     assert [record.node for record in result.records if type(record) is LockDeleted] == [primary, primary]

@@ -48,7 +48,7 @@ def real() -> dict[str, Future[Outcome]]:
         return {name: pool.submit(run_real, name) for name in programs.PROGRAMS}
 
 
-def scenario(name: str, faults: list[dict[str, Any]]) -> dict[str, Any]:
+def program_scenario(name: str, faults: list[dict[str, Any]]) -> dict[str, Any]:
     """Return a scenario that runs one program once."""
     return {
         "schema": 2,
@@ -68,7 +68,7 @@ def output(tmp_path_factory: pytest.TempPathFactory) -> Iterator[IO[str]]:
         stderr = os.dup(2)
         os.dup2(file.fileno(), 2)
         try:
-            leadersim.run(scenario("exit_with_a_message", []))
+            leadersim.run(program_scenario("exit_with_a_message", []))
         finally:
             os.dup2(stderr, 2)
             os.close(stderr)
@@ -83,7 +83,7 @@ def test_hosted_program_agrees_with_a_real_process(
     """The real process is the oracle, so no expected value is written down."""
     expected = real[name].result()
     faults = [{"at": "100ms", **FAULTS[line]} for line in expected[0] if line in FAULTS]
-    records = leadersim.run(scenario(name, faults), trace="full").records
+    records = leadersim.run(program_scenario(name, faults), trace="full").records
     said = [line.partition("said: ")[2].rstrip() for line in output.read().splitlines() if "  said: " in line]
     reason = next((record.reason for record in records if type(record) is LostLeadership), "still running")
     statuses = {"crashed": -signal.SIGTERM, "killed by SIGTERM": -signal.SIGTERM, "ended by KeyError": 1}

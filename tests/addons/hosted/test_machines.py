@@ -14,7 +14,7 @@ from leadersim.errors import NotSimulated
 from sim.trace.records import Crashed, LostLeadership, ProcessRaised
 
 
-def run(
+def run_program(
     program: str, *faults: dict[str, Any], seed: int = 1, argument: str = "", spec: str = "SPEC", **keys: Any
 ) -> leadersim.Result:
     """Run a function of `machines.py` on two nodes, which only a fault restarts."""
@@ -43,7 +43,7 @@ def returned(result: leadersim.Result) -> dict[str, Any]:
 @pytest.mark.slow
 def test_environment_logging_packages_and_files_belong_to_one_node() -> None:
     """The handler that the module adds on import is there once, although the simulator imports it too."""
-    assert returned(run("configuration")) == {
+    assert returned(run_program("configuration")) == {
         "n1": ({"n1"}, (1, 1, 10, False), 1, True),
         "n2": ({"n2"}, (1, 1, 20, False), 2, True),
     }
@@ -61,20 +61,20 @@ def test_a_crash_loses_buffers_and_a_power_failure_what_was_not_synced(
     fault: str, left: dict[str, str]
 ) -> None:
     """The page cache belongs to the machine."""
-    assert returned(run("files", {"at": "1s", fault: "n1", "restart_after": "1s"})) == {"n1": left}
+    assert returned(run_program("files", {"at": "1s", fault: "n1", "restart_after": "1s"})) == {"n1": left}
 
 
 def test_fsync_waits_for_the_disk() -> None:
     """The fsync starts at 2 s, and the stall ends at 6 s."""
     stall = {"at": "1s", "disk": {"of": "n1", "stall": True}, "for": "5s"}
 
-    assert returned(run("fsync", stall)) == {"n1": 4, "n2": 0}
+    assert returned(run_program("fsync", stall)) == {"n1": 4, "n2": 0}
 
 
 def test_data_that_arrives_during_a_pause_beats_the_timeout() -> None:
     """poll(2) looks at its descriptors before its timeout. The seed decides what a node resumes with."""
     for seed in range(4):
-        result = run("data_during_a_pause", {"at": "1s", "pause": "n1", "for": "9s"}, seed=seed)
+        result = run_program("data_during_a_pause", {"at": "1s", "pause": "n1", "for": "9s"}, seed=seed)
         assert returned(result)["n1"] == b"x"
 
 
@@ -83,24 +83,24 @@ def test_keep_alive_notices_a_frozen_machine_but_not_a_paused_process(
     fault: str, seconds: int | None
 ) -> None:
     """The time is that of tcp(7)."""
-    assert returned(run("keep_alive", {"at": "1s", fault: "n2", "for": "20s"})).get("n1") == seconds
+    assert returned(run_program("keep_alive", {"at": "1s", fault: "n2", "for": "20s"})).get("n1") == seconds
 
 
 def test_what_was_sent_before_an_exit_arrives() -> None:
     """The kernel retransmits it."""
     for seed in range(3):
-        assert returned(run("last_words", seed=seed, network={"loss": "5%"})) == {"n1": 20, "n2": 20}
+        assert returned(run_program("last_words", seed=seed, network={"loss": "5%"})) == {"n1": 20, "n2": 20}
 
 
 def test_other_nodes_cannot_reach_the_loopback_interface() -> None:
     """A health endpoint on 127.0.0.1 is a common mistake."""
-    assert returned(run("loopback"))["n1"] == [0, errno.ECONNREFUSED]
+    assert returned(run_program("loopback"))["n1"] == [0, errno.ECONNREFUSED]
 
 
 def test_a_node_describes_itself_and_not_this_computer() -> None:
     """In cgroups(7), "0::/" is the root of the unified hierarchy. A reboot changes only the boot id."""
-    first = returned(run("probing"))
-    rebooted = returned(run("probing", {"at": "1s", "power_off": "n1", "restart_after": "1s"}))["n1"]
+    first = returned(run_program("probing"))
+    rebooted = returned(run_program("probing", {"at": "1s", "power_off": "n1", "restart_after": "1s"}))["n1"]
 
     assert (first["n1"]["markers"], first["n1"]["cgroups"], first["n1"]["own link"]) == ([], {"0::/\n"}, True)
     assert len(first["n1"]["processors"]) == 1
@@ -109,7 +109,7 @@ def test_a_node_describes_itself_and_not_this_computer() -> None:
 
 
 def test_a_library_can_study_its_own_process() -> None:
-    assert returned(run("locking_a_file")) == {"n1": True, "n2": True}
+    assert returned(run_program("locking_a_file")) == {"n1": True, "n2": True}
 
 
 def test_an_import_that_needs_an_unknown_file_is_refused(tmp_path: Path) -> None:
@@ -117,9 +117,9 @@ def test_an_import_that_needs_an_unknown_file_is_refused(tmp_path: Path) -> None
     (tmp_path / "needy.py").write_text("open('/proc/uptime')")
     (tmp_path / "modest.py").write_text("try: open('/proc/uptime')\nexcept FileNotFoundError: pass")
 
-    assert returned(run("importing", argument=f"modest {tmp_path}"))["n1"] is None
+    assert returned(run_program("importing", argument=f"modest {tmp_path}"))["n1"] is None
     with pytest.raises(NotSimulated, match="/proc/uptime"):
-        run("importing", argument=f"needy {tmp_path}")
+        run_program("importing", argument=f"needy {tmp_path}")
 
 
 @pytest.mark.parametrize(
@@ -138,7 +138,7 @@ def test_writes_that_would_bypass_the_simulated_disk_are_refused(
     (tmp_path / "bypassing.py").write_text(code)
 
     with pytest.raises(NotSimulated, match=refused):
-        run("importing", argument=f"bypassing {tmp_path}")
+        run_program("importing", argument=f"bypassing {tmp_path}")
 
 
 def test_sendmsg_sends_a_datagram_to_its_address(tmp_path: Path) -> None:
@@ -149,7 +149,7 @@ def test_sendmsg_sends_a_datagram_to_its_address(tmp_path: Path) -> None:
         "assert udp.sendmsg([b'a', b'b'], [], 0, ('n1', 7000)) == 2\n"
     )
 
-    assert returned(run("importing", argument=f"gathering {tmp_path}"))["n1"] is None
+    assert returned(run_program("importing", argument=f"gathering {tmp_path}"))["n1"] is None
 
 
 def test_a_package_with_an_extension_module_at_any_depth_is_loaded_once(tmp_path: Path) -> None:
@@ -159,8 +159,8 @@ def test_a_package_with_an_extension_module_at_any_depth_is_loaded_once(tmp_path
         (tmp_path / package / folder / "_rust.abi3.so").touch()
         (tmp_path / package / "__init__.py").write_text("users = []")
 
-    assert sorted(returned(run("counting_users", argument=f"compiled {tmp_path}")).values()) == [1, 2]
-    assert sorted(returned(run("counting_users", argument=f"pure {tmp_path}")).values()) == [1, 1]
+    assert sorted(returned(run_program("counting_users", argument=f"compiled {tmp_path}")).values()) == [1, 2]
+    assert sorted(returned(run_program("counting_users", argument=f"pure {tmp_path}")).values()) == [1, 1]
 
 
 @pytest.mark.parametrize("how", ["blocking", "half-closed", "streams"])
@@ -170,34 +170,34 @@ def test_a_package_with_an_extension_module_at_any_depth_is_loaded_once(tmp_path
 def test_a_loss_is_a_reset_although_the_server_closes_the_connection(how: str, loss: dict[str, str]) -> None:
     """TCP delivers FIN only after all data, so a clean end of file would mean that there was no reply."""
     fault = {"when": {"event": "request_sent", "request": "hello", "nth": 1}, **loss}
-    outcomes = returned(run("asking_once", fault, argument=how, spec="WITH_ECHO"))
+    outcomes = returned(run_program("asking_once", fault, argument=how, spec="WITH_ECHO"))
 
     assert set(outcomes.values()) == {"ConnectionResetError", b"hello"}
 
 
 @pytest.mark.parametrize("host", ["api", "kubernetes.default", "kubernetes.default.svc.cluster.local"])
 def test_kubernetes_has_its_usual_names_and_ports(host: str) -> None:
-    result = run("connecting", argument=f"{host} 443 6443 8080", spec="WITH_KUBERNETES")
+    result = run_program("connecting", argument=f"{host} 443 6443 8080", spec="WITH_KUBERNETES")
 
     assert returned(result) == {"n1": None, "n2": None}
 
 
 @pytest.mark.slow
 def test_programs_start_when_an_ensemble_serves() -> None:
-    zookeeper = run("connecting", argument="zookeeper 2181", spec="WITH_ZOOKEEPER")
+    zookeeper = run_program("connecting", argument="zookeeper 2181", spec="WITH_ZOOKEEPER")
 
     assert returned(zookeeper) == {"n1": None, "n2": None}
-    assert returned(run("asking_etcd", spec="WITH_ETCD")) == {"n1": True, "n2": True}
+    assert returned(run_program("asking_etcd", spec="WITH_ETCD")) == {"n1": True, "n2": True}
 
 
 def test_programs_meet_an_ensemble_that_a_fault_keeps_from_serving() -> None:
-    result = run("asking_etcd", {"at": "0s", "crash": ["s2", "s3"]}, spec="WITH_ETCD")
+    result = run_program("asking_etcd", {"at": "0s", "crash": ["s2", "s3"]}, spec="WITH_ETCD")
 
     assert returned(result) == {"n1": False, "n2": False}
 
 
 def test_a_failed_run_shows_a_few_logged_errors_once_each_and_escaped() -> None:
-    result = run("logging_errors")
+    result = run_program("logging_errors")
     logged = [each.fields for each in result.verdict.findings if each.code == "error-logged"]
 
     assert [each["pattern"] for each in logged[:2]] == ["TypeError", "IndexError"]
@@ -208,7 +208,7 @@ def test_a_failed_run_shows_a_few_logged_errors_once_each_and_escaped() -> None:
 
 
 def test_a_run_that_passes_shows_no_logged_errors() -> None:
-    verdict = run("logging_errors", argument="leads").verdict
+    verdict = run_program("logging_errors", argument="leads").verdict
 
     assert verdict.ok
     assert "error-logged" not in {finding.code for finding in verdict.findings}
@@ -216,19 +216,19 @@ def test_a_run_that_passes_shows_no_logged_errors() -> None:
 
 def test_tls_connects_and_encrypts_nothing() -> None:
     """The server is a plain one."""
-    assert returned(run("tls")) == {"n1": (b"one", b"two")}
+    assert returned(run_program("tls")) == {"n1": (b"one", b"two")}
 
 
 def test_a_process_that_ignores_sigterm_is_killed_after_the_grace_period() -> None:
     """A kubelet does the same."""
-    result = run("ignoring_sigterm", {"at": "1s", "stop": "n1", "grace_period": "5s"})
+    result = run_program("ignoring_sigterm", {"at": "1s", "stop": "n1", "grace_period": "5s"})
 
     assert [record.at_ns for record in result.records if type(record) is Crashed] == [6 * 10**9]
 
 
 def test_a_boolean_that_depends_on_the_clock_ends_on_time() -> None:
     """The leadership ends on time even during a pause, before the successor begins one millisecond later."""
-    result = run("looking_at_the_clock", {"at": "1s", "pause": "n1", "for": "9s"})
+    result = run_program("looking_at_the_clock", {"at": "1s", "pause": "n1", "for": "9s"})
     ends = [record.at_ns / 1e9 for record in result.records if type(record) is LostLeadership]
 
     assert ends == pytest.approx([3, 6], abs=0.015)
@@ -238,7 +238,7 @@ def test_a_boolean_that_depends_on_the_clock_ends_on_time() -> None:
 @pytest.mark.parametrize("faults", [[], [{"at": "5s", "crash": "n1"}]], ids=["run ends", "process ends"])
 def test_uncaught_exceptions_are_found_in_threads_tasks_and_pools(faults: list[dict[str, Any]]) -> None:
     """Only built-in ones other than OSError are violations."""
-    result = run("raising", *faults)
+    result = run_program("raising", *faults)
     found = [record for record in result.records if type(record) is ProcessRaised and record.node == "n1"]
 
     assert sorted((record.exception, record.message, record.fatal) for record in found) == [
@@ -260,7 +260,7 @@ def test_other_event_loops_are_refused(module: str) -> None:
     with pytest.raises(
         NotSimulated, match=rf"^n1: {module} is not simulated \(called at .*machines.py:\d+.*; "
     ):
-        run("importing", argument=module)
+        run_program("importing", argument=module)
 
 
 def test_redis_forgets_the_blocking_command_of_a_killed_client() -> None:

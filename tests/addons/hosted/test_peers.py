@@ -14,6 +14,7 @@ from leadersim.errors import UserError
 from protocols.api import SECOND
 from sim.trace.records import BecameLeader, Message
 from tests.addons.hosted import peers
+from tests.support.runs import run_without_warm_up
 from tests.support.verdicts import list_failed_properties
 
 MODULE = peers.__name__
@@ -23,16 +24,10 @@ SLOW_VOTER = {"at": "0s", "clock": {"of": "n3", "rate": "-90%"}, "for": "3s"}
 """With `APART`, n1 and n2 both campaign in term 1, and n3 only votes."""
 
 
-def run(name: str, *faults: dict[str, Any], **settings: Any) -> leadersim.Result:
+def run_peers(name: str, *faults: dict[str, Any], **settings: Any) -> leadersim.Result:
+    """Run the service of that name in `peers.py` for 5 s."""
     protocol = {"name": f"{MODULE}:{name}", **settings}
-    scenario = {
-        "warm_up": "0s",
-        "duration": "5s",
-        "protocol": protocol,
-        "network": {"latency": "2ms"},
-        "expect": "safety",
-    }
-    return leadersim.run(scenario | {"faults": list(faults)})
+    return run_without_warm_up(protocol, "5s", *faults, network={"latency": "2ms"}, expect="safety")
 
 
 def restart_of_voter(action: str) -> dict[str, Any]:
@@ -41,14 +36,14 @@ def restart_of_voter(action: str) -> dict[str, Any]:
 
 @pytest.mark.slow
 def test_two_leaders_in_one_term_count_despite_partitions_and_clocks() -> None:
-    assert list_failed_properties(run("SPEC", APART, SLOW_VOTER, bug="double_vote").verdict) == (
+    assert list_failed_properties(run_peers("SPEC", APART, SLOW_VOTER, bug="double_vote").verdict) == (
         "election_safety",
     )
 
 
 @pytest.mark.parametrize("tcp", [False, True])
 def test_leaders_of_different_terms_may_overlap(tcp: bool) -> None:
-    result = run("SPEC", ISOLATION, tcp=tcp)
+    result = run_peers("SPEC", ISOLATION, tcp=tcp)
 
     assert result.metrics["split_brain_incidents"]
     assert result.verdict.violations == ()
@@ -62,7 +57,7 @@ def test_leaders_of_different_terms_may_overlap(tcp: bool) -> None:
 def test_other_peers_are_judged_like_the_clients_of_a_lock(
     name: str, claim: str, is_guaranteed: bool
 ) -> None:
-    verdict = run(name, ISOLATION, claim=claim).verdict
+    verdict = run_peers(name, ISOLATION, claim=claim).verdict
 
     assert [each.property for each in verdict.violations] == ["exclusive_leadership"]
     assert bool(list_failed_properties(verdict)) == is_guaranteed
@@ -81,14 +76,14 @@ def test_other_peers_are_judged_like_the_clients_of_a_lock(
 def test_only_a_declared_loss_of_state_breaks_an_assumption(
     name: str, bug: str, action: str, is_guaranteed: bool
 ) -> None:
-    verdict = run(name, APART, SLOW_VOTER, restart_of_voter(action), bug=bug).verdict
+    verdict = run_peers(name, APART, SLOW_VOTER, restart_of_voter(action), bug=bug).verdict
 
     assert "election_safety" in {each.property for each in verdict.violations}
     assert ("election_safety" in list_failed_properties(verdict)) == is_guaranteed
 
 
 def test_peers_without_state_keep_their_guarantee_until_one_restarts() -> None:
-    assert list_failed_properties(run("IN_MEMORY", APART, SLOW_VOTER, bug="double_vote").verdict) == (
+    assert list_failed_properties(run_peers("IN_MEMORY", APART, SLOW_VOTER, bug="double_vote").verdict) == (
         "election_safety",
     )
 
@@ -98,7 +93,7 @@ def test_late_votes_may_elect_the_leader_of_an_old_term() -> None:
     slow = {"at": "0s", "clock": {"of": ["n2", "n3"], "rate": "-60%"}, "for": "5s"}
     held = {"at": "0s", "cut": {"from": "all", "to": "n1"}, "mode": "hold", "for": "4s"}
     frozen = {"when": {"event": "received"}, "clock": {"of": "n1", "rate": "-99%"}, "for": "4s"}
-    result = run("SPEC", slow, held, frozen)
+    result = run_peers("SPEC", slow, held, frozen)
 
     terms = [record.term for record in result.records if type(record) is BecameLeader]
     assert terms[:2] == [2, 1]
@@ -109,7 +104,7 @@ def test_a_rank_is_no_term() -> None:
     """n3 leads first. After the restart, only n1 and n2 can."""
     slow = {"at": "0s", "clock": {"of": ["n1", "n2"], "rate": "-90%"}, "for": "1s"}
     restart = {"at": "2s", "crash": ["n1", "n2"], "restart_after": "1ms"}
-    verdict = run("SPEC", slow, restart, {"at": "2s", "crash": "n3"}, claim="rank").verdict
+    verdict = run_peers("SPEC", slow, restart, {"at": "2s", "crash": "n3"}, claim="rank").verdict
 
     assert list_failed_properties(verdict) == ("token_order",), "it counts despite the slow clocks"
 
@@ -117,7 +112,7 @@ def test_a_rank_is_no_term() -> None:
 def test_a_lower_token_long_after_a_higher_one_is_no_late_election() -> None:
     """n3 leads first, since the others begin their timeouts again. They have then run for long enough."""
     late = {"at": "299ms", "crash": ["n1", "n2"], "restart_after": "1ms"}
-    verdict = run("TIMED", late, {"at": "3s", "crash": "n3"}, claim="rank").verdict
+    verdict = run_peers("TIMED", late, {"at": "3s", "crash": "n3"}, claim="rank").verdict
 
     assert [each.property for each in verdict.violations] == ["token_order"]
 
@@ -125,7 +120,7 @@ def test_a_lower_token_long_after_a_higher_one_is_no_late_election() -> None:
 def test_two_leaders_at_a_time_count_despite_lost_state() -> None:
     restart = {"at": "100ms", "crash": "n1", "restart_after": "1ms"}
 
-    assert list_failed_properties(run("IN_MEMORY", restart, ISOLATION, claim="deadline").verdict) == (
+    assert list_failed_properties(run_peers("IN_MEMORY", restart, ISOLATION, claim="deadline").verdict) == (
         "exclusive_leadership",
     )
 
@@ -133,7 +128,7 @@ def test_two_leaders_at_a_time_count_despite_lost_state() -> None:
 @pytest.mark.slow
 def test_many_saves_in_one_instant_do_not_end_the_run() -> None:
     """The times of its files count as readings of the clock, after many of which a thread must sleep."""
-    result = run("MANY_SAVES")
+    result = run_peers("MANY_SAVES")
 
     assert not result.verdict.violations
 

@@ -8,7 +8,7 @@ from logging import Filter as Mixin  # any plain class that exists before the pr
 import pytest
 
 from leadersim import leading, service
-from tests.addons.hosted.servers.support import run
+from tests.addons.hosted.servers.support import run_with_store
 
 
 class Name(Mixin, str):
@@ -29,4 +29,4 @@ SPEC = service(main, {})
 
 @pytest.mark.slow
 def test_a_mixin_does_not_hide_the_hash_of_a_later_base() -> None:
-    assert len(run(f"{__name__}:SPEC", duration_s=1, nodes=1).leaderships) == 1
+    assert len(run_with_store(f"{__name__}:SPEC", duration_s=1, nodes=1).leaderships) == 1

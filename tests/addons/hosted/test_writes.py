@@ -9,7 +9,7 @@ from leadersim.errors import NotSimulated
 from tests.addons.hosted.cases import billing
 
 
-def run(name: str, expected: str = "") -> leadersim.Result:
+def run_billing(name: str, expected: str = "") -> leadersim.Result:
     """Run the service that lists `name`."""
     spec = f"{billing.__name__}:SPEC_{name.replace('.', '_')}"
     protocol = {"name": spec, "nodes": 1, "target": name, "expected": expected}
@@ -20,7 +20,7 @@ def run(name: str, expected: str = "") -> leadersim.Result:
 @pytest.mark.parametrize("name", billing.CALLS)
 def test_a_call_counts_however_the_function_is_reached(name: str) -> None:
     """The service asserts that the call returns what it does outside the simulation."""
-    result = run(name, repr(billing.CALLS[name]()))
+    result = run_billing(name, repr(billing.CALLS[name]()))
 
     assert result.writes_accepted == 1
     assert list(result.violations) == []
@@ -30,4 +30,4 @@ def test_a_call_counts_however_the_function_is_reached(name: str) -> None:
 def test_a_callable_without_code_of_its_own_is_refused(name: str) -> None:
     """Replacing it would change its type and miss the references to it."""
     with pytest.raises(NotSimulated, match=f"writes: the calls of .*:{name} cannot be counted; list "):
-        run(name)
+        run_billing(name)

@@ -53,7 +53,7 @@ def named(spec: ProtocolSpec) -> str:
     return name
 
 
-def scenario(protocol: str, **keys: Any) -> dict[str, Any]:
+def four_seconds_of(protocol: str, **keys: Any) -> dict[str, Any]:
     return {"schema": 2, "duration": "4s", "protocol": {"name": protocol}, **keys}
 
 
@@ -78,7 +78,7 @@ def test_a_library_fails_over_and_keeps_the_writes_of_its_clients() -> None:
         "expect": {"violations.linearizability": 0, "leader_changes": 1},
     }
 
-    result = leadersim.run(scenario(CORRECT, **keys))
+    result = leadersim.run(four_seconds_of(CORRECT, **keys))
 
     assert result.verdict.status == "pass"
     # The last heartbeat is at most a tick old, and a follower waits for 10 to 19 ticks.
@@ -86,11 +86,11 @@ def test_a_library_fails_over_and_keeps_the_writes_of_its_clients() -> None:
 
 
 def test_a_leader_that_appends_no_entry_of_its_own_serves_without_a_workload() -> None:
-    assert leadersim.run(scenario(named(specs.wrap("no-first-entry")))).verdict.status == "pass"
+    assert leadersim.run(four_seconds_of(named(specs.wrap("no-first-entry")))).verdict.status == "pass"
 
 
 def test_the_same_seed_gives_the_same_digest_with_a_new_adapter() -> None:
-    digests = [leadersim.run(scenario(named(specs.wrap()))).digest for _ in range(2)]
+    digests = [leadersim.run(four_seconds_of(named(specs.wrap()))).digest for _ in range(2)]
 
     assert digests[0] == digests[1]
 
@@ -162,7 +162,7 @@ def test_a_correct_library_raises_no_alarm() -> None:
 
 @pytest.mark.slow
 def test_a_panic_fails_the_run_and_is_shown(tmp_path: Path) -> None:
-    (tmp_path / "plain.yaml").write_text(json.dumps(scenario("raft")))
+    (tmp_path / "plain.yaml").write_text(json.dumps(four_seconds_of("raft")))
     run = ("run", tmp_path / "plain.yaml", "--protocol", f"{specs.__name__}:PANICS")
 
     one, many = program.leadersim(*run), program.leadersim(*run, "--seeds", "2", "--jobs", "1")
@@ -184,7 +184,7 @@ def test_a_timer_that_lets_no_time_pass_is_a_busy_loop(monkeypatch: pytest.Monke
     spec = specs.wrap('{"actions": [{"do": "timer", "name": "tick", "after": 0}]}')
 
     with pytest.raises(BusyLoop, match="'tick'"):
-        leadersim.run(scenario(named(spec)))
+        leadersim.run(four_seconds_of(named(spec)))
 
 
 @pytest.mark.parametrize(
@@ -269,7 +269,9 @@ def test_settings_without_a_timeout_are_refused() -> None:
 
 def test_the_adapter_never_hears_of_a_server_that_validation_has_created() -> None:
     """To validate `campaign`, the loader looks at a process that it does not start."""
-    loaded = leadersim.from_dict(scenario(CORRECT, faults=[{"at": "100ms", "campaign": "n2"}], duration="1s"))
+    loaded = leadersim.from_dict(
+        four_seconds_of(CORRECT, faults=[{"at": "100ms", "campaign": "n2"}], duration="1s")
+    )
     gc.collect()
 
     result = leadersim.run(loaded)
@@ -284,7 +286,7 @@ def test_an_entry_of_the_library_is_no_request(value: str) -> None:
 
 def test_a_single_node_is_refused() -> None:
     with pytest.raises(ScenarioError, match="two nodes or more"):
-        leadersim.run(scenario(CORRECT), overrides={"nodes": 1})
+        leadersim.run(four_seconds_of(CORRECT), overrides={"nodes": 1})
 
 
 # The adapter's process --------------------------------------------------------------------------
@@ -322,7 +324,7 @@ def source(tmp_path: Path) -> Path:
     "call",
     [
         lambda name: leadersim.replay({"protocol": name, "steps": ELECTION}),
-        lambda name: leadersim.sweep(scenario(name), seeds=3, jobs=1).summary,
+        lambda name: leadersim.sweep(four_seconds_of(name), seeds=3, jobs=1).summary,
     ],
     ids=["replay", "sweep"],
 )
@@ -340,13 +342,13 @@ def test_each_call_loads_the_library_once(call: Callable[[str], Any], source: Pa
 def test_a_worker_loads_the_library_once_for_all_its_calls(source: Path) -> None:
     name = named(specs.wrap_indirectly(source))
     with LocalPool(1, setup=[partial(definitions.unpack, definitions.pack([name]))]) as pool:
-        assert all(pool.map(leadersim.verify_determinism, [scenario(name)] * 2))
+        assert all(pool.map(leadersim.verify_determinism, [four_seconds_of(name)] * 2))
 
     assert source.with_name("starts").read_text() == "x"
 
 
 def test_a_run_of_a_sweep_is_repeated_with_the_edited_library(source: Path) -> None:
-    sweep = leadersim.sweep(scenario(named(specs.wrap_indirectly(source))), seeds=1)
+    sweep = leadersim.sweep(four_seconds_of(named(specs.wrap_indirectly(source))), seeds=1)
     specs.break_library(source)
 
     with pytest.raises(AdapterCrashed):
@@ -378,7 +380,7 @@ def test_the_adapters_of_earlier_calls_end(monkeypatch: pytest.MonkeyPatch) -> N
 
 
 def test_a_sweep_of_a_library_is_not_resumed(tmp_path: Path) -> None:
-    leadersim.sweep(scenario(CORRECT), seeds=1, out=tmp_path, resume=True)
+    leadersim.sweep(four_seconds_of(CORRECT), seeds=1, out=tmp_path, resume=True)
 
     with pytest.raises(UserError, match="cannot be resumed"):
-        leadersim.sweep(scenario(CORRECT), seeds=1, out=tmp_path, resume=True)
+        leadersim.sweep(four_seconds_of(CORRECT), seeds=1, out=tmp_path, resume=True)

@@ -10,6 +10,7 @@ import leadersim
 from analysis.measures.outage_reasons import OutageReason
 from protocols.api import SECOND
 from tests.support.answers import figures_of
+from tests.support.runs import run_without_warm_up
 
 RAFT = {"name": "raft", "nodes": 3}
 LOCK = {"name": "lock-server", "nodes": 2, "ttl": "3s"}
@@ -17,14 +18,15 @@ STORE = {"name": "external-store", "rate": "20/s"}
 CLIENTS = {"name": "database-primary", "rate": "20/s", "arrival": "steady"}
 
 
-def run(
+def run_with_faults_at_4_s(
     protocol: dict[str, Any], workload: dict[str, Any] | None, *faults: dict[str, Any]
 ) -> leadersim.Result:
     """Return a run of 16 s in which the faults strike at 4 s."""
-    scenario = {"warm_up": "0s", "duration": "16s", "protocol": protocol, "network": {"latency": "1ms"}}
+    keys: dict[str, Any] = {"network": {"latency": "1ms"}}
     if workload:
-        scenario["workload"] = workload
-    return leadersim.run(scenario | {"faults": [{"at": "4s", **fault} for fault in faults]})
+        keys["workload"] = workload
+    timed = [{"at": "4s", **fault} for fault in faults]
+    return run_without_warm_up(protocol, "16s", *timed, **keys)
 
 
 @pytest.mark.parametrize(
@@ -71,7 +73,7 @@ def test_a_reason_lasts_as_long_as_its_fault(
     protocol: dict[str, Any], workload: Any, fault: dict[str, Any], reason: OutageReason
 ) -> None:
     """The election that may follow it is downtime too, but no part of the reason."""
-    result = run(protocol, workload, fault)
+    result = run_with_faults_at_4_s(protocol, workload, fault)
     outage, *_ = result.metrics.facts.outages
 
     assert (outage.reason, outage.reason_downtime_ns) == (reason, 6 * SECOND)
@@ -81,7 +83,9 @@ def test_a_reason_lasts_as_long_as_its_fault(
 
 def test_a_lock_server_that_is_down_is_no_lost_quorum() -> None:
     """The holder serves until its lease of 3 s ends. It renewed that up to 1 s before the crash."""
-    (outage,) = run(LOCK, None, {"crash": "servers", "restart_after": "6s"}).metrics.facts.outages
+    (outage,) = run_with_faults_at_4_s(
+        LOCK, None, {"crash": "servers", "restart_after": "6s"}
+    ).metrics.facts.outages
 
     assert outage.reason is OutageReason.NO_ELECTION
     assert 3 * SECOND <= outage.reason_downtime_ns <= 4.1 * SECOND
@@ -90,14 +94,18 @@ def test_a_lock_server_that_is_down_is_no_lost_quorum() -> None:
 
 def test_clients_that_do_not_reach_the_leader_count_by_their_share() -> None:
     """One of four clients is cut off for 6 s."""
-    (outage,) = run(RAFT, CLIENTS | {"clients": 4}, {"isolate": "c1", "for": "6s"}).metrics.facts.outages
+    (outage,) = run_with_faults_at_4_s(
+        RAFT, CLIENTS | {"clients": 4}, {"isolate": "c1", "for": "6s"}
+    ).metrics.facts.outages
 
     assert (outage.reason, outage.reason_downtime_ns) == (OutageReason.UNREACHABLE, 1.5 * SECOND)
 
 
 def test_a_leader_whose_disk_stalls_is_not_called_absent() -> None:
     """It stalls with its next write, which comes within 50 ms, and leads until the others replace it."""
-    facts = run(RAFT, CLIENTS, {"disk": {"of": "leader", "stall": True}, "for": "6s"}).metrics.facts
+    facts = run_with_faults_at_4_s(
+        RAFT, CLIENTS, {"disk": {"of": "leader", "stall": True}, "for": "6s"}
+    ).metrics.facts
     (outage,), (change,) = facts.outages, facts.leader_changes
 
     assert outage.reason is OutageReason.STALLED
@@ -111,14 +119,14 @@ def test_a_leader_whose_disk_stalls_is_not_called_absent() -> None:
 @pytest.mark.parametrize(("protocol", "workload"), [(RAFT, CLIENTS), (LOCK, STORE), (LOCK, None)])
 def test_an_ordinary_failover_has_no_reason(protocol: Any, workload: Any, fault: dict[str, Any]) -> None:
     """The others can elect a successor, and merely wait for their timeout."""
-    outage, *_ = run(protocol, workload, fault).metrics.facts.outages
+    outage, *_ = run_with_faults_at_4_s(protocol, workload, fault).metrics.facts.outages
 
     assert (outage.reason, outage.reason_downtime_ns) == (None, 0)
 
 
 def test_an_outage_with_two_reasons_shows_both() -> None:
     """The only server is down from 4 s to 10 s, and both contenders from 9 s to 13 s."""
-    result = run(
+    result = run_with_faults_at_4_s(
         LOCK,
         None,
         {"crash": "servers", "restart_after": "6s"},

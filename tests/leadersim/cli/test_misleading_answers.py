@@ -5,41 +5,17 @@ from __future__ import annotations
 import re
 from pathlib import Path
 from statistics import median
-from typing import Any
 
 import pytest
 
 import leadersim
 from leadersim._cli.output.console import Exit
 from tests.support import screens
-from tests.support.paths import ROOT
+from tests.support.files import write_scenario
+from tests.support.result_cases import THREE, case, explained_code, results, values
 from tests.support.screens import command, durations, shows
 
 pytestmark = pytest.mark.slow
-
-FOLDER = ROOT / "tests" / "data" / "results"
-THREE = ("raft", "kubernetes", "zookeeper")
-
-
-def case(name: str) -> Path:
-    """Return the file of a scenario."""
-    return FOLDER / f"{name}.yaml"
-
-
-def results(name: str, seeds: int, *overrides: str) -> list[leadersim.Result]:
-    """Return the results of the seeds from 0."""
-    scenario = leadersim.load(case(name), overrides)
-    return [leadersim.run(scenario, seed=seed) for seed in range(seeds)]
-
-
-def values(metric: str, runs: list[leadersim.Result]) -> list[Any]:
-    """Return the value of a metric in each run."""
-    return [result.metrics[metric] for result in runs]
-
-
-def explained_code(file: Path) -> str:
-    """Return the code of the finding that `explain` explains."""
-    return str(command("explain", file, "--json").json["finding"]["code"])
 
 
 def test_an_openshift_leader_survives_one_minute_without_the_api_server_but_mostly_not_two() -> None:
@@ -254,15 +230,9 @@ def test_compare_refuses_a_setting_without_effect() -> None:
     assert "election_timeout" in screen.text
 
 
-def scenario(folder: Path, text: str) -> Path:
-    """Write a scenario, and return its file."""
-    (folder / "it.yaml").write_text(text)
-    return folder / "it.yaml"
-
-
 def test_clients_that_are_not_served_decide_a_comparison(tmp_path: Path) -> None:
     """The holder keeps its lease without them, but they are without a leader for 15 of the 20 s."""
-    file = scenario(
+    file = write_scenario(
         tmp_path,
         "duration: 20s\nprotocol: lock-server\nworkload: {name: database-primary, rate: 5/s}\n"
         "faults: [{at: 5s, isolate: clients}]",
@@ -288,7 +258,7 @@ def test_a_scenario_that_ends_before_its_faults_have_played_out(
 ) -> None:
     """The lease outlasts the duration, or its old holder has yet to resume. A dead one is harmless."""
     summary = leadersim.run(
-        scenario(tmp_path, f"duration: 30s\nprotocol: kubernetes\nfaults: [{fault}]")
+        write_scenario(tmp_path, f"duration: 30s\nprotocol: kubernetes\nfaults: [{fault}]")
     ).summary
 
     assert (summary._main_finding and summary._main_finding.code) == reason
@@ -298,7 +268,7 @@ def test_a_scenario_that_ends_before_its_faults_have_played_out(
 def test_every_fault_that_may_have_prevented_the_recovery_is_named(tmp_path: Path) -> None:
     """The pause began the outage, but the crash is why it did not end."""
     faults = "[{at: 2s, pause: leader, for: 100ms}, {at: 2050ms, crash: contenders}]"
-    screen = command("run", scenario(tmp_path, f"duration: 3s\nprotocol: raft\nfaults: {faults}"))
+    screen = command("run", write_scenario(tmp_path, f"duration: 3s\nprotocol: raft\nfaults: {faults}"))
 
     assert "paused" in screen.text
     assert "crashed" in screen.text
@@ -311,7 +281,7 @@ def test_a_failed_expectation_is_the_verdict(tmp_path: Path) -> None:
     )
 
     for seeds in ((), ("--seeds", 3)):
-        verdict = command("run", scenario(tmp_path, text), *seeds).out.partition("\nFAILED ")[2]
+        verdict = command("run", write_scenario(tmp_path, text), *seeds).out.partition("\nFAILED ")[2]
         assert "failover_time.p50" in verdict
 
 
@@ -322,13 +292,15 @@ def test_a_leader_whose_clock_stands_still_does_not_serve(tmp_path: Path) -> Non
         "faults: [{at: 5s, clock: {of: servers, freeze: true}, for: 20s}]"
     )
 
-    assert 18 <= (leadersim.run(scenario(tmp_path, text)).metrics["downtime"] or 0) <= 20
+    assert 18 <= (leadersim.run(write_scenario(tmp_path, text)).metrics["downtime"] or 0) <= 20
 
 
 def test_requests_before_the_first_leader_have_not_failed(tmp_path: Path) -> None:
     """Like downtime, they count from the first leader on, which takes at least 3 s here."""
     protocol = "{name: raft, election_timeout: [3s, 4s]}"
-    file = scenario(tmp_path, f"duration: 8s\nprotocol: {protocol}\nworkload: {{name: database-primary}}")
+    file = write_scenario(
+        tmp_path, f"duration: 8s\nprotocol: {protocol}\nworkload: {{name: database-primary}}"
+    )
 
     assert leadersim.run(file).metrics["failed_writes"] == 0
 

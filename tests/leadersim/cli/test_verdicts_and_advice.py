@@ -11,6 +11,7 @@ import pytest
 import leadersim
 from leadersim._cli import status
 from leadersim._cli.output.console import Exit
+from tests.support.short_scenarios import list_codes
 
 LEASE = {"name": "kubernetes", "nodes": 2, "lease_duration": "15s", "renew_deadline": "4s"}
 CRASH = {"duration": "30s", "protocol": LEASE, "faults": [{"at": "5s", "crash": "leader"}]}
@@ -24,10 +25,6 @@ SPLIT = {
     "protocol": {"name": "bully", "nodes": 3},
     "faults": [{"at": "1s", "isolate": "leader", "for": "1500ms"}],
 }
-
-
-def codes(result: Any) -> list[str]:
-    return [finding.code for finding in result.summary.findings]
 
 
 def written(folder: Path, name: str, values: dict[str, Any]) -> str:
@@ -55,7 +52,7 @@ def test_timers_that_allow_split_brain_get_a_warning_although_no_run_has_any() -
     ],
 )
 def test_what_is_known_to_be_unsafe_has_a_warning_even_without_faults(protocol: Any) -> None:
-    assert "unsafe-settings" in codes(leadersim.run({"duration": "100ms", "protocol": protocol}))
+    assert "unsafe-settings" in list_codes(leadersim.run({"duration": "100ms", "protocol": protocol}))
 
 
 @pytest.mark.parametrize(("fenced", "warns"), [(False, True), (True, False)])
@@ -69,11 +66,11 @@ def test_a_harmless_pause_warns_unless_the_store_is_fenced(fenced: bool, warns: 
     result = leadersim.run(scenario)
 
     assert result.verdict.status == "pass"
-    assert ("safety-not-guaranteed" in codes(result)) == warns
+    assert ("safety-not-guaranteed" in list_codes(result)) == warns
 
 
 def test_a_run_without_invariants_says_so() -> None:
-    assert "invariants-not-checked" in codes(leadersim.run(RAFT, trace="off"))
+    assert "invariants-not-checked" in list_codes(leadersim.run(RAFT, trace="off"))
 
 
 def test_a_limit_on_a_percentile_does_not_allow_the_harm() -> None:

@@ -43,7 +43,7 @@ OWN = replace(
 )
 
 
-def scenario(overrides: tuple[str, ...] = (), workload: bool = True, **protocol: Any) -> Scenario:
+def paused_scenario(overrides: tuple[str, ...] = (), workload: bool = True, **protocol: Any) -> Scenario:
     """Return a scenario with a pause of 12 s, and a store that does not fence."""
     written: dict[str, Any] = {
         "schema": 2, "name": "x", "description": "x", "duration": "1h", "protocol": protocol,
@@ -74,11 +74,11 @@ def test_each_mitigation_is_a_valid_override_of_only_the_settings_that_it_names(
     name: str, preset: str
 ) -> None:
     protocol: dict[str, Any] = {"name": name} | ({"preset": preset} if preset else {})
-    before = scenario(workload=name != "raft", **protocol)
+    before = paused_scenario(workload=name != "raft", **protocol)
     found = mitigations(before)
     assert len(set(settings(found))) == len(found)
     for mitigation in found:
-        after = scenario(
+        after = paused_scenario(
             mitigation.settings, workload=name != "raft", **protocol
         )  # it raises what is refused
         old, new = map(values, (before, after))
@@ -87,15 +87,17 @@ def test_each_mitigation_is_a_valid_override_of_only_the_settings_that_it_names(
 
 
 def test_fencing_is_the_costliest_mitigation_and_offered_only_to_unfenced_stores() -> None:
-    assert settings(mitigations(scenario(name="kubernetes")))[-1] == "workload.fenced=true"
+    assert settings(mitigations(paused_scenario(name="kubernetes")))[-1] == "workload.fenced=true"
     assert "workload.fenced=true" not in settings(
-        mitigations(scenario(("workload.fenced=true",), name="kubernetes"))
+        mitigations(paused_scenario(("workload.fenced=true",), name="kubernetes"))
     )
-    assert "workload.fenced=true" not in settings(mitigations(scenario(workload=False, name="kubernetes")))
+    assert "workload.fenced=true" not in settings(
+        mitigations(paused_scenario(workload=False, name="kubernetes"))
+    )
 
 
 def test_nothing_is_offered_that_the_product_refuses_or_that_tolerates_less() -> None:
-    found = settings(mitigations(scenario(name="kubernetes")))
+    found = settings(mitigations(paused_scenario(name="kubernetes")))
     # 7.5 s is no whole number of seconds, and shorter than the renew deadline of 10 s.
     assert not [each for each in found if each.startswith("protocol.lease_duration=7")]
     # With 4 s between tries a leader would act for 14 s of its 15: slower clocks make two leaders.
@@ -104,26 +106,28 @@ def test_nothing_is_offered_that_the_product_refuses_or_that_tolerates_less() ->
 
 
 def test_a_pause_is_tolerated_as_far_as_the_lease_has_room() -> None:
-    assert "protocol.pause_bound=12s" in settings(mitigations(scenario(name="lock-server")))
+    assert "protocol.pause_bound=12s" in settings(mitigations(paused_scenario(name="lock-server")))
     # A lease of 15 s that is renewed after 5 s has room for less than 10 s.
-    assert "protocol.pause_bound=6s" in settings(mitigations(scenario(name="lock-server", ttl="15s")))
+    assert "protocol.pause_bound=6s" in settings(mitigations(paused_scenario(name="lock-server", ttl="15s")))
 
 
 def test_a_setting_without_effect_is_not_offered() -> None:
-    continuous = settings(mitigations(scenario(workload=False, name="raft")))
-    ticking = settings(mitigations(scenario(workload=False, name="raft", tick="100ms")))
+    continuous = settings(mitigations(paused_scenario(workload=False, name="raft")))
+    ticking = settings(mitigations(paused_scenario(workload=False, name="raft", tick="100ms")))
     assert not [each for each in continuous if "ticks" in each]
     assert "protocol.election_ticks=5" in ticking
     assert not [each for each in ticking if "election_timeout" in each]
 
 
 def test_what_breaks_a_rule_is_put_right_first() -> None:
-    found = mitigations(scenario(name="lock-server", validity_from="reply", restart_wait=False, unsafe=True))
+    found = mitigations(
+        paused_scenario(name="lock-server", validity_from="reply", restart_wait=False, unsafe=True)
+    )
     assert settings(found)[:2] == ["protocol.validity_from=send", "protocol.restart_wait=true"]
 
 
 def test_times_of_a_protocol_of_ones_own_are_halved_and_doubled() -> None:
-    found = mitigations(scenario(name="tests.leadersim.explain.test_mitigations:OWN"))
+    found = mitigations(paused_scenario(name="tests.leadersim.explain.test_mitigations:OWN"))
     assert Mitigation(("protocol.patience=500ms",), "not known") in found
     assert Mitigation(("protocol.patience=2s",), "not known") in found
 
@@ -142,7 +146,7 @@ class SessionParameters:
 def test_a_new_protocol_gets_the_mitigations_of_its_kinds(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(BUILT_IN, "sessions", "")
     monkeypatch.setitem(registry._registered, "sessions", replace(OWN, parameters=SessionParameters))
-    found = mitigations(scenario(workload=False, name="sessions"))
+    found = mitigations(paused_scenario(workload=False, name="sessions"))
 
     assert [(each.settings, each.hastens_failover, each.delays_failover) for each in found] == [
         (("protocol.ping=1s",), False, False),
@@ -164,7 +168,7 @@ def test_a_kind_that_would_have_no_effect_is_refused() -> None:
 
 def test_timers_that_add_up_are_shortened_together_as_far_as_the_product_allows() -> None:
     """Consul refuses a TTL below 10 s, and its servers' own election has no part in the failover."""
-    offered = [each.settings for each in mitigations(scenario(name="consul-lock"))]
+    offered = [each.settings for each in mitigations(paused_scenario(name="consul-lock"))]
 
     assert ("protocol.session_ttl=11s", "protocol.lock_delay=8s") in offered
 
@@ -172,7 +176,7 @@ def test_timers_that_add_up_are_shortened_together_as_far_as_the_product_allows(
 @pytest.mark.slow
 def test_a_shorter_timeout_is_priced_by_the_pause_that_deposes_a_leader() -> None:
     """A lease that is renewed after a third of its time survives at least the other two thirds."""
-    present = scenario(name="lock-server", ttl="12s", overrides=("duration=2min",))
+    present = paused_scenario(name="lock-server", ttl="12s", overrides=("duration=2min",))
     halved = next(each for each in mitigations(present) if each.settings == ("protocol.ttl=6s",))
     after_s, before_s = map(float, re.findall(r"([\d.]+) s", priced(halved, present).cost))
 
@@ -184,7 +188,7 @@ def test_a_shorter_timeout_is_priced_by_the_pause_that_deposes_a_leader() -> Non
 def test_the_harm_that_a_mitigation_leaves_is_observed() -> None:
     """The pause of 12 s outlasts a lease of 6 s, so that the leader writes late, but not one of 1 min."""
     work = ("duration=2min", "workload.rate=1/s", "workload.work=990ms")
-    present = scenario(name="lock-server", ttl="5s", overrides=work)
+    present = paused_scenario(name="lock-server", ttl="5s", overrides=work)
     short, long = (priced(Mitigation((f"protocol.ttl={ttl}",), ""), present) for ttl in ("6s", "1min"))
 
     assert short.remaining == ("stale writes",)
@@ -199,7 +203,7 @@ def test_the_harm_that_a_mitigation_leaves_is_observed() -> None:
     ],
 )
 def test_each_kind_of_timeout_is_halved(protocol: dict[str, Any], shorter: str) -> None:
-    assert shorter in settings(mitigations(scenario(workload=False, **protocol)))
+    assert shorter in settings(mitigations(paused_scenario(workload=False, **protocol)))
 
 
 @pytest.mark.slow
@@ -300,7 +304,7 @@ def test_the_timeout_is_shortened_if_the_tick_that_it_sets_keeps_the_session_lon
 def test_a_safeguard_that_is_off_is_tried_whatever_the_budget(
     protocol: dict[str, Any], safeguard: str
 ) -> None:
-    found = mitigations(scenario(workload=False, **protocol))
+    found = mitigations(paused_scenario(workload=False, **protocol))
     assert f"protocol.{safeguard}" in settings([each for each in found if each.is_likely])
 
 
@@ -323,7 +327,9 @@ def test_a_timeout_that_outlasts_the_fault_is_offered(
 
 def test_the_servers_cap_is_raised_only_for_a_session_that_exceeds_it() -> None:
     """The cap is 20 ticks of 2 s."""
-    found = settings(mitigations(scenario(name="zookeeper", session_timeout="30s"), needed=[0]))
+    found = settings(mitigations(paused_scenario(name="zookeeper", session_timeout="30s"), needed=[0]))
     assert "protocol.session_timeout=1min and protocol.max_session_timeout=1min" in found
     assert "protocol.session_timeout=1min" not in found
-    assert "protocol.session_timeout=30s" in settings(mitigations(scenario(name="zookeeper"), needed=[0]))
+    assert "protocol.session_timeout=30s" in settings(
+        mitigations(paused_scenario(name="zookeeper"), needed=[0])
+    )

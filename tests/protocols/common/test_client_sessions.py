@@ -10,7 +10,7 @@ from protocols.api import Request
 from protocols.common.client_sessions import NEW, PRUNE_THRESHOLD, STALE, KeyValue
 
 
-def run(machine: KeyValue, *commands: tuple[Any, ...]) -> list[Any]:
+def apply_all(machine: KeyValue, *commands: tuple[Any, ...]) -> list[Any]:
     """Apply commands of one client in order and return the results."""
     return [machine.apply(Request("c1", serial, serial, c)) for serial, c in enumerate(commands, 1)]
 
@@ -19,7 +19,7 @@ def test_commands_do_what_the_module_says() -> None:
     """put, get, cas and noop, on keys that are there and that are not."""
     machine = KeyValue()
 
-    results = run(
+    results = apply_all(
         machine,
         ("get", "x"),
         ("put", "x", 1),
@@ -72,7 +72,7 @@ def test_a_request_that_its_client_gave_up_is_never_executed() -> None:
 def test_what_a_session_remembers_is_bounded() -> None:
     """However many requests a client makes, at most so many results that it gave up are kept."""
     machine = KeyValue()
-    run(machine, *[("put", "x", serial) for serial in range(1, 10 * PRUNE_THRESHOLD)])
+    apply_all(machine, *[("put", "x", serial) for serial in range(1, 10 * PRUNE_THRESHOLD)])
 
     assert len(machine.sessions["c1"].results) < PRUNE_THRESHOLD
     assert machine.recall(Request("c1", 1, 1, ("put", "x", 1))) is STALE
@@ -93,7 +93,7 @@ def test_recall_tells_new_requests_from_known_ones() -> None:
 def test_a_snapshot_restores_data_and_sessions_and_does_not_change_later() -> None:
     """After a restore the machine behaves like the one that the snapshot was taken of."""
     machine = KeyValue()
-    run(machine, ("put", "x", 1), ("cas", "x", 1, 2))
+    apply_all(machine, ("put", "x", 1), ("cas", "x", 1, 2))
     state = machine.snapshot()
     machine.apply(Request("c1", 3, 2, ("put", "x", 9)))
 

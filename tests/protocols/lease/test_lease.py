@@ -37,7 +37,7 @@ def database(node: str = "s1", image: Image | None = None, **settings: Any) -> S
     return Solo(SPEC, node, image, **settings)
 
 
-def run(solo: Solo, statement: Any, committed: bool = True) -> RowReply:
+def execute(solo: Solo, statement: Any, committed: bool = True) -> RowReply:
     """Run a statement; return the reply."""
     solo.sent()
     solo.hear(statement, "n1")
@@ -57,8 +57,8 @@ def test_one_update_tests_and_sets() -> None:
     """WHERE expires_at < now: the first takes the row, the second changes none."""
     solo = database()
 
-    assert run(solo, claim("n1")).changed
-    assert not run(solo, claim("n2")).changed
+    assert execute(solo, claim("n1")).changed
+    assert not execute(solo, claim("n2")).changed
 
 
 def test_the_term_rises_whenever_the_row_is_taken() -> None:
@@ -67,7 +67,7 @@ def test_the_term_rises_whenever_the_row_is_taken() -> None:
     terms = []
     for owner in ("n1", "n1", "n2"):
         solo.pass_time(31 * SECOND)
-        reply = run(solo, claim(owner))
+        reply = execute(solo, claim(owner))
         assert reply.row is not None
         terms.append(reply.row.term)
 
@@ -78,19 +78,19 @@ def test_the_term_rises_whenever_the_row_is_taken() -> None:
 def test_only_the_owner_of_that_term_renews_and_in_time(term: int, after_s: int, changed: bool) -> None:
     """WHERE owner = :owner AND term = :term AND expires_at > now."""
     solo = database()
-    run(solo, claim("n1"))
+    execute(solo, claim("n1"))
     solo.pass_time(after_s * SECOND)
 
-    assert run(solo, Extend((1, 2), "n1", term, TTL, None)).changed == changed
+    assert execute(solo, Extend((1, 2), "n1", term, TTL, None)).changed == changed
 
 
 def test_a_row_that_was_given_up_is_free() -> None:
     """SET owner = NULL: the next contender need not wait for the end of the lease."""
     solo = database()
-    run(solo, claim("n1"))
-    run(solo, Surrender((1, 2), "n1", 1))
+    execute(solo, claim("n1"))
+    execute(solo, Surrender((1, 2), "n1", 1))
 
-    assert run(solo, claim("n2")).changed
+    assert execute(solo, claim("n2")).changed
 
 
 def test_a_commit_is_durable_before_it_is_told() -> None:
@@ -104,9 +104,9 @@ def test_a_commit_is_durable_before_it_is_told() -> None:
 def test_two_clients_that_select_a_free_row_both_get_it() -> None:
     """L20, 13.2.1: the second UPDATE does not see that the row is not the one that was read."""
     solo = database(method="select-then-update", unsafe=True)
-    assert run(solo, Select((1, 1), None)).changed
-    assert run(solo, Select((2, 1), None)).changed
-    replies = [run(solo, Overwrite((number, 2), f"n{number}", 1, TTL, None)) for number in (1, 2)]
+    assert execute(solo, Select((1, 1), None)).changed
+    assert execute(solo, Select((2, 1), None)).changed
+    replies = [execute(solo, Overwrite((number, 2), f"n{number}", 1, TTL, None)) for number in (1, 2)]
 
     assert [reply.changed for reply in replies] == [True, True]
 
@@ -131,9 +131,9 @@ def test_now_is_frozen_at_the_start_of_the_transaction(time: str, left_s: int) -
 def test_the_time_of_the_client_is_believed() -> None:
     """L19: a client whose clock is ahead takes what is not over."""
     solo = database(time="client", unsafe=True)
-    run(solo, claim("n1", now=0))
+    execute(solo, claim("n1", now=0))
 
-    assert run(solo, claim("n2", now=31 * SECOND)).changed
+    assert execute(solo, claim("n2", now=31 * SECOND)).changed
 
 
 # The standby ---------------------------------------------------------------------------------------
@@ -157,7 +157,7 @@ def test_an_asynchronous_commit_does_not_wait_for_the_standby() -> None:
     """27.2: the reply leaves at once, and a crash may lose the commit."""
     solo = database(replicas=1)
 
-    assert run(solo, claim("n1")).changed
+    assert execute(solo, claim("n1")).changed
 
 
 def test_a_standby_acknowledges_what_is_durable() -> None:
@@ -174,7 +174,7 @@ def test_a_standby_that_hears_nothing_becomes_the_primary_with_what_it_has() -> 
     solo = database("s2", replicas=1)
     solo.hear(Wal(1, Row("n1", 4, TTL, 1)), "s1")
     solo.rest("silence")
-    reply = run(solo, claim("n1"))
+    reply = execute(solo, claim("n1"))
 
     assert reply.row is not None
     assert reply.row.term == 5
@@ -186,11 +186,11 @@ def test_a_standby_that_has_not_caught_up_is_not_promoted() -> None:
     image.apply(Promoted(2, primary=False, synced=False))
     solo = database("s2", image, replicas=1, synchronous=True)
     solo.rest("silence")
-    assert run(solo, claim("n1")).row is None
+    assert execute(solo, claim("n1")).row is None
     solo.hear(KeepAlive(2, 0, complete=True), "s1")
     solo.rest("silence")
 
-    assert run(solo, claim("n1")).row is not None
+    assert execute(solo, claim("n1")).row is not None
 
 
 def test_a_primary_that_restarted_does_not_take_its_standby_for_complete() -> None:
@@ -209,10 +209,10 @@ def test_a_primary_that_restarted_does_not_take_its_standby_for_complete() -> No
 def test_an_old_primary_gives_way_to_a_newer_timeline() -> None:
     """The old primary discards the commits that only it had (pg_rewind)."""
     solo = database(replicas=1)
-    run(solo, claim("n1"))
+    execute(solo, claim("n1"))
     solo.hear(KeepAlive(2, 0, complete=False), "s2")
 
-    assert run(solo, claim("n2")).row is None
+    assert execute(solo, claim("n2")).row is None
     assert solo.process.row.term == 0
 
 
@@ -297,19 +297,19 @@ def test_select_then_update_overwrites_only_a_free_row_and_with_the_next_term(is
 def test_a_row_is_free_only_after_the_ttl_of_its_last_write(write: Extend | Overwrite) -> None:
     """WHERE expires_at < now."""
     solo = database()
-    run(solo, claim("n1"))
+    execute(solo, claim("n1"))
     solo.pass_time(20 * SECOND)
-    run(solo, write)
+    execute(solo, write)
     solo.pass_time(TTL)
-    assert not run(solo, claim("n2")).changed
+    assert not execute(solo, claim("n2")).changed
     solo.pass_time(1)
 
-    assert run(solo, claim("n2")).changed
+    assert execute(solo, claim("n2")).changed
 
 
 def test_the_standby_takes_each_later_commit_and_no_earlier_one() -> None:
     primary, standby = database(replicas=1), database("s2", replicas=1)
-    first, second = (run(primary, claim("n1")).row for _ in range(2))
+    first, second = (execute(primary, claim("n1")).row for _ in range(2))
     for row in (first, second, first):
         assert row is not None
         standby.hear(Wal(1, row), "s1")
@@ -339,4 +339,4 @@ def test_a_deposed_primary_is_not_promoted_before_it_has_caught_up() -> None:
     assert saved_roles(solo) == [Promoted(2, primary=False, synced=False)]
     solo.rest("silence")
 
-    assert run(solo, claim("n2")).row is None
+    assert execute(solo, claim("n2")).row is None

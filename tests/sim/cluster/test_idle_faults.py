@@ -8,26 +8,30 @@ import pytest
 
 import leadersim
 from sim.trace.records import Crashed
+from tests.support.runs import run
 from tests.support.verdicts import list_reasons
 
 RAFT, LEASE = {"name": "raft", "nodes": 3}, {"name": "lock-server", "ttl": "4s"}
 REDLOCK = {"name": "redlock", "ttl": "2s"}
 
 
-def run(protocol: object, *faults: dict[str, Any]) -> leadersim.Result:
+def run_faults_in_turn(protocol: object, *faults: dict[str, Any]) -> leadersim.Result:
+    """Run 8 s, with one fault each second from 2 s on, unless it has a trigger."""
     timed = [fault if "when" in fault else {"at": f"{at}s", **fault} for at, fault in enumerate(faults, 2)]
-    return leadersim.run({"protocol": protocol, "duration": "8s", "faults": timed})
+    return run(protocol, "8s", *timed)
 
 
 @pytest.mark.parametrize("protocol", [LEASE, REDLOCK, "redis-sentinel"])
 def test_servers_without_an_election_have_a_service_leader(protocol: object) -> None:
-    result = run(protocol, {"crash": "service leader", "restart_after": "1s"})
+    result = run_faults_in_turn(protocol, {"crash": "service leader", "restart_after": "1s"})
 
     assert [record.node for record in result.records if type(record) is Crashed] == ["s1"]
 
 
 def test_the_election_of_rafts_leader_is_that_of_its_service_leader() -> None:
-    result = run(RAFT, {"when": {"event": "service_leader_elected"}, "delay": "1s", "crash": "that node"})
+    result = run_faults_in_turn(
+        RAFT, {"when": {"event": "service_leader_elected"}, "delay": "1s", "crash": "that node"}
+    )
 
     assert result.metrics["leader_changes"] == 1
 
@@ -37,7 +41,7 @@ def test_the_election_of_rafts_leader_is_that_of_its_service_leader() -> None:
     "sides", [["leader", "servers"], ["all", "leader"], ["minority with the leader", "majority"]]
 )
 def test_these_partitions_depose_any_leader(protocol: object, sides: list[str]) -> None:
-    result = run(protocol, {"partition": sides})
+    result = run_faults_in_turn(protocol, {"partition": sides})
 
     assert result.metrics["leader_changes"] == 1
     assert result.status == "pass"
@@ -65,4 +69,4 @@ def test_these_partitions_depose_any_leader(protocol: object, sides: list[str]) 
 def test_a_fault_that_touches_nothing_keeps_a_run_from_passing(
     protocol: object, faults: list[dict[str, Any]], is_idle: bool
 ) -> None:
-    assert ("fault-without-effect" in list_reasons(run(protocol, *faults).verdict)) == is_idle
+    assert ("fault-without-effect" in list_reasons(run_faults_in_turn(protocol, *faults).verdict)) == is_idle

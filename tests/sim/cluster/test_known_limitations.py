@@ -15,7 +15,7 @@ from leadersim._addons.hosted.patroni import SPEC as PATRONI
 from leadersim.errors import ScenarioError
 
 
-def run(protocol: str, keys: str) -> Result:
+def run_six_seconds(protocol: str, keys: str) -> Result:
     """Run a scenario whose keys are written as in a file."""
     return leadersim.run(yaml.safe_load(f"{{duration: 6s, protocol: {protocol}, {keys}}}"))
 
@@ -87,7 +87,7 @@ ZOOKEEPER = "{name: zookeeper, session_timeout: 4s, recipe: %s}"
     ],
 )
 def test_a_deviation_is_reported_only_if_the_run_meets_it(protocol: str, keys: str, names: list[str]) -> None:
-    assert fields_of(run(protocol, keys), "model-limit", "name") == names
+    assert fields_of(run_six_seconds(protocol, keys), "model-limit", "name") == names
 
 
 LOSS = "network: {loss: 10%}"
@@ -143,16 +143,16 @@ HIDDEN = "harm-not-simulated"
 def test_a_run_does_not_pass_if_the_model_could_hide_what_fails_it(
     protocol: str, keys: str, status: str, names: list[str]
 ) -> None:
-    result = run(protocol, keys)
+    result = run_six_seconds(protocol, keys)
 
     assert (result.status, fields_of(result, HIDDEN, "name")) == (status, names)
 
 
 def test_the_suggested_line_accepts_all_deviations_and_leaves_their_warnings() -> None:
     keys = f"{READS}, {LOSS}, expect: {{leader_changes: <= 3}}"
-    unknown = run("zookeeper-ensemble", keys + ", accept: packet-loss").verdict.checks[0]
+    unknown = run_six_seconds("zookeeper-ensemble", keys + ", accept: packet-loss").verdict.checks[0]
 
-    result = run("zookeeper-ensemble", f"{keys}, accept: {unknown.fix['accept']}")
+    result = run_six_seconds("zookeeper-ensemble", f"{keys}, accept: {unknown.fix['accept']}")
 
     assert result.status == "pass"
     assert fields_of(result, "model-limit", "name") == ["linearizable-reads", "packet-loss"]
@@ -163,7 +163,7 @@ def test_the_suggested_line_accepts_all_deviations_and_leaves_their_warnings() -
 )
 def test_only_a_deviation_of_the_protocol_can_be_accepted(name: str, hint: str) -> None:
     with pytest.raises(ScenarioError, match=hint):
-        run(ETCD, f"accept: [{name}]")
+        run_six_seconds(ETCD, f"accept: [{name}]")
 
 
 def test_one_list_of_accepted_deviations_serves_a_comparison() -> None:
@@ -184,7 +184,7 @@ def test_one_list_of_accepted_deviations_serves_a_comparison() -> None:
 @pytest.mark.parametrize(("stated", "names"), [("", ["vault-drain"]), (", grace_period: 0s", [])])
 def test_vault_needs_the_time_that_its_requests_take(stated: str, names: list[str]) -> None:
     vault = f"{{name: consul-lock, preset: vault, lock_delay: 60s{stated}}}"
-    result = run(vault, fault("isolate: leader, for: 15s", "100s"))
+    result = run_six_seconds(vault, fault("isolate: leader, for: 15s", "100s"))
 
     assert fields_of(result, HIDDEN, "name") == names
     assert result.ok == (not names)
@@ -194,7 +194,7 @@ def test_vault_needs_the_time_that_its_requests_take(stated: str, names: list[st
 @pytest.mark.parametrize(("machines", "is_met"), [("[[n1, s1], [n2, s2], [n3, s3]]", True), ("[]", False)])
 def test_a_watchdog_spares_the_server_on_its_machine(machines: str, is_met: bool) -> None:
     hang = "faults: [{at: 25s, pause: leader, process: patroni, for: 40s}], duration: 70s"
-    result = run("{name: patroni, nodes: 3, watchdog: true}", f"{hang}, machines: {machines}")
+    result = run_six_seconds("{name: patroni, nodes: 3, watchdog: true}", f"{hang}, machines: {machines}")
 
     assert ("watchdog-shared-machine" in fields_of(result, "model-limit", "name")) == is_met
 
@@ -229,7 +229,7 @@ def test_patroni_remembers_the_dcs_of_its_file(section: str, store: str) -> None
     ],
 )
 def test_a_note_is_about_what_a_fault_hit(protocol: str, keys: str, phrase: str) -> None:
-    notes = fields_of(run(protocol, keys), "fault-effect", "notice")
+    notes = fields_of(run_six_seconds(protocol, keys), "fault-effect", "notice")
 
     assert [phrase in note for note in notes] == ([True] if phrase else [])
 
@@ -237,17 +237,19 @@ def test_a_note_is_about_what_a_fault_hit(protocol: str, keys: str, phrase: str)
 def test_the_note_on_unseen_harm_names_the_faults_that_can_cause_it() -> None:
     slow = "{at: 1s, degrade: {latency: 5ms}, for: 1s, description: slow switch}"
     rare = "{name: external-store, rate: 20/min}"
-    result = run("raft", f"workload: {rare}, faults: [{slow}, {{at: 3s, crash: leader}}]")
+    result = run_six_seconds("raft", f"workload: {rare}, faults: [{slow}, {{at: 3s, crash: leader}}]")
 
     assert fields_of(result, "only-leadership-measured", "causes") == [["slow switch"]]
 
 
 def test_no_workload_is_advised_for_the_disk_of_a_server_that_only_elects() -> None:
-    assert fields_of(run(BUSY_ETCD, fault(SERVER_STALL)), "only-leadership-measured", "causes") == []
+    assert (
+        fields_of(run_six_seconds(BUSY_ETCD, fault(SERVER_STALL)), "only-leadership-measured", "causes") == []
+    )
 
 
 def test_a_trace_keeps_the_warning_without_its_scenario(tmp_path: Path) -> None:
-    run(ETCD, fault("stop: leader")).write(tmp_path)
+    run_six_seconds(ETCD, fault("stop: leader")).write(tmp_path)
     (tmp_path / "result.json").unlink()
 
     assert fields_of(leadersim.read(tmp_path), "model-limit", "name") == ["instant-stop"]

@@ -15,20 +15,17 @@ from sim.cluster.topology import Topology
 from sim.errors import ScenarioError
 from sim.rng.streams import Seed
 from sim.trace.records import FaultEnded, FaultStarted
+from tests.support.short_scenarios import list_codes
 
 MODELS = [name for name in registry.BUILT_IN if name != "patroni"]
 WORKLOADS = ["database-primary", "job-scheduler", "rate-limiter", "config-updates", "distributed-lock"]
 SLOW_RAFT = {"name": "raft", "nodes": 3, "timeout": "2s"}
 
 
-def run(**keys: object) -> leadersim.Result:
+def run_warmed_up(**keys: object) -> leadersim.Result:
     defaults = {"warm_up": "auto", "duration": "5s", "protocol": SLOW_RAFT}
     network = {"latency": {"uniform": ["1ms", "5ms"]}}
     return leadersim.run(leadersim.from_dict({**defaults, "network": network, **keys}))
-
-
-def list_codes(result: leadersim.Result) -> list[str]:
-    return [finding.code for finding in result.summary.findings]
 
 
 @pytest.mark.parametrize(
@@ -41,8 +38,12 @@ def list_codes(result: leadersim.Result) -> list[str]:
     ids=str,
 )
 def test_the_run_is_that_without_a_warm_up_with_later_faults(keys: dict[str, object]) -> None:
-    warm = run(**keys, warm_up="2.5s", duration="2s", faults=[{"at": "1s", "pause": "n1", "for": "0.5s"}])
-    cold = run(**keys, warm_up="0s", duration="4.5s", faults=[{"at": "3.5s", "pause": "n1", "for": "0.5s"}])
+    warm = run_warmed_up(
+        **keys, warm_up="2.5s", duration="2s", faults=[{"at": "1s", "pause": "n1", "for": "0.5s"}]
+    )
+    cold = run_warmed_up(
+        **keys, warm_up="0s", duration="4.5s", faults=[{"at": "3.5s", "pause": "n1", "for": "0.5s"}]
+    )
     shifted = [(type(record), record.at_ns + 5 * SECOND // 2) for record in warm.records]
     assert shifted == [(type(record), record.at_ns) for record in cold.records]
     assert warm.metrics["startup_time"] == cold.metrics["startup_time"]
@@ -52,7 +53,9 @@ def test_the_run_is_that_without_a_warm_up_with_later_faults(keys: dict[str, obj
 def test_auto_suffices(protocol: str) -> None:
     # This recipe puts keys without a pause, so it gets a short lease, and with it a short warm-up.
     settings = {"ttl": "2s"} if protocol == "etcd-naive-key-per-node" else {}
-    first_ns = run(protocol={"name": protocol, **settings}, duration="1ms").metrics.facts.first_leader_ns
+    first_ns = run_warmed_up(
+        protocol={"name": protocol, **settings}, duration="1ms"
+    ).metrics.facts.first_leader_ns
     assert first_ns is not None
     assert first_ns < 0
 
@@ -63,24 +66,27 @@ def test_auto_lets_a_fixed_time_meet_every_phase_of_the_renewals() -> None:
         {"at": "1s", "crash": "leader"},
     )
     times = [
-        run(protocol=lease, faults=[crash], seed=seed).metrics["election_time"] or 0 for seed in range(12)
+        run_warmed_up(protocol=lease, faults=[crash], seed=seed).metrics["election_time"] or 0
+        for seed in range(12)
     ]
     assert max(times) - min(times) > 1  # the last renewal was between 0 and 2 s before the crash
 
 
 def test_figures_and_lanes_leave_out_the_warm_up() -> None:
-    result = run(workload={"name": "database-primary", "rate": "2/s", "clients": 1, "arrival": "steady"})
+    result = run_warmed_up(
+        workload={"name": "database-primary", "rate": "2/s", "clients": 1, "arrival": "steady"}
+    )
     assert result.metrics.facts.availability.period_ns == 5 * SECOND
     assert result.tally.ended == 10
     assert min(part.from_ns for part in parts(result.records)) == 0
     # Two followers each get and answer 20 heartbeats in a second.
-    assert run(protocol={"name": "raft", "nodes": 3}).metrics["messages_per_second"] == pytest.approx(
-        80, abs=1
-    )
+    assert run_warmed_up(protocol={"name": "raft", "nodes": 3}).metrics[
+        "messages_per_second"
+    ] == pytest.approx(80, abs=1)
 
 
 def test_the_wait_for_a_leader_after_the_warm_up_is_an_outage() -> None:
-    result = run(warm_up="0.5s", workload="database-primary")
+    result = run_warmed_up(warm_up="0.5s", workload="database-primary")
     (outage,) = result.metrics.facts.outages
     assert outage.from_ns == 0
     assert outage.downtime_ns == result.metrics.facts.availability.downtime_ns >= 1.5 * SECOND
@@ -89,20 +95,22 @@ def test_the_wait_for_a_leader_after_the_warm_up_is_an_outage() -> None:
 
 
 def test_leader_changes_in_the_warm_up_are_left_out() -> None:
-    metrics = run(protocol="raft", network={"loss": "40%"}, warm_up="20s", duration="1ms").metrics
+    metrics = run_warmed_up(protocol="raft", network={"loss": "40%"}, warm_up="20s", duration="1ms").metrics
     assert len(metrics.facts.leaderships) > 5
     assert metrics["leader_changes"] in (0, 1)  # one may be under way at the time 0
 
 
 def test_triggers_ignore_the_warm_up() -> None:
     faults = [{"at": "1s", "stop": "leader"}, {"when": {"event": "leader_elected"}, "crash": "that node"}]
-    first, second = run(protocol={"name": "raft", "nodes": 5}, faults=faults).metrics.facts.of(FaultStarted)
+    first, second = run_warmed_up(protocol={"name": "raft", "nodes": 5}, faults=faults).metrics.facts.of(
+        FaultStarted
+    )
     assert SECOND == first.at_ns < second.at_ns
 
 
 def test_split_brain_in_the_warm_up_counts_also_in_a_saved_run(tmp_path: Path) -> None:
     # Each node declares itself the leader long before it hears of the others.
-    result = run(protocol="bully", network={"latency": "2s"}, warm_up="30s")
+    result = run_warmed_up(protocol="bully", network={"latency": "2s"}, warm_up="30s")
     assert result.metrics.facts.split_brain[0].to_ns < 0
     result.write(tmp_path / "run")
     assert leadersim.read(tmp_path / "run").summary.findings == result.summary.findings
@@ -111,7 +119,7 @@ def test_split_brain_in_the_warm_up_counts_also_in_a_saved_run(tmp_path: Path) -
 @pytest.mark.parametrize("written", [True, "-1s", "automatic"])
 def test_other_values_are_refused(written: object) -> None:
     with pytest.raises(ScenarioError, match="expected auto or a duration"):
-        run(warm_up=written)
+        run_warmed_up(warm_up=written)
 
 
 CRASH = {"duration": "5s", "protocol": SLOW_RAFT, "faults": [{"at": "1s", "crash": "leader"}]}
@@ -164,7 +172,7 @@ def test_auto_favours_no_phase_of_renewals_or_jobs(period_s: int) -> None:
 
 
 def test_the_liveness_check_heals_at_its_stated_time() -> None:
-    result = run(
+    result = run_warmed_up(
         protocol="raft", faults=[{"at": "1s", "isolate": "n1"}], liveness={"heal_at": "2s", "within": "2s"}
     )
 

@@ -17,7 +17,7 @@ LEASE = {"name": "lock-server", "ttl": "4s", "waiters": "notify", "rate_bound": 
 CUT_OFF = {"partition": ["leader", "others"]}
 
 
-def run(drift: str, *faults: dict[str, Any], **parts: Any) -> leadersim.Result:
+def run_with_drift(drift: str, *faults: dict[str, Any], **parts: Any) -> leadersim.Result:
     scenario = {"protocol": LEASE, "duration": "20s", "network": {"latency": "1us"}}
     return leadersim.run(scenario | {"clocks": {"drift": drift}, "faults": list(faults)} | parts)
 
@@ -45,7 +45,7 @@ def test_a_clock_is_slow_from_an_election_until_a_crash_and_never_jumps() -> Non
 @pytest.mark.parametrize("drift", [0.1, 0.15])
 def test_each_holder_of_a_lease_overlaps_only_beyond_its_rate_bound(drift: float) -> None:
     """The holder relies on T (1 - r) / (1 + r) of its slow clock, and the server waits T of its fast one."""
-    result = run(f"{drift:.0%}", {"at": "3s", "for": "5s", **CUT_OFF}, {"at": "12s", **CUT_OFF})
+    result = run_with_drift(f"{drift:.0%}", {"at": "3s", "for": "5s", **CUT_OFF}, {"at": "12s", **CUT_OFF})
     overlap = 4 * 0.9 / 1.1 / (1 - drift) - 4 / (1 + drift)
 
     assert result.metrics["leader_changes"] == 2
@@ -55,7 +55,7 @@ def test_each_holder_of_a_lease_overlaps_only_beyond_its_rate_bound(drift: float
 
 def test_a_clock_fault_prevails_and_ends_in_the_rate_of_the_new_role() -> None:
     fault = {"at": "2s", "clock": {"of": "leader", "rate": "3%"}, "for": "10s"}
-    result = run("10%", fault, {"at": "3s", **CUT_OFF}, workload="external-store")
+    result = run_with_drift("10%", fault, {"at": "3s", **CUT_OFF}, workload="external-store")
     changes = [record for record in result.records if type(record) is ClockChanged]
     old = next(change.node for change in changes if change.at_ns == 2 * S)
 
@@ -64,13 +64,15 @@ def test_a_clock_fault_prevails_and_ends_in_the_rate_of_the_new_role() -> None:
 
 
 def test_a_bound_of_zero_changes_nothing() -> None:
-    assert run("0%").records == run("0%", clocks={"drift": {"all": "0%"}}).records
+    assert run_with_drift("0%").records == run_with_drift("0%", clocks={"drift": {"all": "0%"}}).records
 
 
 @pytest.mark.slow
 def test_a_hosted_program_is_safe_within_its_margin_and_not_blamed_beyond_it() -> None:
     program = "tests.addons.hosted.cases.drift_margin:SPEC"
-    within, beyond = (run(drift, {"at": "3s", **CUT_OFF}, protocol=program) for drift in ("10%", "15%"))
+    within, beyond = (
+        run_with_drift(drift, {"at": "3s", **CUT_OFF}, protocol=program) for drift in ("10%", "15%")
+    )
     violations = [record for record in beyond.records if type(record) is Violated]
 
     assert (within.metrics["leader_changes"], within.metrics["split_brain_time"]) == (1, 0)

@@ -7,21 +7,15 @@ from typing import Any
 
 import pytest
 
-import leadersim
 from analysis.result import Result
 from leadersim._run.loading import loads
 from leadersim.errors import ScenarioError
 from leadersim.examples import lease
 from leadersim.protocol import SECOND, DeleteLock, NodeId
 from sim.trace.records import BecameLeader, LockDeleted, LostLeadership, Violated
+from tests.support.runs import run_without_warm_up
 
 DELETE = {"at": "10s", "delete_lock": "leader"}
-
-
-def run(protocol: object, *faults: dict[str, Any], seed: int = 1, **keys: object) -> Result:
-    return leadersim.run(
-        {"warm_up": "0s", "duration": "25s", "protocol": protocol, "faults": [*faults], **keys}, seed=seed
-    )
 
 
 def list_records(result: Result, kind: type) -> list[Any]:
@@ -47,7 +41,7 @@ def list_codes(result: Result) -> set[str]:
 def test_a_successor_leads_before_the_holder_has_noticed(
     protocol: object, successor_s: float, noticed_s: float | None
 ) -> None:
-    result = run(protocol, DELETE)
+    result = run_without_warm_up(protocol, "25s", DELETE)
     (change,) = result.metrics.facts.leader_changes
     stopped_s = [record.at_ns / SECOND - 10 for record in list_records(result, LostLeadership)]
 
@@ -65,7 +59,9 @@ def test_the_first_to_ask_creates_a_deleted_kubernetes_lease_without_transitions
     """The leader asks every 2 s. If a standby was first, it goes on for its renew deadline of 10 s."""
     outcomes = set()
     for seed in range(8):
-        result = run("kubernetes", {"at": "8s..10s", "delete_lock": "leader"}, seed=seed)
+        result = run_without_warm_up(
+            "kubernetes", "25s", {"at": "8s..10s", "delete_lock": "leader"}, seed=seed
+        )
         _, *successors = list_records(result, BecameLeader)
         outcomes.add(len(successors))
         if successors:
@@ -81,7 +77,7 @@ def test_the_first_to_ask_creates_a_deleted_kubernetes_lease_without_transitions
 
 def test_a_deletion_that_the_leader_survived_is_not_the_cause_of_a_later_change() -> None:
     loss = {"at": "40s", "degrade": {"from": "leader", "loss": "99%"}, "for": "20s"}
-    result = run({"name": "kubernetes", "nodes": 1}, DELETE, loss, duration="80s")
+    result = run_without_warm_up({"name": "kubernetes", "nodes": 1}, "80s", DELETE, loss)
 
     assert result.metrics.facts.leader_changes[0].cause == "degrade"
 
@@ -89,7 +85,7 @@ def test_a_deletion_that_the_leader_survived_is_not_the_cause_of_a_later_change(
 def test_a_fenced_store_rejects_the_tokens_of_a_new_row() -> None:
     """The second holder has the token 2. Its successor inserts a new row, and so has 1."""
     store = {"name": "external-store", "rate": "2/s", "fenced": True}
-    result = run("lease", {"at": "5s", "stop": "leader"}, DELETE, workload=store, duration="40s")
+    result = run_without_warm_up("lease", "40s", {"at": "5s", "stop": "leader"}, DELETE, workload=store)
 
     assert [led.term for led in list_records(result, BecameLeader)] == [1, 2, 1]
     assert "not-recovered" in list_codes(result)
@@ -108,7 +104,9 @@ def test_shedlock_inserts_a_deleted_row_again_only_after_a_restart(
 ) -> None:
     """ShedLock's issue 27. The row outlasts the job, and Redis has no such cache."""
     protocol = {"name": "shedlock", "interval": "4s", "job_duration": "1s", "lock_at_most_for": "5s"}
-    result = run(protocol | settings, {"at": "10s", "delete_lock": "contenders"}, *restart)
+    result = run_without_warm_up(
+        protocol | settings, "25s", {"at": "10s", "delete_lock": "contenders"}, *restart
+    )
 
     assert [led.at_ns // SECOND for led in list_records(result, BecameLeader)] == starts_s
 
@@ -118,8 +116,9 @@ def test_shedlock_inserts_a_deleted_row_again_only_after_a_restart(
 )
 def test_a_deletion_survives_a_restart_of_the_servers_and_counts_once(protocol: str) -> None:
     """The only contender is paused, so that nobody takes the lock again."""
-    result = run(
+    result = run_without_warm_up(
         {"name": protocol, "nodes": 1},
+        "25s",
         {"at": "9s", "pause": "n1", "for": "12s"},
         DELETE,
         {"at": "11s", "crash": "servers", "restart_after": "1s"},
@@ -139,7 +138,7 @@ def test_a_deletion_survives_a_restart_of_the_servers_and_counts_once(protocol: 
 def test_a_fault_that_deleted_nothing_is_reported_and_breaks_no_assumption(
     protocol: str, faults: list[dict[str, Any]]
 ) -> None:
-    result = run(protocol, *faults)
+    result = run_without_warm_up(protocol, "25s", *faults)
 
     assert "fault-without-effect" in list_codes(result)
     assert "state-lost" not in list_codes(result)
@@ -156,7 +155,7 @@ def test_a_fault_that_deleted_nothing_is_reported_and_breaks_no_assumption(
 )
 def test_it_is_refused_where_there_is_no_such_lock(protocol: str, fault: dict[str, Any], place: str) -> None:
     with pytest.raises(ScenarioError, match=rf"faults\.{place}:"):
-        run(protocol, fault)
+        run_without_warm_up(protocol, "25s", fault)
 
 
 def test_a_guessed_name_gets_the_corrected_line() -> None:
@@ -186,7 +185,7 @@ DELETING = replace(
 
 
 def test_a_protocol_supports_it_by_handling_one_message() -> None:
-    result = run(f"{__name__}:DELETING", DELETE)
+    result = run_without_warm_up(f"{__name__}:DELETING", "25s", DELETE)
     first, second, *_ = list_records(result, BecameLeader)
 
     assert [record.node for record in list_records(result, LockDeleted)] == [first.node]

@@ -26,7 +26,7 @@ FORGOTTEN_COMMITS = [
 ]
 
 
-def run(faults: list[dict[str, Any]], **parts: Any) -> leadersim.Result:
+def run_small_world(faults: list[dict[str, Any]], **parts: Any) -> leadersim.Result:
     return leadersim.run(from_dict(scenario(faults, **parts)), seed=1, trace="summary")
 
 
@@ -58,7 +58,7 @@ def test_nodes_that_store_nothing_are_refused(target: str) -> None:
 
 def test_the_store_of_a_workload_is_refused() -> None:
     with pytest.raises(UserError, match="belongs to the workload"):
-        run([{"at": "1s", "wipe": "r1"}], workload="external-store")
+        run_small_world([{"at": "1s", "wipe": "r1"}], workload="external-store")
 
 
 # Rejoining ------------------------------------------------------------------------------------------
@@ -131,7 +131,7 @@ def test_no_protocol_is_blamed_or_raises(name: str, target: str) -> None:
     # With this recipe, each put triggers the next one, so only the latency limits the cost of a run.
     keys = {"network": {"latency": "40ms"}} if name == "etcd-naive-key-per-node" else {}
 
-    result = run(faults, protocol=name, duration="60s", **keys)
+    result = run_small_world(faults, protocol=name, duration="60s", **keys)
 
     later = [record for record in result.records if type(record) is Violated and record.at_ns > 20 * SECOND]
     assert all(violation.broken_assumption for violation in later)
@@ -142,14 +142,14 @@ def test_no_protocol_is_blamed_or_raises(name: str, target: str) -> None:
 
 
 def test_one_wiped_follower_does_no_harm() -> None:
-    result = run([{"at": "3s", "wipe": "a follower", "restart_after": "1s"}], workload=WRITES)
+    result = run_small_world([{"at": "3s", "wipe": "a follower", "restart_after": "1s"}], workload=WRITES)
 
     assert (result.status, result.metrics["lost_writes"]) == ("pass", 0)
     assert "state-lost" not in codes(result)
 
 
 def test_a_lost_commit_is_unsafe_but_no_bug() -> None:
-    result = run(FORGOTTEN_COMMITS, workload=WRITES)
+    result = run_small_world(FORGOTTEN_COMMITS, workload=WRITES)
 
     assert result.status == "fail"
     assert codes(result) >= {"lost-write", "lost-commit", "state-lost"}
@@ -157,7 +157,7 @@ def test_a_lost_commit_is_unsafe_but_no_bug() -> None:
 
 
 def test_a_scenario_can_demand_that_lost_state_does_no_harm() -> None:
-    result = run(FORGOTTEN_COMMITS, workload=WRITES, must_tolerate={"lost_state": True})
+    result = run_small_world(FORGOTTEN_COMMITS, workload=WRITES, must_tolerate={"lost_state": True})
 
     assert "invariant-violated" in codes(result)
     assert not codes(result) & {"lost-commit", "state-lost"}
@@ -165,7 +165,7 @@ def test_a_scenario_can_demand_that_lost_state_does_no_harm() -> None:
 
 @pytest.mark.parametrize("name", ["raft", "etcd-cluster", "zookeeper-ensemble"])
 def test_all_writes_that_were_acknowledged_before_all_disks_were_wiped_are_lost(name: str) -> None:
-    result = run(ALL_WIPED, protocol={"name": name, "nodes": 3}, workload=WRITES)
+    result = run_small_world(ALL_WIPED, protocol={"name": name, "nodes": 3}, workload=WRITES)
 
     operations = [record for record in result.details if type(record) is Operation]
     acknowledged = [each for each in operations if each.outcome == "ok" and each.completed_at_ns < 3 * SECOND]
@@ -175,7 +175,7 @@ def test_all_writes_that_were_acknowledged_before_all_disks_were_wiped_are_lost(
 def test_a_leader_whose_term_has_started_again_serves() -> None:
     faults = [{"at": "1s", "crash": "leader", "restart_after": "1s"}, *ALL_WIPED]
 
-    result = run(faults, workload=WRITES)
+    result = run_small_world(faults, workload=WRITES)
 
     assert not result.metrics["not_recovered"]
     assert (result.metrics["downtime"] or 0) < 1 + 2 * 0.6  # the second without servers, and two elections
@@ -191,7 +191,7 @@ def test_a_new_leader_with_a_lower_token_is_not_stale(fenced: bool) -> None:
     ]
     workload = {"name": "external-store", "fenced": fenced, "rate": "2/s"}
 
-    result = run(faults, protocol="lease", duration="40s", workload=workload)
+    result = run_small_world(faults, protocol="lease", duration="40s", workload=workload)
 
     assert list(result.leaderships["term"])[:3] == [1, 2, 1]
     assert result.metrics["stale_writes"] == 0
@@ -212,7 +212,7 @@ def test_what_a_loss_cannot_cause_still_counts(harmless: dict[str, str]) -> None
     ]
 
     assert "session_lifetime" in list_failed_properties(
-        run(faults, protocol=protocol, duration="45s").verdict
+        run_small_world(faults, protocol=protocol, duration="45s").verdict
     )
 
 
@@ -220,7 +220,7 @@ def test_a_livelock_is_overdue_once_the_wiped_node_has_rejoined() -> None:
     protocol = {"name": "raft", "nodes": 3, "election_timeout": "150ms..150.2ms"}
     faults = [{"at": "1s", "wipe": "n1", "restart_after": "10ms"}, {"at": "20s", "crash": "leader"}]
 
-    result = run(faults, protocol=protocol, network={"latency": "20ms"}, duration="30s")
+    result = run_small_world(faults, protocol=protocol, network={"latency": "20ms"}, duration="30s")
 
     assert "recovery-overdue" in codes(result)
 
@@ -232,13 +232,15 @@ def test_writes_that_only_a_deposed_leader_lacks_are_not_lost() -> None:
         {"at": "8s", "crash": "leader"},
     ]
 
-    result = run(faults, protocol={"name": "raft", "nodes": 3, "check_quorum": False}, workload=WRITES)
+    result = run_small_world(
+        faults, protocol={"name": "raft", "nodes": 3, "check_quorum": False}, workload=WRITES
+    )
 
     assert result.metrics["lost_writes"] == 0
 
 
 def test_the_loss_of_a_service_is_no_lost_write_of_its_clients() -> None:
-    result = run(ALL_WIPED, protocol={"name": "etcd", "nodes": 1}, workload="external-store")
+    result = run_small_world(ALL_WIPED, protocol={"name": "etcd", "nodes": 1}, workload="external-store")
 
     assert "lost-commit" in codes(result)
     assert not result.metrics["lost_writes"]
@@ -249,7 +251,7 @@ def test_sentinel_loses_all_writes_with_the_volume_of_its_master() -> None:
     protocol = {"name": "redis-sentinel", "replicas": 1, "down_after_milliseconds": "20s"}
     faults = [{"at": "5s", "wipe": "leader", "restart_after": "14s"}]
 
-    result = run(faults, protocol=protocol, duration="30s", workload=WRITES | {"clients": 1})
+    result = run_small_world(faults, protocol=protocol, duration="30s", workload=WRITES | {"clients": 1})
 
     operations = [record for record in result.details if type(record) is Operation]
     acknowledged = [each for each in operations if each.outcome == "ok" and each.completed_at_ns < 5 * SECOND]
@@ -261,7 +263,7 @@ def test_writes_that_no_node_has_any_more_are_lost_without_a_new_primary() -> No
     faults = [{"at": "5s", "wipe": "contenders"}]
     protocol = {"name": "redis-sentinel", "failover_timeout": "30s"}  # the run waits ten times as long
 
-    result = run(faults, protocol=protocol, workload=WRITES)
+    result = run_small_world(faults, protocol=protocol, workload=WRITES)
 
     acknowledged = [each for each in result.details if type(each) is Operation and each.outcome == "ok"]
     assert result.metrics["lost_writes"] == len(acknowledged) > 0
@@ -269,7 +271,7 @@ def test_writes_that_no_node_has_any_more_are_lost_without_a_new_primary() -> No
 
 def test_the_lost_writes_of_the_warm_up_are_not_among_the_failed_requests() -> None:
     """The requests of 3 s are lost, and those of at most 1.5 s more fail."""
-    result = run(ALL_WIPED, warm_up="30s", workload=WRITES | {"rate": "20/s"})
+    result = run_small_world(ALL_WIPED, warm_up="30s", workload=WRITES | {"rate": "20/s"})
 
     assert 0.2 < (result.metrics["failed_writes"] or 0) < 0.55
 
@@ -277,7 +279,7 @@ def test_the_lost_writes_of_the_warm_up_are_not_among_the_failed_requests() -> N
 def test_deleting_the_lease_of_a_dead_holder_does_no_harm() -> None:
     faults = [{"at": "5s", "power_off": "leader"}, {"at": "7s", "delete_lock": "contenders"}]
 
-    result = run(faults, protocol="kubernetes", duration="15s")
+    result = run_small_world(faults, protocol="kubernetes", duration="15s")
 
     assert (result.status, result.metrics["leader_changes"]) == ("pass", 1)
 
@@ -289,7 +291,7 @@ def test_a_deleted_key_does_not_make_the_revisions_of_etcd_start_again() -> None
         {"at": "4s", "crash": "leader", "restart_after": "1s"},
     ]
 
-    result = run(faults, protocol={"name": "etcd", "ttl": "5s"}, duration="20s")
+    result = run_small_world(faults, protocol={"name": "etcd", "ttl": "5s"}, duration="20s")
 
     assert not any(record.term_offset for record in result.records if type(record) is BecameLeader)
 
@@ -298,14 +300,16 @@ def test_a_harmless_deletion_is_not_named_beside_a_later_pause() -> None:
     faults = [{"at": "3s", "delete_lock": "a follower"}, {"at": "20s", "isolate": "leader", "for": "40s"}]
     protocol = {"name": "zookeeper", "recipe": "kazoo"}  # its holder leads on while it is disconnected
 
-    result = run(faults, protocol=protocol, duration="50s")
+    result = run_small_world(faults, protocol=protocol, duration="50s")
 
     assert result.status == "fail"
     assert "state-lost" not in codes(result)
 
 
 def test_a_wiped_primary_without_writes_proves_nothing() -> None:
-    result = run([{"at": "3s", "wipe": "leader", "restart_after": "1s"}], protocol="redis-sentinel")
+    result = run_small_world(
+        [{"at": "3s", "wipe": "leader", "restart_after": "1s"}], protocol="redis-sentinel"
+    )
 
     assert result.status == "inconclusive"
 
@@ -313,7 +317,9 @@ def test_a_wiped_primary_without_writes_proves_nothing() -> None:
 def test_a_stall_of_old_etcd_that_outlasts_the_run_proves_nothing() -> None:
     protocol = {"name": "etcd", "preset": "etcd-3.4", "write_interval": "1s"}
 
-    result = run([{"at": "3s", "disk": {"of": "service leader", "stall": True}}], protocol=protocol)
+    result = run_small_world(
+        [{"at": "3s", "disk": {"of": "service leader", "stall": True}}], protocol=protocol
+    )
 
     assert result.status == "inconclusive"
 

@@ -19,14 +19,14 @@ from tests.sim.scenario.small_scenario import SMALL, wrong
 S = 1_000_000_000
 
 
-def scenario(extra: str = "") -> Scenario:
+def load_small(extra: str = "") -> Scenario:
     """Load the small scenario with more lines."""
     return loads(SMALL + extra, "x.yaml")
 
 
 def test_defaults() -> None:
     """What a scenario leaves out is a plain network, exact clocks, instant disks, and seed 1."""
-    small = scenario()
+    small = load_small()
 
     assert (small.schema_version, small.name, small.duration_ns, small.seed) == (2, "small", 30 * S, 1)
     assert small.network.changes() == {}
@@ -52,7 +52,7 @@ def test_a_name_is_enough_for_a_protocol() -> None:
 
 def test_a_scenario_can_be_sent_to_another_process() -> None:
     """A sweep pickles scenarios; the copy is equal, and still knows where it came from."""
-    original = scenario("faults: [{rate: 6/min, crash: a follower}]\n")
+    original = load_small("faults: [{rate: 6/min, crash: a follower}]\n")
 
     copy = pickle.loads(pickle.dumps(original))
 
@@ -71,7 +71,7 @@ def test_a_mapping_is_as_good_as_a_file() -> None:
         "faults": [{"at": "1s", "crash": ["n1", "n2"]}],
     }
 
-    assert from_dict(values).faults[0] == scenario("faults: [{at: 1s, crash: [n1, n2]}]").faults[0]
+    assert from_dict(values).faults[0] == load_small("faults: [{at: 1s, crash: [n1, n2]}]").faults[0]
     with pytest.raises(ScenarioError, match="<mapping>: seed: found 'x', expected an integer"):
         from_dict({**values, "seed": "x"})
 
@@ -92,7 +92,7 @@ def test_a_mapping_is_as_good_as_a_file() -> None:
 )
 def test_distributions(written: str, expected: object) -> None:
     """Every kind of distribution has its notation."""
-    assert scenario(f"network: {{latency: {written}}}").network.latency == expected
+    assert load_small(f"network: {{latency: {written}}}").network.latency == expected
 
 
 @pytest.mark.parametrize(
@@ -128,7 +128,7 @@ def test_bad_distributions(written: str, message: str) -> None:
 
 def test_clocks() -> None:
     """Rate errors are ppb, per node or for all; offsets may be negative, and so may their minimum."""
-    clocks = scenario(
+    clocks = load_small(
         "clocks:\n"
         "  drift: {all: 1ppm, servers: 2ppm, n1: {uniform: [-100ppm, 100ppm]}}\n"
         "  offset: {normal: {mean: -1ms, sd: 5ms}}\n"
@@ -151,7 +151,7 @@ def test_clocks() -> None:
 
 def test_the_more_special_name_wins() -> None:
     """A node beats its role, and a role beats `all`, in whatever order they are written."""
-    drift = scenario("clocks: {drift: {n1: 3ppm, servers: 2ppm, all: 1ppm}}").clocks.drift.by_node
+    drift = load_small("clocks: {drift: {n1: 3ppm, servers: 2ppm, all: 1ppm}}").clocks.drift.by_node
 
     assert drift == {"n1": Constant(3000), **{f"n{i}": Constant(2000) for i in range(2, 6)}}
 
@@ -160,14 +160,14 @@ def test_piecewise_drift() -> None:
     """Rate errors by time must be in order of time."""
     text = "clocks: {{drift_model: {{piecewise: [{{at: {}, rate: 5%}}, {{at: 5s, rate: 0ppm}}]}}}}"
 
-    pieces = scenario(text.format("1s")).clocks.drift_model.piecewise
+    pieces = load_small(text.format("1s")).clocks.drift_model.piecewise
     assert [(piece.at_ns, piece.rate_ppb) for piece in pieces] == [(S, 50_000_000), (5 * S, 0)]
     assert "found times out of order" in wrong(text.format("6s"))[0]
 
 
 def test_network_forms() -> None:
     """Loss and reordering have a short and a long form."""
-    network = scenario(
+    network = load_small(
         "network:\n"
         "  loss: {burst: {rate: 5%, length: 20}}\n"
         "  reorder: {probability: 5%, by: 3ms}\n"
@@ -193,7 +193,7 @@ def test_bursts_cannot_lose_everything() -> None:
 
 def test_expectations() -> None:
     """Values are in the metric's unit: seconds, fractions from 0 to 1, counts; a range is two conditions."""
-    conditions = scenario(
+    conditions = load_small(
         "preconditions: [leader_changes >= 2]\n"
         "expect:\n"
         "  same_term: 0\n"

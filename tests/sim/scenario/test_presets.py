@@ -38,7 +38,7 @@ SPEC = ProtocolSpec(
 )
 
 
-def scenario(**protocol: Any) -> dict[str, Any]:
+def toy_scenario(**protocol: Any) -> dict[str, Any]:
     return {
         "schema": 2, "name": "toy", "description": "A toy.", "duration": "1s",
         "protocol": {"name": "tests.sim.scenario.test_presets:SPEC", **protocol},
@@ -47,21 +47,21 @@ def scenario(**protocol: Any) -> dict[str, Any]:
 
 def message(**protocol: Any) -> str:
     with pytest.raises(ScenarioError) as caught:
-        from_dict(scenario(**protocol))
+        from_dict(toy_scenario(**protocol))
     (problem,) = caught.value.problems
     return f"{problem.path}: {problem.message}"
 
 
 def test_preset_sets_what_it_names() -> None:
     """The rest keeps the protocol's default."""
-    choice = from_dict(scenario(preset="product-1")).protocol
+    choice = from_dict(toy_scenario(preset="product-1")).protocol
 
     assert (choice.parameters, choice.preset) == (Parameters(ttl=15_000 * MS), "product-1")
 
 
 def test_preset_yields_to_explicit_keys() -> None:
     """A key of the block overrides the preset, whether it is written before or after it."""
-    choice = from_dict(scenario(ttl="2s", preset="product-1", tries=5)).protocol
+    choice = from_dict(toy_scenario(ttl="2s", preset="product-1", tries=5)).protocol
 
     assert choice.parameters == Parameters(ttl=2000 * MS, tries=5)
 
@@ -93,13 +93,13 @@ def test_another_release_is_no_spelling_correction(name: str, preset: str, model
 
 
 def test_a_run_names_the_release_of_its_preset() -> None:
-    result = leadersim.run(from_dict(scenario(name="zookeeper", preset="curator-5")))
+    result = leadersim.run(from_dict(toy_scenario(name="zookeeper", preset="curator-5")))
     assert "Curator 5.9.0" in " ".join(str(result).split())
 
 
 def test_preset_is_an_unknown_key_where_there_are_none() -> None:
     """A workload has no presets."""
-    values = scenario() | {"workload": {"name": "external-store", "preset": "product-1"}}
+    values = toy_scenario() | {"workload": {"name": "external-store", "preset": "product-1"}}
     with pytest.raises(ScenarioError, match="unknown key 'preset'"):
         from_dict(values)
 

@@ -17,7 +17,7 @@ LONG = "from,to,rtt_ms\neu,us,80.5\nus,eu,82\neu,eu,1\nus,us,0.5\nasia,eu,nonsen
 SQUARE = ",eu,us,asia\neu,1,80.5,\nus,82,0.5,nan\nasia,,7,1\n"
 
 
-def scenario(folder: Path, extra: str, **files: str) -> Scenario:
+def load_with_tables(folder: Path, extra: str, **files: str) -> Scenario:
     """Load a small scenario from a folder with these CSV files."""
     for name, text in files.items():
         (folder / f"{name}.csv").write_text(text, encoding="utf-8")
@@ -28,7 +28,7 @@ def scenario(folder: Path, extra: str, **files: str) -> Scenario:
 
 def regions(folder: Path, matrix: str, place: str = "{all: eu, n1: us}") -> Regions:
     """Return the regions of a scenario with that matrix."""
-    read = scenario(folder, f"network: {{regions: {{matrix: rtt.csv, place: {place}}}}}", rtt=matrix)
+    read = load_with_tables(folder, f"network: {{regions: {{matrix: rtt.csv, place: {place}}}}}", rtt=matrix)
     assert read.network.regions is not None
     return read.network.regions
 
@@ -36,7 +36,7 @@ def regions(folder: Path, matrix: str, place: str = "{all: eu, n1: us}") -> Regi
 def complaint(folder: Path, extra: str, **files: str) -> str:
     """Return the one mistake of a scenario, without the folder's name."""
     with pytest.raises(ScenarioError) as refused:
-        scenario(folder, extra, **files)
+        load_with_tables(folder, extra, **files)
     (problem,) = refused.value.problems
     return f"{problem.line}: {problem.path}: {problem.message}".replace(f"{folder}/", "")
 
@@ -97,7 +97,7 @@ def test_the_round_trip_between_two_data_centres(tmp_path: Path) -> None:
 def test_an_inline_matrix_has_units(tmp_path: Path) -> None:
     """Round-trip times can stand in the scenario itself."""
     extra = "network: {regions: {matrix: {eu: {us: 80ms}}, place: {all: eu, n1: us}, jitter: 1ms}}"
-    read = scenario(tmp_path, extra).network.regions
+    read = load_with_tables(tmp_path, extra).network.regions
 
     assert read is not None
     assert read.one_way_ns["us", "eu"] == 40 * MS
@@ -187,7 +187,7 @@ def test_measured_values(written: str, text: str, expected: tuple[int, ...], tmp
     """The unit is in the header or said; values are sorted and rounded to nanoseconds."""
     extra = f"disk: {{fsync: {{empirical: {written}}}}}"
 
-    assert scenario(tmp_path, extra, data=text).disk.fsync == Empirical(expected)
+    assert load_with_tables(tmp_path, extra, data=text).disk.fsync == Empirical(expected)
 
 
 @pytest.mark.parametrize(

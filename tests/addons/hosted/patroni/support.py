@@ -17,7 +17,7 @@ SHORT: dict[str, Any] = {"ttl": "20s", "loop_wait": "5s", "retry_timeout": "5s"}
 """The shortest ttl that Patroni accepts, which keeps the runs short."""
 
 
-def scenario(
+def patroni_scenario(
     *faults: dict[str, Any], duration: str = "50s", workload: dict[str, Any] | None = None, **protocol: Any
 ) -> Scenario:
     """Return a cluster on a LAN whose clients write ten times a second."""

@@ -17,7 +17,7 @@ import pytest
 
 from leadersim import run
 from sim.trace.records import LostLeadership, Message
-from tests.addons.hosted.patroni.support import needs_patroni, primaries, scenario
+from tests.addons.hosted.patroni.support import needs_patroni, patroni_scenario, primaries
 from tests.support.paths import ROOT
 
 pytestmark = needs_patroni
@@ -54,7 +54,7 @@ def parameters(settings: str) -> dict[str, Any]:
 @cache
 def last_cycle_s(settings: str, seed: int) -> float:
     """Return when the primary renews its lock, once the cluster has settled."""
-    result = run(scenario(duration="30s", **parameters(settings)), seed=seed, trace="full")
+    result = run(patroni_scenario(duration="30s", **parameters(settings)), seed=seed, trace="full")
     ((_, primary),) = primaries(result)
     sent = (record for record in result.details if type(record) is Message and record.source == primary)
     return max(each.sent_at_ns for each in sent if "lease/keepalive" in each.fields.get("text", "")) / 1e9
@@ -67,7 +67,7 @@ def simulate(trial: Trial, seed: int) -> dict[str, float | None]:
     if trial["duration_s"]:
         fault["restart_after" if "crash" in fault else "for"] = f"{trial['duration_s']}s"
     duration = f"{at_s + float(trial['duration_s'] or 0) + 10:.0f}s"
-    result = run(scenario(fault, duration=duration, **parameters(trial["settings"])), seed=seed)
+    result = run(patroni_scenario(fault, duration=duration, **parameters(trial["settings"])), seed=seed)
     ends = (record.at_ns / 1e9 - at_s for record in result.records if type(record) is LostLeadership)
     return {
         "last_write_s": next(ends, None),

@@ -20,7 +20,7 @@ from leadersim._run.loading import from_dict, loads, notices_of
 from leadersim.errors import ScenarioError, UserError
 from protocols.api import SECOND
 from sim.scenario import Scenario
-from tests.addons.hosted.patroni.support import needs_patroni, scenario
+from tests.addons.hosted.patroni.support import needs_patroni, patroni_scenario
 from tests.support.paths import ROOT
 
 FILE = """
@@ -203,7 +203,7 @@ def test_timers_are_adjusted_as_patroni_adjusts_them() -> None:
 
 
 def test_the_mitigations_are_the_safeguards_and_the_timers() -> None:
-    costs = {str(each).removeprefix("protocol."): each.cost for each in mitigations(scenario())}
+    costs = {str(each).removeprefix("protocol."): each.cost for each in mitigations(patroni_scenario())}
 
     assert {"watchdog=true", "failsafe_mode=true", "synchronous_mode=true"} < costs.keys()
     assert {"loop_wait=5s", "retry_timeout=5s", "ttl=1min"} < costs.keys()
@@ -230,7 +230,7 @@ def test_without_patroni_one_line_says_how_to_install_it(monkeypatch: pytest.Mon
     monkeypatch.setattr("leadersim._addons.hosted.patroni.spec.find_spec", lambda name: None)
 
     with pytest.raises(UserError, match=r"^[^\n]*pip install \S*\[patroni\]\S*$"):
-        run(scenario())
+        run(patroni_scenario())
 
 
 @pytest.mark.slow

@@ -17,12 +17,12 @@ from leadersim.errors import NotSimulated
 from sim.run import simulate
 from sim.scenario import Scenario
 from sim.trace.records import BecameLeader, Crashed, FaultStarted, LeaderKnown, LostLeadership, Started
-from tests.addons.hosted.patroni.support import SHORT, logged, needs_patroni, primaries, scenario
+from tests.addons.hosted.patroni.support import SHORT, logged, needs_patroni, patroni_scenario, primaries
 from tests.support.answers import finding_of
 from tests.support.paths import ROOT
 
 pytestmark = [needs_patroni, pytest.mark.slow]
-short = partial(scenario, **SHORT)
+short = partial(patroni_scenario, **SHORT)
 CUT_OFF = {"at": "15s", "partition": [["leader", "c1"], ["others"]], "for": "25s"}
 
 

@@ -7,7 +7,9 @@ from typing import Any
 import leadersim
 
 
-def run(spec: str, *faults: dict[str, Any], duration_s: int = 60, **settings: Any) -> leadersim.Result:
+def run_with_store(
+    spec: str, *faults: dict[str, Any], duration_s: int = 60, **settings: Any
+) -> leadersim.Result:
     """Run the service `MODULE:NAME` with writes to an external store."""
     scenario = {
         "schema": 2,

@@ -9,7 +9,7 @@ import pytest
 
 from leadersim import leading, servers, service
 from sim.trace.records import BecameLeader, ProcessRaised
-from tests.addons.hosted.servers.support import run
+from tests.addons.hosted.servers.support import run_with_store
 from validation.servers.dialogues import differences
 
 PORTS = {"etcd": 2379, "kubernetes": 8080, "postgres": 5432, "redis": 6379}
@@ -37,7 +37,7 @@ SPEC = service(main, {name: getattr(servers, name) for name in PORTS})
 @pytest.mark.slow
 @pytest.mark.parametrize("server", PORTS)
 def test_server_answers_like_the_real_one(server: str) -> None:
-    result = run(f"{__name__}:SPEC", nodes=1, server=server)
+    result = run_with_store(f"{__name__}:SPEC", nodes=1, server=server)
 
     assert any(type(record) is BecameLeader for record in result.records)
     assert not [record for record in result.records if type(record) is ProcessRaised]

@@ -11,7 +11,7 @@ import pytest
 
 from leadersim import leading, node, servers, service
 from sim.trace.records import ProcessRaised
-from tests.addons.hosted.servers.support import run
+from tests.addons.hosted.servers.support import run_with_store
 
 pytestmark = pytest.mark.slow
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
@@ -45,7 +45,7 @@ SPEC = service(main, {"kubernetes": servers.kubernetes})
 
 
 def test_only_one_of_the_simultaneous_patches_succeeds() -> None:
-    result = run(f"{__name__}:SPEC", duration_s=20)
+    result = run_with_store(f"{__name__}:SPEC", duration_s=20)
 
     assert len(result.leaderships) == 1
     assert result.metrics["stale_writes"] == 0
@@ -54,14 +54,16 @@ def test_only_one_of_the_simultaneous_patches_succeeds() -> None:
 def test_the_lease_survives_a_crash_of_the_api_server() -> None:
     """The leader cannot reach the server when it returns, but the others must still wait for the Lease."""
     crash = {"at": "10s", "crash": "s1", "restart_after": "100ms"}
-    result = run(f"{__name__}:SPEC", crash, {"at": "10s", "pause": "leader", "for": "3s"}, duration_s=25)
+    result = run_with_store(
+        f"{__name__}:SPEC", crash, {"at": "10s", "pause": "leader", "for": "3s"}, duration_s=25
+    )
 
     assert result.leaderships["node"].nunique() == 1
 
 
 def test_the_lease_is_lost_with_the_disk_of_the_api_server() -> None:
     wipe = {"at": "10s", "wipe": "s1", "restart_after": "100ms"}
-    result = run(f"{__name__}:SPEC", wipe, duration_s=15)
+    result = run_with_store(f"{__name__}:SPEC", wipe, duration_s=15)
 
     raised = {record.exception for record in result.records if type(record) is ProcessRaised}
     assert "KeyError" in raised, "the answer to a GET is a Status, which has no resourceVersion"

@@ -12,7 +12,7 @@ import pytest
 
 from leadersim import leading, servers, service
 from sim.errors import NotSimulated
-from tests.addons.hosted.servers.support import run
+from tests.addons.hosted.servers.support import run_with_store
 
 pytestmark = pytest.mark.slow
 
@@ -42,13 +42,15 @@ KEEPALIVES = "-c tcp_keepalives_idle=5 -c tcp_keepalives_interval=1 -c tcp_keepa
 
 def test_the_lock_passes_on_at_once_when_its_holder_is_killed() -> None:
     """The kernel closes the connection: that and the reply to a standby take up to 5 ms each."""
-    result = run(f"{__name__}:SPEC", {"at": "5s", "crash": "leader"}, duration_s=10)
+    result = run_with_store(f"{__name__}:SPEC", {"at": "5s", "crash": "leader"}, duration_s=10)
 
     assert 0 < (result.metrics["failover_time"] or 0) < 0.1
 
 
 def test_a_restart_of_the_server_frees_a_lock_whose_holder_does_not_notice() -> None:
-    result = run(f"{__name__}:SPEC", {"at": "5s", "crash": "s1", "restart_after": "1s"}, duration_s=15)
+    result = run_with_store(
+        f"{__name__}:SPEC", {"at": "5s", "crash": "s1", "restart_after": "1s"}, duration_s=15
+    )
 
     assert result.metrics["stale_writes"]
 
@@ -56,8 +58,8 @@ def test_a_restart_of_the_server_frees_a_lock_whose_holder_does_not_notice() -> 
 def test_only_keepalives_free_the_lock_of_a_partitioned_holder() -> None:
     """The server probes after 5 s of silence, and gives up after three more seconds."""
     cut = {"at": "1s", "isolate": "leader"}
-    default = run(f"{__name__}:SPEC", cut, duration_s=15)
-    probing = run(f"{__name__}:SPEC", cut, duration_s=15, options=f"options='{KEEPALIVES}'")
+    default = run_with_store(f"{__name__}:SPEC", cut, duration_s=15)
+    probing = run_with_store(f"{__name__}:SPEC", cut, duration_s=15, options=f"options='{KEEPALIVES}'")
 
     assert len(default.leaderships) == 1
     assert probing.leaderships["start"].tolist() == pytest.approx([0, 5 + 3], abs=0.2)
@@ -78,7 +80,7 @@ def test_only_keepalives_free_the_lock_of_a_partitioned_holder() -> None:
 def test_a_call_of_psycopg2_ends_when_the_real_one_does(
     options: str, fault: dict[str, str], expected_s: int
 ) -> None:
-    result = run(f"{__name__}:PSYCOPG2", fault, duration_s=15, nodes=1, options=options)
+    result = run_with_store(f"{__name__}:PSYCOPG2", fault, duration_s=15, nodes=1, options=options)
 
     assert result.leaderships["start"].tolist() == pytest.approx([expected_s], abs=0.2)
 
@@ -95,4 +97,4 @@ def test_a_call_of_psycopg2_ends_when_the_real_one_does(
 )
 def test_statement_is_refused_by_name(sql: str, named: str) -> None:
     with pytest.raises(NotSimulated, match=f"servers.postgres does not implement .*{named}.*; "):
-        run(f"{__name__}:SPEC", duration_s=2, nodes=1, sql=sql)
+        run_with_store(f"{__name__}:SPEC", duration_s=2, nodes=1, sql=sql)

@@ -11,7 +11,7 @@ import pytest
 
 from leadersim import leading, servers, service
 from sim.errors import NotSimulated
-from tests.addons.hosted.servers.support import run
+from tests.addons.hosted.servers.support import run_with_store
 
 pytestmark = pytest.mark.slow
 LEASE_ROW = "tests.addons.hosted.cases.lease_row:SPEC"
@@ -43,13 +43,13 @@ STALL = {"at": "500ms", "disk": {"of": "s1", "stall": True}, "for": "2500ms"}
 
 
 def starts_s(spec: str, *faults: dict[str, Any], **settings: Any) -> list[float]:
-    return list(run(spec, *faults, duration_s=8, **settings).leaderships["start"])
+    return list(run_with_store(spec, *faults, duration_s=8, **settings).leaderships["start"])
 
 
 @pytest.mark.parametrize("fault", ["crash", pytest.param("isolate", marks=pytest.mark.soak)])
 def test_the_lease_passes_on_when_it_has_expired(fault: str) -> None:
     """The renewal at 3 s lasts until 13 s, and the standbys ask every 3 s."""
-    result = run(LEASE_ROW, {"at": "4s", fault: "leader"}, duration_s=20)
+    result = run_with_store(LEASE_ROW, {"at": "4s", fault: "leader"}, duration_s=20)
 
     assert result.leaderships["start"].tolist() == pytest.approx([0, 15], abs=0.2)
     assert not result.metrics["stale_writes"]
@@ -106,4 +106,4 @@ def test_reading_and_then_writing_is_a_race_until_the_commit() -> None:
 )
 def test_what_could_differ_from_postgresql_is_refused(lines: str, reason: str) -> None:
     with pytest.raises(NotSimulated, match=f"servers.postgres does not implement .*{reason}"):
-        run(f"{__name__}:SEND", duration_s=1, nodes=1, lines=lines)
+        run_with_store(f"{__name__}:SEND", duration_s=1, nodes=1, lines=lines)

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.addons.hosted.servers.support import run
+from tests.addons.hosted.servers.support import run_with_store
 
 SERVICE = """
 import socket, time
@@ -32,4 +32,4 @@ def test_server_runs_beside_an_old_redis_py(tmp_path: Path, monkeypatch: pytest.
     (tmp_path / "redis.py").write_text("VERSION = (2, 10, 6)\n")
     (tmp_path / "with_an_old_redis.py").write_text(SERVICE)
 
-    assert len(run("with_an_old_redis:SPEC", duration_s=5, nodes=1).leaderships) == 1
+    assert len(run_with_store("with_an_old_redis:SPEC", duration_s=5, nodes=1).leaderships) == 1

@@ -11,7 +11,7 @@ from redis import Redis, Sentinel
 
 from leadersim import servers, service
 from sim.errors import UserError
-from tests.addons.hosted.servers.support import run
+from tests.addons.hosted.servers.support import run_with_store
 
 pytestmark = pytest.mark.slow
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
@@ -53,4 +53,4 @@ def test_request_is_refused_by_name(server: str, sent: str, named: str) -> None:
     # Nothing is sent to a Sentinel, because the connection is refused.
     place = "" if sent == "Sentinel" else r"sent at .*test_refusals.py:\d+ in main\)"
     with pytest.raises(UserError, match=f"servers.{server} does not implement .*{named}.*{place}; .+$"):
-        run(f"{__name__}:SPEC", duration_s=5, nodes=1, server=server, request=sent)
+        run_with_store(f"{__name__}:SPEC", duration_s=5, nodes=1, server=server, request=sent)

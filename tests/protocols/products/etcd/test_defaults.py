@@ -14,13 +14,12 @@ from protocols.products.etcd.cluster import ClusterParameters
 from protocols.products.etcd.parameters import EtcdParameters
 from sim.scenario import Scenario
 from tests.support.raft import measured
+from tests.support.runs import make_scenario
 
 
-def scenario(*faults: dict[str, Any], duration: str = "20s", **settings: Any) -> Scenario:
+def etcd_scenario(*faults: dict[str, Any], duration: str = "20s", **settings: Any) -> Scenario:
     protocol = {"name": "etcd", **settings}
-    return from_dict(
-        {"duration": duration, "protocol": protocol, "network": {"latency": "2ms"}, "faults": faults}
-    )
+    return from_dict(make_scenario(protocol, duration, *faults, network={"latency": "2ms"}))
 
 
 def test_the_members_have_the_defaults_of_etcd() -> None:
@@ -32,7 +31,7 @@ def test_the_members_have_the_defaults_of_etcd() -> None:
 
 
 def test_the_members_take_the_timers_of_etcd() -> None:
-    loaded = scenario(heartbeat_interval="250ms", election_timeout="5100ms")
+    loaded = etcd_scenario(heartbeat_interval="250ms", election_timeout="5100ms")
 
     assert loaded.protocol.parameters.election == 5 * SECOND
     assert "5.1 s runs as 5 s" in loaded.notices[0]
@@ -45,7 +44,7 @@ def test_a_client_without_pings_stays_with_an_unreachable_member(
 ) -> None:
     """The keep-alives go unanswered until the session ends. With pings, the client moves on within 30 s."""
     faults = [{"at": "20s", "isolate": server, "for": "80s"} for server in ("s1", "s2", "s3")]
-    cuts = [scenario(fault, duration="100s", nodes=2, **settings) for fault in faults]
+    cuts = [etcd_scenario(fault, duration="100s", nodes=2, **settings) for fault in faults]
 
     assert any(measured(cut, "downtime", seed) for cut in cuts for seed in range(4)) == is_down
     assert any("no pings" in line for line in cuts[0].notices) == is_down
@@ -54,7 +53,9 @@ def test_a_client_without_pings_stays_with_an_unreachable_member(
 @pytest.mark.parametrize("recipe", ["election", "mutex"])
 def test_a_contender_leaves_the_queue_on_sigterm(recipe: str) -> None:
     """The leader and the waiting contenders delete their keys, which take a minute to expire."""
-    stopped = scenario({"at": "8s", "stop": "a follower"}, {"at": "10s", "stop": "leader"}, recipe=recipe)
+    stopped = etcd_scenario(
+        {"at": "8s", "stop": "a follower"}, {"at": "10s", "stop": "leader"}, recipe=recipe
+    )
 
     for seed in range(4):
         assert 0 < measured(stopped, "downtime", seed) < 0.1
@@ -63,7 +64,7 @@ def test_a_contender_leaves_the_queue_on_sigterm(recipe: str) -> None:
 
 def test_values_that_are_raised_have_a_notice() -> None:
     """etcd grants at least 1.5 election timeouts, and gRPC pings at most every 10 s."""
-    ttl, pings = scenario(ttl="1s", keep_alive_time="2s", deadline="request").notices
+    ttl, pings = etcd_scenario(ttl="1s", keep_alive_time="2s", deadline="request").notices
 
     assert "1 s to 2 s" in ttl
     assert "2 s to 10 s" in pings

@@ -45,7 +45,7 @@ with (ROOT / "validation" / "calibration" / "consul_lock.csv").open(encoding="ut
         EXPERIMENTS.setdefault(Experiment(*(row[key] for key in Experiment._fields)), []).append(row)
 
 
-def scenario(experiment: Experiment, at_s: float) -> Scenario:
+def experiment_scenario(experiment: Experiment, at_s: float) -> Scenario:
     protocol = {
         "name": "consul-lock",
         "preset": experiment.client,
@@ -65,7 +65,7 @@ def scenario(experiment: Experiment, at_s: float) -> Scenario:
 def simulated(experiment: Experiment, seed: int) -> tuple[float | None, float | None]:
     """Return the seconds from the fault to the next holder, and to the step-down of the old one."""
     phases_s = 30 if experiment.fault == "partition" else int(experiment.ttl_s) / 2
-    case = scenario(experiment, 2 + phases_s * (seed * 0.618 % 1))
+    case = experiment_scenario(experiment, 2 + phases_s * (seed * 0.618 % 1))
     records = [r for r in simulate(case, seed, "off").records if r.at_ns <= case.duration_ns]
     hit_ns = next(r.at_ns for r in records if type(r) is FaultStarted)
     led, followed = (

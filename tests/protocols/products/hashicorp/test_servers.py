@@ -15,21 +15,16 @@ from sim.cluster.topology import Topology
 from sim.scenario import Scenario, ScenarioError
 from sim.trace.records import LostLeadership
 from tests.support.raft import append, leader, measured, server, storage, tell
+from tests.support.runs import make_scenario
 
 HASHICORP: dict[str, Any] = {"polled_contact": True, "voter_stickiness": True}
 
 
-def scenario(
+def product_scenario(
     name: str, fault: dict[str, Any] | None = None, duration: str = "9s", **settings: Any
 ) -> Scenario:
-    return from_dict(
-        {
-            "duration": duration,
-            "protocol": {"name": name, **settings},
-            "network": {"latency": "1ms"},
-            "faults": [fault] if fault else [],
-        }
-    )
+    faults = [fault] if fault else []
+    return from_dict(make_scenario({"name": name, **settings}, duration, *faults, network={"latency": "1ms"}))
 
 
 @pytest.mark.parametrize("request_class", [RequestVote, PreVote])
@@ -59,7 +54,7 @@ def test_a_granted_vote_counts_as_a_contact() -> None:
 @pytest.mark.slow
 def test_failover_without_pre_vote_takes_as_long_as_in_the_library() -> None:
     """The mean of hashicorp/raft 1.5.0 is 2.97 s. The tolerance is three standard errors."""
-    crash = scenario("hashicorp-raft", {"at": "6s..8s", "crash": "leader"}, pre_vote=False)
+    crash = product_scenario("hashicorp-raft", {"at": "6s..8s", "crash": "leader"}, pre_vote=False)
 
     assert mean(measured(crash, "failover_time", seed) for seed in range(50)) == pytest.approx(2.97, abs=0.3)
 
@@ -72,7 +67,7 @@ def test_a_stalled_disk_starts_no_election(name: str, changes: bool, whose: str,
     stall = {"at": "5s", "disk": {"of": whose, "stall": True}, "for": "6s"}
     workload = {"name": "database-primary", "rate": "20/s"}
     keys = {"workload": workload, "network": {"latency": "1ms", "loss": loss}}
-    busy = from_dict({**scenario(name, stall, "14s").written, **keys})
+    busy = from_dict({**product_scenario(name, stall, "14s").written, **keys})
 
     assert (any(type(record) is LostLeadership for record in run(busy).records)) == changes
 
@@ -89,7 +84,7 @@ def test_a_stalled_disk_starts_no_election(name: str, changes: bool, whose: str,
 )
 def test_the_multiplier_scales_three_timeouts(name: str, settings: dict[str, Any], multiplier: int) -> None:
     """The run says what it derived."""
-    loaded = scenario(name, **settings)
+    loaded = product_scenario(name, **settings)
     raft, timeout = loaded.protocol.parameters.raft, multiplier * SECOND
 
     assert raft.election_timeout == raft.candidate_timeout == (timeout, 2 * timeout)
@@ -109,7 +104,7 @@ def test_the_multiplier_scales_three_timeouts(name: str, settings: dict[str, Any
 def test_settings_are_refused_where_the_product_would_not_start(name: str, settings: dict[str, Any]) -> None:
     """ValidateConfig, and the agents' limit of the multiplier."""
     with pytest.raises(ScenarioError, match=next(iter(settings))):
-        scenario(name, **settings)
+        product_scenario(name, **settings)
 
 
 @pytest.mark.parametrize(
@@ -118,7 +113,7 @@ def test_settings_are_refused_where_the_product_would_not_start(name: str, setti
 def test_only_vault_hands_over_on_sigterm(name: str, hands_over: bool) -> None:
     """Servers of Consul and Nomad have `leave_on_terminate = false`."""
     settings = {"setup_time": "0s"} if hands_over else {}
-    stopped = scenario(name, {"at": "25s", "stop": "leader"}, "26s", **settings)
+    stopped = product_scenario(name, {"at": "25s", "stop": "leader"}, "26s", **settings)
 
     # Vault first sleeps for 0.5 s. An election needs a heartbeat timeout, which is at least 1 s.
     assert (measured(stopped, "downtime") < 0.6) == hands_over
@@ -134,15 +129,15 @@ def test_only_vault_hands_over_on_sigterm(name: str, hands_over: bool) -> None:
 )
 def test_pre_vote_can_be_turned_off(name: str, settings: dict[str, Any]) -> None:
     """Consul has a setting for pre-vote. For the other products, the parameter selects an older release."""
-    assert scenario(name).protocol.parameters.raft.pre_vote
-    assert not scenario(name, **settings).protocol.parameters.raft.pre_vote
+    assert product_scenario(name).protocol.parameters.raft.pre_vote
+    assert not product_scenario(name, **settings).protocol.parameters.raft.pre_vote
 
 
 @pytest.mark.slow
 def test_consul_without_pre_vote_fails_over_as_measured() -> None:
     """The median of 36 trials with Consul 1.7.3 is 3.2 s. With pre-vote the model takes 2 s."""
     fault = {"at": "6s..8s", "crash": "leader"}
-    crash = scenario("consul-cluster", fault, raft_multiplier=1, raft_prevote_disabled=True)
+    crash = product_scenario("consul-cluster", fault, raft_multiplier=1, raft_prevote_disabled=True)
 
     assert median(measured(crash, "failover_time", seed) for seed in range(40)) == pytest.approx(
         3.2, rel=0.15
@@ -167,7 +162,7 @@ def test_consul_without_pre_vote_fails_over_as_measured() -> None:
 )
 def test_tcp_is_simulated_only_where_it_matters(name: str, fault: dict[str, Any], needs_tcp: bool) -> None:
     """An idle stream of etcd may have been silent for a third of its 5 s when a pause begins."""
-    topology = Topology(scenario(name, {"at": "1s", **fault}))
+    topology = Topology(product_scenario(name, {"at": "1s", **fault}))
 
     assert topology.needs_tcp(topology.protocol.roles[0]) == needs_tcp
 

@@ -13,7 +13,7 @@ from protocols.products import shedlock
 from tests.support.answers import codes, figures_of, finding_of
 
 
-def scenario(*faults: dict[str, Any], rate: str = "2/s", **settings: Any) -> dict[str, Any]:
+def with_faults_at_3_s(*faults: dict[str, Any], rate: str = "2/s", **settings: Any) -> dict[str, Any]:
     return {
         "schema": 2,
         "duration": "12s",
@@ -29,7 +29,7 @@ def scenario(*faults: dict[str, Any], rate: str = "2/s", **settings: Any) -> dic
 
 
 def summary(fault: dict[str, Any], **settings: Any) -> leadersim.Summary:
-    return leadersim.run(scenario(fault, **settings)).summary
+    return leadersim.run(with_faults_at_3_s(fault, **settings)).summary
 
 
 @pytest.mark.slow
@@ -56,7 +56,7 @@ def test_sentinels_that_notice_a_failure_too_late_rightly_promote_nobody(
 ) -> None:
     """A replica may have been without its master for ten times down-after-milliseconds, here 20 s."""
     faults = {"crash": "servers", "restart_after": f"{absent_s}s"}, {"crash": "n1"}
-    found = leadersim.run(scenario(*faults)).summary
+    found = leadersim.run(with_faults_at_3_s(*faults)).summary
 
     assert ("failover-impossible" not in codes(found)) == is_promoted
     assert "recovery-overdue" not in codes(found)
@@ -75,13 +75,15 @@ def test_lost_writes_are_not_called_failed() -> None:
 
 
 def test_a_comparison_says_whose_replication_can_lose_writes() -> None:
-    result = leadersim.compare(scenario({"crash": "leader"}), ["redis-sentinel", "raft"], seeds=1, jobs=1)
+    result = leadersim.compare(
+        with_faults_at_3_s({"crash": "leader"}), ["redis-sentinel", "raft"], seeds=1, jobs=1
+    )
     assert finding_of(result.summary, "asynchronous-replication").place == "redis-sentinel"
 
 
 def test_a_failover_does_not_wait_for_a_rare_write() -> None:
     """The next PING is due within 1 s, and unanswered for 2 s. Agreeing and promoting take less than 2 s."""
-    rare = from_dict(scenario({"power_off": "leader"}, rate="2/min"))
+    rare = from_dict(with_faults_at_3_s({"power_off": "leader"}, rate="2/min"))
 
     assert not rare.notices
     assert 2 <= (leadersim.run(rare).metrics["failover_time"] or 0) < 5
@@ -90,7 +92,7 @@ def test_a_failover_does_not_wait_for_a_rare_write() -> None:
 @pytest.mark.parametrize("seed", range(4))
 def test_the_wait_for_the_first_health_check_is_no_outage(seed: int) -> None:
     """The master leads from the start, and the periodic checks may begin a whole interval later."""
-    run = leadersim.run(scenario(), seed=seed, overrides={"workload.health_check": "5s"})
+    run = leadersim.run(with_faults_at_3_s(), seed=seed, overrides={"workload.health_check": "5s"})
 
     assert run.metrics["downtime"] == 0
 

@@ -12,6 +12,7 @@ from leadersim._run.loading import from_dict
 from leadersim.errors import UserError
 from protocols.api import SECOND
 from protocols.products.sentinel.messages import Changes, Synchronised
+from tests.support.runs import make_scenario
 from tests.support.sentinel import Deployment
 
 
@@ -164,15 +165,15 @@ def test_a_role_survives_a_restart() -> None:
     assert redis["n3"].master == "n2"
 
 
-def scenario(*faults: dict[str, Any], **settings: Any) -> dict[str, Any]:
+def with_steady_writes(*faults: dict[str, Any], **settings: Any) -> dict[str, Any]:
     protocol = {"name": "redis-sentinel", **settings}
     workload = {"name": "database-primary", "rate": "20/s", "arrival": "steady", "clients": 1}
-    return {"duration": "6s", "protocol": protocol, "workload": workload, "faults": list(faults)}
+    return make_scenario(protocol, "6s", *faults, workload=workload)
 
 
 @pytest.mark.parametrize(("fault", "lost"), [("crash", range(1)), ("power_off", range(1, 21))])
 def test_everysec_loses_up_to_a_second_only_with_the_machine(fault: str, lost: range) -> None:
-    case = scenario({"at": "3s", fault: "n1", "restart_after": "1s"}, persistence="aof-everysec")
+    case = with_steady_writes({"at": "3s", fault: "n1", "restart_after": "1s"}, persistence="aof-everysec")
     assert leadersim.run(from_dict(case)).metrics["lost_writes"] in lost
 
 
@@ -201,12 +202,12 @@ def test_packet_loss_delays_a_reply_and_does_not_drop_it() -> None:
 )
 def test_a_wrong_setting_names_the_right_one(settings: dict[str, Any], advice: str) -> None:
     with pytest.raises(UserError, match=advice):
-        from_dict(scenario(**settings))
+        from_dict(with_steady_writes(**settings))
 
 
 def test_a_confirmed_write_shows_that_the_deployment_has_recovered() -> None:
     liveness = {"heal_at": "2s", "within": "4s", "crash": "n3"}
-    case = scenario(wait_replicas=1) | {"liveness": liveness}
+    case = with_steady_writes(wait_replicas=1) | {"liveness": liveness}
     assert leadersim.run(from_dict(case)).verdict.status == "pass"
 
 
@@ -214,6 +215,6 @@ def test_a_confirmed_write_shows_that_the_deployment_has_recovered() -> None:
 def test_explain_recommends_wait_although_the_split_brain_remains() -> None:
     partition = {"at": "1s", "partition": [["n1", "c1"], ["others"]], "for": "2s"}
     case = from_dict(
-        scenario(partition, down_after_milliseconds="500ms") | {"warm_up": "0s", "duration": "4s"}
+        with_steady_writes(partition, down_after_milliseconds="500ms") | {"warm_up": "0s", "duration": "4s"}
     )
     assert "protocol.wait_replicas=1" in leadersim.explain(case, jobs=1).mitigations

@@ -1,5 +1,6 @@
-# The figures that these scenarios must give, for tests/scenarios/test_right_values.py. They were computed from
-# the traces by a separate implementation of the definitions. Never replace one by what leadersim prints.
+# The figures that these scenarios must give, for tests/analysis/whole_runs/test_reference_values.py. They
+# were computed from the traces by a separate implementation of the definitions. Never replace one by what
+# leadersim prints.
 #
 # Times are seconds, and every figure is the p50 over `seeds` (10 unless stated), to three digits. `changes` has
 # one entry for each fault that caused any; `fault: null` stands for the changes without a known cause. A scenario
