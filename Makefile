@@ -16,7 +16,7 @@ demo: .venv/.installed-user ## compare Raft, a lease and ZooKeeper under six fau
 
 # These need the development tools, or test what lies beyond the simulator and its commands.
 FURTHER_TESTS := $(addprefix tests/,\
-  e2e golden/test_documents.py leadersim/hosted mutants property repository scenarios tools validation)
+  addons/hosted analysis/whole_runs e2e golden/test_documents.py mutants property repository scenarios tools validation)
 RUN_TESTS := $(PYTEST) --numprocesses $(WORKERS) --dist worksteal
 FAST := -m "not slow and not soak and not browser"
 
@@ -52,8 +52,8 @@ bench: .venv/.installed-dev ## measure the speed, as ratios and counts (a quarte
 # Independent parts of the soak. Each takes ten to twenty minutes on two cores.
 SOAK_results := tests/property
 SOAK_models := tests/validation tests/repository tests/sim tests/addons/hosted
-SOAK_commands := tests/leadersim --ignore=tests/addons/hosted
-SOAK_rest := tests $(addprefix --ignore=,$(SOAK_results) $(SOAK_models) tests/leadersim)
+SOAK_commands := tests/leadersim tests/addons/check tests/addons/library
+SOAK_rest := tests $(addprefix --ignore=,$(SOAK_results) $(SOAK_models) $(SOAK_commands))
 
 soak: .venv/.installed-dev ## run the long random tests (an hour), or only PART=results, models, commands or rest
 	$(if $(PART),$(if $(SOAK_$(PART)),,$(error PART must be results, models, commands or rest)))

@@ -8,6 +8,7 @@ import pytest
 
 import leadersim
 from leadersim._play.playground import Playground
+from tests.support.runs import run_without_warm_up
 from tests.support.screens import command
 
 
@@ -31,3 +32,15 @@ def test_the_playground_has_a_lower_bound(file: Path) -> None:
     ground = Playground(file)
 
     assert ground.glance(ground.start()["setup"])["texts"][1].startswith("> ")
+
+
+@pytest.mark.parametrize(
+    ("limit", "status"), [("< 5s", "inconclusive"), ("< 0.5s", "fail"), ("> 0.5s", "unsafe_as_expected")]
+)
+def test_split_brain_that_goes_on_at_the_end_is_a_lower_bound(limit: str, status: str) -> None:
+    """The old holder resumes 1 s before the end, and would go on for its renew deadline of 10 s."""
+    pause = {"at": "30s", "pause": "leader", "for": "29s"}
+    result = run_without_warm_up("kubernetes", "60s", pause, expect={"split_brain_time": limit})
+
+    assert result.verdict.status == status
+    assert result.summary.percentile("split_brain_time", "max") == (1, True)

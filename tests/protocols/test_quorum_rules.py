@@ -6,8 +6,17 @@ from typing import Any
 
 import pytest
 
+import leadersim
 from protocols import registry
 from protocols.quorum_rules import ClusterView, IndependentServers, NoQuorum, QuorumRules
+from sim.cluster.topology import Topology
+
+CRASH = {
+    "warm_up": "auto",
+    "duration": "10s",
+    "protocol": {"name": "raft", "nodes": 3, "timeout": "2s"},
+    "faults": [{"at": "1s", "crash": "leader"}],
+}
 
 
 def view(contenders: str = "abc", servers: str = "abc", down: str = "", **state: Any) -> ClusterView:
@@ -132,3 +141,18 @@ def test_a_primary_with_a_standby_guarantees_to_recover_only_if_both_run() -> No
     guaranteed = [rules.must_recover(view("x", "ab", down)) for down in ("", "a", "b", "x")]
 
     assert guaranteed == [True, False, False, False]
+
+
+@pytest.mark.parametrize(
+    ("protocol", "needs"),
+    [
+        ({"name": "raft", "nodes": 4}, "3 of 4 nodes"),
+        ({"name": "raft", "membership": "single", "learners": 2}, ""),
+        ({"name": "bully", "nodes": 3}, "1 of 3 nodes"),
+        ({"name": "zookeeper", "servers": 5}, "3 of 5 servers"),
+        ({"name": "redis-sentinel", "quorum": 3}, "3 of 3 servers"),
+        ({"name": "lease"}, "its one server"),
+    ],
+)
+def test_what_a_protocol_needs_follows_from_its_quorum_rules(protocol: dict[str, Any], needs: str) -> None:
+    assert Topology(leadersim.load(CRASH | {"protocol": protocol})).start_record.needs == needs

@@ -11,6 +11,12 @@ import leadersim
 
 Entry = dict[str, Any]
 
+RAFT_CRASH = {
+    "duration": "2s",
+    "protocol": {"name": "raft", "nodes": 3},
+    "faults": [{"at": "1s", "crash": "leader"}],
+}
+
 
 def make_scenario(protocol: object, duration: str, *faults: Entry, **keys: object) -> dict[str, Any]:
     """Return a scenario as a mapping. `keys` are further keys of a scenario file, such as `workload`."""

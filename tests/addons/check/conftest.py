@@ -10,6 +10,7 @@ from leadersim._addons.check.systems import coordination
 from leadersim._cli import status
 from tests.addons.check.support import Run, timed_deployment
 from tests.support.paths import ROOT
+from tests.support.quick_explain import hasty  # noqa: F401
 
 
 @pytest.fixture

@@ -339,3 +339,24 @@ def test_a_setup_of_vault_that_outlasts_its_timeout_adds_to_the_failover(run_che
 
     assert result.status == "pass"
     assert result.figures.value[0] > 21
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("requirement", "settings", "status", "names"),
+    [
+        ("graceful_stop.p50 < 1s", [], "inconclusive", ["instant-stop"]),
+        ("graceful_stop.p50 < 1s", ["accept=instant-stop"], "pass", ["instant-stop"]),
+        ("failover_time.p50 < 5s", [], "pass", []),
+    ],
+)
+def test_check_minds_the_limits_behind_a_requirement(
+    requirement: str, settings: list[str], status: str, names: list[str], tmp_path: Path
+) -> None:
+    members = ",".join(f"{name}=http://{name}:2380" for name in "abc")
+    (tmp_path / "etcd.yaml").write_text(f"name: a\nelection-timeout: 1000\ninitial-cluster: {members}\n")
+
+    check = leadersim.check(tmp_path / "etcd.yaml", require=[requirement], settings=settings, jobs=1)
+
+    assert check.status == status
+    assert [each.fields["name"] for each in check.findings if each.code == "model-limit"] == names

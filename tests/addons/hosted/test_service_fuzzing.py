@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 import leadersim
+from leadersim._addons.hosted.fuzz import screen
 from leadersim._addons.hosted.fuzz.cases import ServiceCases
 from leadersim._addons.hosted.requests import RecordedRequest
 from leadersim._cases.oracle import check_case
@@ -20,11 +21,14 @@ from leadersim._fuzz.fuzzer import fuzz_target
 from protocols.api import SECOND
 from sim.engine.run_limits import RunLimits, work_s
 from sim.errors import UserError
+from sim.run import simulate
 from sim.syntax.yaml_document import to_yaml
+from sim.trace.records import BecameLeader, Message, Started
 from tests.addons.hosted.support import CUT, PAUSE, lock_scenario, planted_scenario
 from tests.support.verdicts import list_failed_properties
 
 TWO = FailureSignature("exclusive_leadership", beyond_assumptions=True)
+RAFT, LEASE = "leadersim.examples.raft:SPEC", "leadersim.examples.lease:SPEC"
 
 
 @pytest.mark.slow
@@ -211,3 +215,13 @@ def test_a_service_is_found_from_other_folders(tmp_path: Path, monkeypatch: pyte
         check_case(lock_scenario("COROUTINE", []) | {"seed": 1, "protocol": {"name": "in_this_folder:SPEC"}})
         is None
     )
+
+
+def test_the_abridged_events_of_a_service_keep_an_early_election() -> None:
+    run = simulate(leadersim.from_dict({"protocol": RAFT, "duration": "1s"}), 0, trace="full")
+    led = next(record for record in run.records if type(record) is BecameLeader)
+    started = next(record for record in run.records if type(record) is Started)
+    vote = next(each for each in run.details if type(each) is Message and each.target == led.node)
+    latest = [started] * screen.EVENTS_MAX
+
+    assert screen._abridge([started, vote, led, started, *latest]) == [vote, led, *latest]

@@ -11,8 +11,9 @@ import pytest
 import leadersim
 from leadersim._addons.hosted import fork_server
 from leadersim._addons.hosted.stdlib import patches
-from sim.errors import NotSimulated
+from sim.errors import NotSimulated, UserError
 from tests.addons.hosted.asking import ANSWERED, REFUSED
+from tests.addons.hosted.support import lock_scenario
 
 
 def asking(**settings: str) -> dict[str, Any]:
@@ -118,3 +119,20 @@ def test_no_name_of_a_service_makes_its_objects_hash_by_address(
     leadersim.run({"duration": "1s", "protocol": {"name": f"{module}:SPEC", "nodes": 1}}, trace="full")
 
     assert "by address: False" in capfd.readouterr().err
+
+
+@pytest.mark.slow
+def test_library_whose_sockets_are_in_c_is_refused_by_name(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Such a library would reach the real network, or block on it forever."""
+    monkeypatch.setattr(sys, "path", [str(tmp_path), *sys.path])
+    (tmp_path / "MySQLdb").mkdir()
+    (tmp_path / "MySQLdb" / "__init__.py").write_text("import MySQLdb._mysql\n")
+    (tmp_path / "MySQLdb" / "_mysql.py").touch()
+    (tmp_path / "with_a_database.py").write_text(
+        "import MySQLdb\nfrom tests.addons.hosted.lock import THREAD\n"
+    )
+
+    with pytest.raises(UserError, match=r"MySQLdb._mysql is not simulated \(called at .* in C, so use a"):
+        leadersim.run(lock_scenario("", []) | {"protocol": {"name": "with_a_database:THREAD"}})

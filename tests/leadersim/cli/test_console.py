@@ -98,3 +98,8 @@ def test_messages_are_wrapped_at_words_only_on_a_terminal(
 
     assert " ".join(lines).split() == ["leadersim:", *message.split()]
     assert (max(map(len, lines)) <= 60) == (kind is Terminal)
+
+
+def test_an_empty_variable_does_not_force_colour() -> None:
+    pipe = io.StringIO()
+    assert look(pipe, None, {"CLICOLOR_FORCE": ""}) == look(pipe, None, {})

@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import json
 from pathlib import Path
+from typing import Any
 
 import pytest
 
+from leadersim._cli import status
 from tests.support.program import leadersim
+from tests.support.runs import RAFT_CRASH
 from tests.support.screens import visible
 
 COMMANDS = {
@@ -102,3 +106,19 @@ def test_two_directories_are_refused_before_anything_runs(command: str, folder: 
 
     assert (done.returncode, done.stdout) == (2, "")
     assert "two directories" in done.stderr
+
+
+def written(folder: Path, name: str, values: dict[str, Any]) -> str:
+    path = folder / f"{name}.yaml"
+    path.write_text(json.dumps(values))
+    return str(path)
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("hasty")
+def test_markdown_is_written_by_explain(tmp_path: Path) -> None:
+    path = written(tmp_path, "raft", RAFT_CRASH)
+
+    status(["explain", path, "--jobs", "1", "-o", str(tmp_path / "answer.md")])
+
+    assert (tmp_path / "answer.md").read_text().startswith("## raft")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -11,6 +12,7 @@ import pytest
 from leadersim import Result
 from leadersim._cli import status
 from leadersim._cli.output.console import Exit, worst
+from leadersim.errors import SweepLost
 from sim.errors import Problem, ScenarioError, UserError
 from tests.support.cli_fakes import (
     Execute,
@@ -274,3 +276,16 @@ def test_exception_in_code_of_users_fails_their_runs(
     assert status(["run", "leader-crash", "--protocol", "broken:SPEC", "--seeds", "2", "--jobs", "1"]) == 1
     text = " ".join(capsys.readouterr().out.split())
     assert f"ZeroDivisionError: oops (in your code, {tmp_path / 'broken.py'})" in text
+
+
+def test_more_seeds_than_can_be_counted_are_invalid_input() -> None:
+    assert status(["run", "leader-crash-stop", "--seeds", f"0..{2**64 - 1}"]) == Exit.BAD_INPUT
+
+
+def test_a_sweep_that_loses_its_workers_is_incomplete(monkeypatch: pytest.MonkeyPatch) -> None:
+    def lost(*_: object) -> Iterator[object]:
+        yield from ()
+        raise SweepLost("all workers are dead")
+
+    monkeypatch.setattr("leadersim._cli.sweep_runner.run_sweep", lost)
+    assert status(["run", "leader-crash-stop", "--seeds", "2"]) == Exit.INCOMPLETE

@@ -10,6 +10,9 @@ import pytest
 
 import leadersim
 from leadersim._cli import status
+from leadersim._cli.output.console import Exit
+from tests.support.result_cases import case
+from tests.support.screens import command
 
 SCENARIO = """\
 schema: 2
@@ -83,3 +86,14 @@ def test_there_must_be_something_to_compare(
 
     (line,) = capsys.readouterr().err.splitlines()
     assert "--vary" in line
+
+
+@pytest.mark.slow
+def test_compare_refuses_a_setting_without_effect() -> None:
+    """The scenario's servers count ticks, so they ignore `election_timeout`."""
+    values = "protocol.election_timeout=[150ms,300ms],[1s,2s]"
+    screen = command("compare", case("varied-without-effect"), "--vary", values, may_refuse=True)
+
+    assert not screen.out
+    assert screen.code is Exit.BAD_INPUT
+    assert "election_timeout" in screen.text

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import shutil
 from pathlib import Path
 
@@ -9,10 +10,12 @@ import pytest
 
 import leadersim
 from leadersim._cli import status
+from leadersim._cli.output.console import Exit
 from leadersim.errors import ScenarioError
 from sim.scenario.loading import library
 from sim.untrusted.file_kinds import FileKind, detect_file_kind, mismatch
 from tests.addons.check.support import NOT_READ
+from tests.support.runs import RAFT_CRASH
 
 DATA = Path(__file__).parents[2] / "data"
 RIGHT = {
@@ -120,3 +123,12 @@ def test_the_right_command_quotes_the_name(
     monkeypatch.chdir(tmp_path)
 
     assert mismatch(name, FileKind.SCENARIO).endswith(command)
+
+
+def test_the_output_of_json_is_not_taken_for_a_scenario(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    (tmp_path / "result.txt").write_text(json.dumps(leadersim.run(RAFT_CRASH).as_dict()))
+
+    assert status(["run", str(tmp_path / "result.txt")]) == Exit.BAD_INPUT
+    assert "is the output of --json" in capsys.readouterr().err

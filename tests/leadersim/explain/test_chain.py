@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+import leadersim
 from analysis.measures.facts import Facts
 from leadersim import run
 from leadersim._explain.chain import MAX_STEPS, causal_chain
@@ -25,6 +26,7 @@ from protocols.raft.reads import Reads
 from protocols.raft.server import Raft
 from sim.errors import UserError
 from tests.support.scenarios import scenario_file
+from tests.support.short_scenarios import run_with_short_timeout
 
 NO_QUORUM = """
 warm_up: 0s
@@ -79,6 +81,7 @@ faults:
   - {at: 1s, campaign: a follower}
   - {at: 1010ms, degrade: {message: request_vote, loss: 100%}, for: 1s}
 """
+LONG_PAUSE = "faults: [{at: 1s, pause: leader, for: 8s}]"
 
 
 def chain_of(text: str, failure: str = "downtime") -> list[ChainStep]:
@@ -355,6 +358,18 @@ def test_a_chain_is_refused_without_a_full_trace() -> None:
 
     with pytest.raises(ValueError, match="needs a full trace"):
         causal_chain(result, Facts(result).outages[0])
+
+
+def test_the_chain_tells_an_instant_with_both_leaders_before_the_step_down() -> None:
+    result = leadersim.run(
+        run_with_short_timeout("zookeeper", LONG_PAUSE).scenario or "", seed=1, trace="full"
+    )
+    (incident,) = result.metrics.facts.split_brain
+    chain = causal_chain(result, incident)
+
+    (began,) = (step for step in chain if step.key == "chain-split-brain")
+    assert began.fields == {"nodes": list(incident.nodes), "duration": 1e-9}
+    assert began is not chain[-1]
 
 
 # The raw steps show where a planted bug acts ----------------------------------------------------

@@ -23,3 +23,11 @@ def test_crashes_with_separate_restarts_are_explained() -> None:
 
     assert minimal["faults"][0] == faults[0]
     assert leadersim.run(minimal).verdict.status == "fail"
+
+
+@pytest.mark.slow
+def test_explain_does_not_try_a_heal_as_a_cause() -> None:
+    faults = [{"at": "500ms", "partition": ["a follower", "others"]}, {"at": "1500ms", "heal": "all"}]
+    explained = leadersim.explain({"duration": "2s", "protocol": "raft", "faults": faults}, jobs=1).as_dict()
+
+    assert [row["names"] for row in explained["faults"]] == [["partition of a follower from the other nodes"]]

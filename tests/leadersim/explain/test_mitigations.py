@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+import leadersim
 from leadersim import explain, run
 from leadersim._explain.mitigations import Mitigation, likely_mitigations, mitigations, priced
 from leadersim._run.loading import from_dict
@@ -22,6 +23,12 @@ PRESETS = [
     for name in BUILT_IN
     for preset in ("", *(each.name for each in registry.get(name).presets))
 ]
+CRASH = {
+    "warm_up": "auto",
+    "duration": "10s",
+    "protocol": {"name": "raft", "nodes": 3, "timeout": "2s"},
+    "faults": [{"at": "1s", "crash": "leader"}],
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -333,3 +340,15 @@ def test_the_servers_cap_is_raised_only_for_a_session_that_exceeds_it() -> None:
     assert "protocol.session_timeout=30s" in settings(
         mitigations(paused_scenario(name="zookeeper"), needed=[0])
     )
+
+
+def test_a_raft_that_elects_a_writer_is_told_of_check_quorum_and_the_leader_lease() -> None:
+    cut_off = {"workload": "external-store", "faults": [{"at": "1s", "partition": ["leader", "others"]}]}
+    scenario = leadersim.load(CRASH | cut_off)
+    result = leadersim.run(scenario)
+    (lease,) = (
+        each for each in likely_mitigations(result, scenario) if "protocol.check_quorum" in each.paths
+    )
+
+    assert "check_quorum off" in str(result)
+    assert leadersim.run(leadersim.load(scenario, lease.settings)).metrics["split_brain_time"] == 0

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+import json
 from pathlib import Path
 from typing import Any
 
@@ -10,7 +11,7 @@ import pytest
 
 import leadersim
 from leadersim._cases.oracle import CaseFinding, Confirmation
-from leadersim._cli.program import status
+from leadersim._cli import status
 from leadersim._fuzz import fuzzer, search
 from leadersim._fuzz.scenarios.generate import GROUP_SIZE
 from sim.engine.run_limits import OutOfTime, time_limit
@@ -103,3 +104,9 @@ def test_the_default_search_ends_when_its_work_is_done(monkeypatch: pytest.Monke
     monkeypatch.setattr(search, "CASES_MIN", 1)
 
     assert leadersim.fuzz("lock-server").stats.cases == two_families.cases
+
+
+def test_fuzz_stops_at_the_first_of_two_limits(capsys: pytest.CaptureFixture[str]) -> None:
+    status(["fuzz", "bully", "--cases", "50", "--for", "1ms", "--jobs", "1", "--json"])
+
+    assert json.loads(capsys.readouterr().out)["cases"] < 50

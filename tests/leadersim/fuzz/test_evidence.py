@@ -8,13 +8,11 @@ from typing import Any
 import pytest
 
 import leadersim
-from leadersim._addons.hosted.fuzz import screen
 from leadersim._fuzz.evidence import Evidence, collect_evidence
 from leadersim._fuzz.passed import describe_pass
 from leadersim._fuzz.search import FuzzStats, FuzzTarget
 from leadersim.protocol import SECOND
 from sim.run import simulate
-from sim.trace.records import BecameLeader, Message, Started
 
 RAFT, LEASE = "leadersim.examples.raft:SPEC", "leadersim.examples.lease:SPEC"
 HEALED = {"liveness": {"heal_at": "5s", "within": "2s"}}
@@ -94,13 +92,3 @@ def test_an_abridged_recovery_keeps_what_a_stuck_node_last_sent() -> None:
     diagram = draw("IMMORTAL", *granted, *faults, {"do": "recover"})
 
     assert "s1 sends 'denied' to n2" in diagram.partition("more events")[2]
-
-
-def test_the_abridged_events_of_a_service_keep_an_early_election() -> None:
-    run = simulate(leadersim.from_dict({"protocol": RAFT, "duration": "1s"}), 0, trace="full")
-    led = next(record for record in run.records if type(record) is BecameLeader)
-    started = next(record for record in run.records if type(record) is Started)
-    vote = next(each for each in run.details if type(each) is Message and each.target == led.node)
-    latest = [started] * screen.EVENTS_MAX
-
-    assert screen._abridge([started, vote, led, started, *latest]) == [vote, led, *latest]

@@ -12,14 +12,7 @@ from leadersim.examples import lease
 from leadersim.protocol import SECOND
 from sim.syntax.yaml_document import to_yaml
 from tests.mutants import short
-
-
-def judge_corpus(protocol: str, corpus: Path) -> str:
-    """Return what the files of a corpus contribute to the verdict of a search."""
-    result = leadersim.fuzz(protocol, corpus=corpus, cases=1)
-    if result.counterexample is not None:
-        return "fail"
-    return "inconclusive" if result.stats.missed else "pass"
+from tests.support.corpus import judge_corpus
 
 
 @pytest.mark.slow
@@ -57,36 +50,3 @@ def test_the_shortest_search_finds_an_endless_back_off_and_a_cap_fixes_it(
     monkeypatch.setattr(short.BacksOffForEver, "cap", 60 * SECOND)
 
     assert leadersim.run(file).status == judge_corpus(protocol, tmp_path) == "pass"
-
-
-SERVICE = """
-import os, time, leadersim, redis
-def main():
-    client, until = redis.Redis("redis"), 0
-    leadersim.leading(until=lambda: until)
-    while True:
-        asked = time.monotonic()
-        if "FIXED" in os.environ:
-            got = client.set("lock", 1, nx=True, ex=10)
-        else:
-            got = client.setnx("lock", 1) and client.expire("lock", 10)
-        until = asked + 3 if got else 0
-        time.sleep(3)
-SPEC = leadersim.service(main, {"redis": leadersim.servers.redis})
-"""
-
-
-@pytest.mark.slow
-def test_a_fix_may_remove_the_request_that_a_fault_is_aimed_at(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    (tmp_path / "sets_and_expires.py").write_text(SERVICE)
-    monkeypatch.syspath_prepend(tmp_path)
-    file = leadersim.fuzz("sets_and_expires:SPEC", corpus=tmp_path / "corpus", cases=8).file
-    assert file is not None
-
-    monkeypatch.setenv("FIXED", "1")
-
-    result = leadersim.run(file)
-    assert result.metrics["missed_faults"] == 1
-    assert result.status == judge_corpus("sets_and_expires:SPEC", tmp_path / "corpus") == "pass"

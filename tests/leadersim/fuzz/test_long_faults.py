@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from pathlib import Path
-
 import pytest
 
 import leadersim
@@ -73,36 +71,3 @@ def test_a_search_finds_a_client_that_gives_up_and_its_file_fails(monkeypatch: p
     (fault,) = found.scenario["faults"]
     assert duration(fault["for"]) >= 1000 * SECOND
     assert leadersim.run(found.scenario).verdict.status == "fail"
-
-
-SERVICE = """
-import time, leadersim, redis
-def main():
-    client, until, heard = redis.Redis("redis", socket_timeout=2, retry=None), 0, time.monotonic()
-    started = heard
-    leadersim.leading(until=lambda: until)
-    while (now := time.monotonic()) < heard + 1000:  # a bug: it gives up after 100 leases
-        try:
-            if client.set("lock", 1, nx=now >= until, ex=10):
-                until = now + (9 if now < started + 1000 else 30)  # another: an old holder trusts too long
-            heard = now
-        except redis.RedisError:
-            pass
-        time.sleep(3)
-    time.sleep(1e6)
-SPEC = leadersim.service(main, {"redis": leadersim.servers.redis})
-"""
-
-
-@pytest.mark.slow
-def test_a_service_gets_long_faults_too(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    (tmp_path / "gives_up.py").write_text(SERVICE)
-    monkeypatch.syspath_prepend(tmp_path)
-    monkeypatch.setattr("leadersim._addons.hosted.fuzz.search.LONG_AFTER", 0)
-    monkeypatch.setattr("leadersim._addons.hosted.fuzz.cases.ServiceCases.at_requests", lambda *_: (0, []))
-    monkeypatch.setattr(
-        "leadersim._addons.hosted.fuzz.search.ServiceSearch._try_recovery_cases", lambda *_: None
-    )
-
-    failures = leadersim.fuzz("gives_up:SPEC", cases=6).failures
-    assert [failure.cause.property for failure in failures] == ["progress", "exclusive_leadership"]

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from pathlib import Path
 
 import pytest
 
@@ -114,7 +113,7 @@ def test_recovery_cases_raise_no_false_alarm(protocol: str) -> None:
     assert not any(outcome.finding for outcome in run_recovery_cases(protocol))
 
 
-SERVICE = """
+BACKS_OFF = """
 import os, time, leadersim, redis
 def main():
     client, until, wait = redis.Redis("redis", socket_timeout=2, retry=None), 0, 1
@@ -130,18 +129,3 @@ def main():
         time.sleep(wait)
 SPEC = leadersim.service(main, {"redis": leadersim.servers.redis}, lease=3)
 """
-
-
-@pytest.mark.slow
-def test_the_back_off_of_a_service_needs_a_cap_too(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    (tmp_path / "backs_off.py").write_text(SERVICE)
-    monkeypatch.syspath_prepend(tmp_path)
-    monkeypatch.setattr("leadersim._addons.hosted.fuzz.cases.ServiceCases.at_requests", lambda *_: (0, []))
-    monkeypatch.setenv("CAP", "inf")
-
-    (failure,) = leadersim.fuzz("backs_off:SPEC", cases=3).failures
-
-    assert failure.cause.property == "progress"
-    assert duration(failure.scenario["liveness"]["heal_at"]) < 24 * 60 * MINUTE
-    monkeypatch.setenv("CAP", "60")
-    assert leadersim.run(failure.scenario)

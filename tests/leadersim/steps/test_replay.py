@@ -12,7 +12,7 @@ import pytest
 from leadersim import replay
 from protocols.raft import make_spec
 from protocols.raft.server import Raft
-from sim.errors import ScenarioError
+from sim.errors import ScenarioError, UserError
 from tests.mutants.subtle import SUBTLE
 from tests.support.paths import ROOT
 from tests.support.program import leadersim
@@ -160,3 +160,8 @@ def test_the_diagram_shows_snapshots_epochs_and_discarded_messages() -> None:
     assert "has saved Snapshot" in str(replay(FILES / "S02.yaml"))
     assert "has saved CurrentEpoch" in str(replay(FILES / "S04.yaml"))
     assert "n1 discards it" in str(replay({"protocol": "zookeeper-ensemble", "steps": steps}))
+
+
+def test_replay_refuses_a_bare_list_of_steps() -> None:
+    with pytest.raises(UserError, match="expected a step file or a mapping"):
+        replay([{"node": "n1", "timer": "election"}])  # type: ignore[arg-type]

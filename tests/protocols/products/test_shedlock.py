@@ -12,6 +12,7 @@ from leadersim.errors import ScenarioError
 from sim.run import simulate
 from sim.trace.records import BecameLeader
 from tests.support.answers import codes, finding_of, serious_codes
+from tests.support.runs import run_without_warm_up
 
 LONG_JOB = {"name": "shedlock", "lock_at_most_for": "90s"}
 
@@ -151,3 +152,36 @@ def test_a_critical_section_that_outlasts_the_job_has_a_notice() -> None:
     scenario = from_dict({"duration": "1min", "protocol": "shedlock", "workload": lock})
 
     assert any("set protocol.job_duration above hold" in notice for notice in scenario.notices)
+
+
+@pytest.mark.parametrize(("lock_at_most_for", "missed"), [("30s", 0), ("150s", 2)])
+def test_a_lost_unlock_costs_only_the_runs_that_it_blocks(lock_at_most_for: str, missed: int) -> None:
+    """The run at 60 s ends at 70 s, while its node is cut off. The next runs are due at 120 s and 180 s."""
+    protocol = {"name": "shedlock", "job_duration": "10s", "lock_at_most_for": lock_at_most_for}
+    cut = {"at": "69s", "partition": [["leader"], ["s1"]], "for": "200s"}
+
+    metrics = run_without_warm_up(protocol, "300s", cut).metrics
+
+    assert metrics["anomalies.jobs_missed"] == missed
+    assert metrics["leader_changes"] == (1 if missed else 0)
+    assert bool(metrics["downtime"]) == bool(missed)
+
+
+def test_a_database_that_is_down_between_two_runs_of_a_job_costs_nothing() -> None:
+    down = {"at": "20s", "crash": "s1", "restart_after": "20s"}
+
+    assert (
+        run_without_warm_up({"name": "shedlock", "job_duration": "10s"}, "130s", down).metrics["downtime"]
+        == 0
+    )
+
+
+@pytest.mark.slow
+def test_an_hourly_job_misses_the_runs_at_which_its_database_is_down() -> None:
+    """An outage of two hours meets two of the hourly runs."""
+    protocol = {"name": "shedlock", "interval": "1h", "job_duration": "1min"}
+    faults = [{"at": "90min", "crash": "s1", "restart_after": "2h"}]
+
+    result = leadersim.run({"duration": "5h", "protocol": protocol, "faults": faults})
+
+    assert result.metrics["anomalies.jobs_missed"] == 2

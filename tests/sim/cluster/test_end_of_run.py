@@ -12,6 +12,10 @@ from protocols import registry
 from protocols.api import SECOND
 from sim.cluster.end_of_run import RECOVERY_TIMERS, longest_timer
 from sim.trace.records import FaultStarted, get_start
+from tests.support.runs import run_without_warm_up
+
+SENTINEL = {"name": "redis-sentinel", "down_after_milliseconds": "5s"}
+CUT_OFF = {"partition": [["leader"], ["others"]]}
 
 
 def ended(*faults: dict[str, Any], **more: Any) -> tuple[str, float, leadersim.Result]:
@@ -189,3 +193,11 @@ def test_the_longest_timer_follows_from_the_settings(
 ) -> None:
     """The longest timer is the longest time for which the protocol can wait."""
     assert longest_timer(registry.get(protocol).parameters(**settings)) == longest_s * SECOND
+
+
+def test_a_successor_that_no_client_uses_does_not_extend_the_run() -> None:
+    """The clients stay with the old master, so all that they write from 20 s on is lost."""
+    result = run_without_warm_up(SENTINEL, "60s", {"at": "20s", **CUT_OFF}, workload="database-primary")
+
+    assert result.records[-1].at_ns == 60e9
+    assert result.metrics["split_brain_time"] == pytest.approx(60 - result.leader_changes.elected_at[0])

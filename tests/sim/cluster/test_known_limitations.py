@@ -11,8 +11,9 @@ import yaml
 import leadersim
 from analysis.compare.comparison import Comparison
 from analysis.result import Result
-from leadersim._addons.hosted.patroni import SPEC as PATRONI
 from leadersim.errors import ScenarioError
+from leadersim.faults import ActiveFault, Fault, Targets
+from tests.support.short_scenarios import run_with_short_timeout
 
 
 def run_six_seconds(protocol: str, keys: str) -> Result:
@@ -199,15 +200,6 @@ def test_a_watchdog_spares_the_server_on_its_machine(machines: str, is_met: bool
     assert ("watchdog-shared-machine" in fields_of(result, "model-limit", "name")) == is_met
 
 
-@pytest.mark.parametrize(("section", "store"), [("consul", "consul"), ("etcd", "etcd"), ("etcd3", "etcd3")])
-def test_patroni_remembers_the_dcs_of_its_file(section: str, store: str) -> None:
-    """`store` replaces it in the simulation, and the warning depends on it."""
-    assert PATRONI.read_config is not None
-    values = PATRONI.read_config({"scope": "a", section: {}}, ["store"])
-
-    assert PATRONI.parameters(**values).configured_store == store
-
-
 @pytest.mark.parametrize(
     ("protocol", "keys", "phrase"),
     [
@@ -273,22 +265,28 @@ def test_an_accepted_limit_of_the_model_qualifies_a_comparison() -> None:
     assert ["limit of the model" in text for text in conclusions] == [True, False, True]
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("requirement", "settings", "status", "names"),
-    [
-        ("graceful_stop.p50 < 1s", [], "inconclusive", ["instant-stop"]),
-        ("graceful_stop.p50 < 1s", ["accept=instant-stop"], "pass", ["instant-stop"]),
-        ("failover_time.p50 < 5s", [], "pass", []),
-    ],
-)
-def test_check_minds_the_limits_behind_a_requirement(
-    requirement: str, settings: list[str], status: str, names: list[str], tmp_path: Path
-) -> None:
-    members = ",".join(f"{name}=http://{name}:2380" for name in "abc")
-    (tmp_path / "etcd.yaml").write_text(f"name: a\nelection-timeout: 1000\ninitial-cluster: {members}\n")
+class Stall(Fault):
+    nodes: Targets
 
-    check = leadersim.check(tmp_path / "etcd.yaml", require=[requirement], settings=settings, jobs=1)
+    def begin(self, on: ActiveFault) -> None:
+        for node in on.nodes:
+            node.pause()
+            on.at_end(node.resume)
 
-    assert check.status == status
-    assert [each.fields["name"] for each in check.findings if each.code == "model-limit"] == names
+
+class Watchdog(Fault):
+    nodes: Targets
+
+    def begin(self, on: ActiveFault) -> None:
+        for node in on.nodes:
+            node.crash("watchdog")
+            on.at_end(node.start)
+
+
+@pytest.mark.parametrize("fault", ["Stall", "Watchdog"])
+def test_a_users_own_fault_meets_the_deviations_of_what_it_did(fault: str) -> None:
+    result = run_with_short_timeout(
+        "zookeeper", f"faults: [{{at: 1s, name: '{__name__}:{fault}', nodes: servers, for: 5s}}]"
+    )
+
+    assert [deviation.name for deviation in result.metrics.facts.end.deviations] == ["session-given-up"]

@@ -15,7 +15,7 @@ from sim.cluster.topology import Topology
 from sim.errors import ScenarioError
 from sim.rng.streams import Seed
 from sim.trace.records import FaultEnded, FaultStarted
-from tests.support.short_scenarios import list_codes
+from tests.support.short_scenarios import list_codes, run_with_short_timeout
 
 MODELS = [name for name in registry.BUILT_IN if name != "patroni"]
 WORKLOADS = ["database-primary", "job-scheduler", "rate-limiter", "config-updates", "distributed-lock"]
@@ -177,3 +177,22 @@ def test_the_liveness_check_heals_at_its_stated_time() -> None:
     )
 
     assert [record.at_ns for record in result.records if type(record) is FaultEnded] == [2 * SECOND]
+
+
+def test_nothing_of_the_first_election_counts_after_a_warm_up() -> None:
+    protocol = {"name": "raft", "election_timeout": "150ms..160ms"}
+    scenario = {"duration": "20s", "protocol": protocol, "network": {"latency": "15ms"}}
+    names = "split_votes", "gaps.effective", "gaps.claimed.total"
+
+    cold, warm = leadersim.run(scenario), leadersim.run(scenario | {"warm_up": "20s"})
+
+    assert all(cold.metrics[name] for name in names)
+    assert not any(warm.metrics[name] for name in names)
+
+
+def test_the_hand_overs_of_the_warm_up_do_not_dilute_their_mean() -> None:
+    keys = "workload: distributed-lock, faults: [{at: 1s, power_off: leader}], duration: 6s, warm_up: "
+    short, long = (run_with_short_timeout("zookeeper", keys + warm_up).metrics for warm_up in ("2s", "30s"))
+
+    name = "anomalies.hand_over.mean"
+    assert long[name] == pytest.approx(short[name], rel=0.3)

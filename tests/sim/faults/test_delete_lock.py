@@ -14,6 +14,7 @@ from leadersim.examples import lease
 from leadersim.protocol import SECOND, DeleteLock, NodeId
 from sim.trace.records import BecameLeader, LockDeleted, LostLeadership, Violated
 from tests.support.runs import run_without_warm_up
+from tests.support.short_scenarios import run_with_short_timeout
 
 DELETE = {"at": "10s", "delete_lock": "leader"}
 
@@ -190,3 +191,13 @@ def test_a_protocol_supports_it_by_handling_one_message() -> None:
 
     assert [record.node for record in list_records(result, LockDeleted)] == [first.node]
     assert second.at_ns > 10 * SECOND
+
+
+@pytest.mark.parametrize("protocol", ["lease", "kubernetes", "lock-server", "redlock", "zookeeper", "etcd"])
+def test_the_lock_of_a_dead_leader_is_deleted_at_once(protocol: str) -> None:
+    facts = run_with_short_timeout(
+        protocol, "faults: [{at: 1s, power_off: leader}, {at: 1.1s, delete_lock: leader}]"
+    ).metrics.facts
+
+    deleted = [(each.node, each.asked_ns) for each in facts.of(LockDeleted)]
+    assert deleted == [(facts.of(BecameLeader)[0].node, 1_100_000_000)]

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 import pytest
 
 import leadersim
@@ -12,6 +14,12 @@ from sim.rng.distributions import Constant
 from tests.support.faults import at, scenario, world
 
 PERCENT = 10_000_000
+CRASH = {
+    "warm_up": "auto",
+    "duration": "10s",
+    "protocol": {"name": "raft", "nodes": 3, "timeout": "2s"},
+    "faults": [{"at": "1s", "crash": "leader"}],
+}
 
 
 def read_link(cluster: Cluster, source: str, target: str) -> tuple[float, float]:
@@ -72,3 +80,27 @@ def test_the_same_drift_on_all_clocks_tests_nothing(keys: dict[str, str], is_idl
     result = leadersim.run(scenario([{"at": "1s", "drift": "5%", **keys}], duration="2s"))
 
     assert ("fault-without-effect" in [finding.code for finding in result.verdict.findings]) == is_idle
+
+
+@pytest.mark.parametrize(("node", "status"), [({}, "inconclusive"), ({"node": "leader"}, "fail")])
+def test_a_drift_that_slows_the_leader_does_not_test_for_early_jobs(
+    node: dict[str, str], status: str
+) -> None:
+    changes = {
+        "workload": "job-scheduler",
+        "faults": [{"at": "1s", "drift": "30%", **node}],
+        "expect": {"anomalies.early_starts": 0},
+    }
+    assert leadersim.run(CRASH | changes).status == status
+
+
+@pytest.mark.parametrize(
+    "later", [{"latency": "3ms"}, {"loss": "1%"}, {"degrade": {"from": "leader", "duplicate": "1%"}}]
+)
+@pytest.mark.parametrize("only", [{}, {"message": "append_entries"}])
+def test_a_milder_fault_does_not_heal_a_link(only: dict[str, str], later: dict[str, Any]) -> None:
+    """No heartbeat arrives for 8 s, and the election timeout is at most 4 s."""
+    silence = {"at": "1s", "degrade": {"from": "leader", "loss": "100%", **only}, "for": "8s"}
+    faults = [silence, {"at": "1100ms..1200ms", "for": "8s", **later}]
+
+    assert leadersim.run(CRASH | {"faults": faults}).metrics["leader_changes"]

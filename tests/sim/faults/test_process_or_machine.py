@@ -12,6 +12,7 @@ from protocols.common.tcp import Connection, Connections
 from sim.cluster.cluster import Cluster
 from sim.trace.records import Crashed, FaultStarted, Paused
 from tests.support.faults import at, of, world
+from tests.support.short_scenarios import run_with_short_timeout
 
 
 class Ends:
@@ -210,3 +211,11 @@ def test_a_reset_that_finds_no_connection_says_so() -> None:
 def test_a_reset_is_refused_for_a_model_without_connections() -> None:
     with pytest.raises(ScenarioError, match="no TCP connections in the model of bully"):
         world([{"at": "1s", "reset_connections": "leader"}], protocol="bully")
+
+
+def test_the_connections_of_plain_raft_to_its_store_can_be_reset() -> None:
+    result = run_with_short_timeout(
+        "raft", "workload: external-store, faults: [{at: 1s, reset_connections: leader}]"
+    )
+
+    assert "were reset" in result.metrics.facts.of(FaultStarted)[0].event

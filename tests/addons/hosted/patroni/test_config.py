@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 
 from leadersim import find, load, run
+from leadersim._addons.hosted.patroni import SPEC as PATRONI
 from leadersim._addons.hosted.patroni.config import read_config
 from leadersim._addons.hosted.patroni.parameters import TIMERS, PatroniParameters
 from leadersim._addons.hosted.patroni.quorum_rules import quorum_rules
@@ -269,3 +270,12 @@ def test_a_round_trip_beyond_the_election_timeout_of_etcd_is_named(latency: str,
 def test_only_a_file_can_lack_what_patroni_needs_to_start() -> None:
     assert read_config("tags: {nofailover: true}")["config"].written["notices"]
     assert not read_config({"tags": {"nofailover": True}})["config"].written["notices"]
+
+
+@pytest.mark.parametrize(("section", "store"), [("consul", "consul"), ("etcd", "etcd"), ("etcd3", "etcd3")])
+def test_patroni_remembers_the_dcs_of_its_file(section: str, store: str) -> None:
+    """`store` replaces it in the simulation, and the warning depends on it."""
+    assert PATRONI.read_config is not None
+    values = PATRONI.read_config({"scope": "a", section: {}}, ["store"])
+
+    assert PATRONI.parameters(**values).configured_store == store

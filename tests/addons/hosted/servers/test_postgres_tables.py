@@ -1,4 +1,7 @@
-"""A lease in a row follows the server's clock and disk. `test_answers` has the meaning of statements."""
+"""A lease in a row follows the server's clock and disk.
+
+`test_like_real_servers.py` checks what the statements mean.
+"""
 
 from __future__ import annotations
 

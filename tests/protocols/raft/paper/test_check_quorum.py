@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import leadersim
 from protocols.api import MS
 from protocols.raft.messages import (
     AppendEntriesReply,
@@ -126,6 +127,14 @@ def test_ages_count_where_a_lease_timeout_is_given() -> None:
     check(host)
 
     assert raft.role == "follower"
+
+
+def test_the_first_check_of_the_quorum_does_not_precede_the_first_replies() -> None:
+    """The heartbeat nearest to the timeout of 1 s leaves at 0.7 s, and a round trip takes 0.8 s."""
+    timers = {"election_timeout": "1s..3s", "heartbeat_interval": "700ms", "check_quorum": True}
+    scenario = {"duration": "30s", "protocol": {"name": "raft", **timers}, "network": {"latency": "400ms"}}
+
+    assert "quorum_lost" not in set(leadersim.run(scenario).leaderships["ended_by"])
 
 
 # Stickiness ----------------------------------------------------------------------------------------

@@ -1,17 +1,14 @@
-"""Requests that client libraries send to the servers in addition to those of their election recipes."""
+"""Requests that client libraries send to ZooKeeper in addition to those of their election recipes."""
 
 from __future__ import annotations
 
 import socket
-import sys
 import time
-from pathlib import Path
 
 import pytest
 
 import leadersim
 from leadersim import leading, servers, service
-from sim.errors import UserError
 from sim.trace.records import BecameLeader
 from tests.addons.hosted.support import lock_scenario
 
@@ -40,20 +37,3 @@ def test_servers_answer_what_libraries_ask_first() -> None:
     asked = lock_scenario("", []) | {"protocol": {"name": f"{__name__}:SPEC", "nodes": 1}, "duration": "10s"}
 
     assert any(type(record) is BecameLeader for record in leadersim.run(asked).records)
-
-
-@pytest.mark.slow
-def test_library_whose_sockets_are_in_c_is_refused_by_name(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """Such a library would reach the real network, or block on it forever."""
-    monkeypatch.setattr(sys, "path", [str(tmp_path), *sys.path])
-    (tmp_path / "MySQLdb").mkdir()
-    (tmp_path / "MySQLdb" / "__init__.py").write_text("import MySQLdb._mysql\n")
-    (tmp_path / "MySQLdb" / "_mysql.py").touch()
-    (tmp_path / "with_a_database.py").write_text(
-        "import MySQLdb\nfrom tests.addons.hosted.lock import THREAD\n"
-    )
-
-    with pytest.raises(UserError, match=r"MySQLdb._mysql is not simulated \(called at .* in C, so use a"):
-        leadersim.run(lock_scenario("", []) | {"protocol": {"name": "with_a_database:THREAD"}})

@@ -1,4 +1,4 @@
-"""`explain` tells the user's own run, and concludes no more than its experiments show."""
+"""Which incident `explain` tells, and that it keeps the user's own cluster, faults and times."""
 
 from __future__ import annotations
 
@@ -119,31 +119,6 @@ def test_progress_that_the_settings_rule_out_is_no_bug(latency: str, within: str
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("hasty")
-def test_a_scenario_that_expects_its_harm_still_gets_advice() -> None:
-    """Fencing is advised although it makes the scenario's expectation of stale writes fail."""
-    explanation = leadersim.explain("external-store-unfenced")
-
-    assert explanation.summary.status == "unsafe_as_expected"
-    assert "workload.fenced=true" in explanation.mitigations
-
-
-@pytest.mark.slow
-def test_a_setting_that_fails_another_expectation_is_not_advised() -> None:
-    """Longer election timeouts outlast the pause, and make the failover after the crash too slow."""
-    faults = [{"at": "1s", "pause": "leader", "for": "240ms"}, CRASH]
-    case = RAFT | {"faults": faults, "expect": {"leader_changes": 1}}
-    strict = case | {"expect": {"leader_changes": 1, "failover_time": "< 290ms"}}
-
-    longer = "protocol.election_timeout=[300ms, 600ms]"
-    refused = leadersim.explain(strict)
-
-    assert [longer] in [stopgap["set"] for stopgap in leadersim.explain(case).as_dict()["stopgaps"]]
-    assert [longer] not in [stopgap["set"] for stopgap in refused.as_dict()["stopgaps"]]
-    assert longer not in refused.mitigations
-
-
-@pytest.mark.slow
-@pytest.mark.usefixtures("hasty")
 def test_raw_messages_are_shown_only_on_request() -> None:
     path = DATA / "failed-expectation.yaml"
 
@@ -167,46 +142,6 @@ def test_results_are_complete_and_immutable(monkeypatch: pytest.MonkeyPatch, tmp
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("hasty")
-@pytest.mark.parametrize(("expect", "is_advised"), [({}, True), ({"split_brain_time": "0s"}, False)])
-def test_fencing_is_advised_against_split_brain_unless_the_scenario_forbids_any_overlap(
-    expect: dict[str, str], is_advised: bool
-) -> None:
-    """The step ends the lease early."""
-    explanation = leadersim.explain(
-        {
-            "duration": "25s",
-            "protocol": "lease",
-            "workload": {"name": "database-primary", "rate": "1/s"},
-            "faults": [{"at": "12s", "clock": {"of": "s1", "step": "45s"}}],
-            "expect": expect,
-        }
-    )
-
-    assert not explanation.incident.metrics["stale_writes"]
-    assert ("workload.fenced=true" in explanation.mitigations) == is_advised
-    assert ("does not prevent the overlap" in " ".join(str(explanation).split())) == is_advised
-
-
-@pytest.mark.slow
-def test_a_setting_that_shortens_most_outages_is_shown_although_a_split_vote_can_defeat_it() -> None:
-    case = RAFT | {
-        "warm_up": "0s",
-        "duration": "1500ms",
-        "faults": [CRASH | {"at": "1s"}],
-        "network": {"latency": "5ms"},
-    }
-    explanation = leadersim.explain(case)
-    best = explanation.as_dict()["improvements"][0]
-
-    assert explanation.mitigations == []
-    assert "protocol.election_timeout=[75ms, 150ms]" in best["set"]
-    assert 0 < best["failures"] <= best["runs"] / 2
-    assert "[75ms," in str(explanation).partition("CONCLUSION")[2]
-    assert "75ms" not in str(explanation).split("were not enough")[1].partition("CONCLUSION")[0]
-
-
-@pytest.mark.slow
 @pytest.mark.usefixtures("few_reruns")
 def test_the_open_part_of_each_page_has_the_expired_session_and_the_servers_cap(tmp_path: Path) -> None:
     """A pause of 47 s outlasts a session of 30 s, and servers grant at most 20 ticks of 2 s."""
@@ -220,24 +155,3 @@ def test_the_open_part_of_each_page_has_the_expired_session_and_the_servers_cap(
         assert "expired the session of payouts-2" in text
         assert "max_session_timeout=1min only outlasts" in text
         assert "cap session_timeout at 40.0 s" in text
-
-
-@pytest.mark.slow
-@pytest.mark.usefixtures("few_reruns")
-def test_pre_vote_keeps_a_returning_consul_server_from_deposing_the_leader() -> None:
-    """Without pre-vote, the isolated server raises its term with each election that it loses."""
-    settings = {
-        "nodes": 5,
-        "raft_multiplier": 1,
-        "raft_prevote_disabled": True,
-        "cleanup_dead_servers": False,
-    }
-    explanation = leadersim.explain(
-        {
-            "duration": "40s",
-            "protocol": {"name": "consul-cluster", **settings},
-            "faults": [{"at": "5s", "isolate": "a follower", "for": "6s"}],
-        }
-    )
-
-    assert explanation.mitigations == ["protocol.raft_prevote_disabled=false"]

@@ -1,81 +1,24 @@
-"""`run`, `explain` and `check` apply the same rules: what one proposes, the others accept."""
+"""`run` and `explain` apply the same rules to settings: what one proposes, the other accepts."""
 
 from __future__ import annotations
 
-from pathlib import Path
 from typing import Any
 
 import pytest
 
 import leadersim
 from analysis.render import Finding
-from leadersim._addons.check.deployment import deployments_of
-from leadersim._addons.check.election import Options
-from leadersim._addons.check.readers import read
 from leadersim._explain.ablation import diagnose
 from leadersim._explain.failure import signature_of
 from leadersim._explain.mitigations import mitigations
-from leadersim._run.loading import from_dict, load, notices_of
+from leadersim._run.loading import from_dict, load
 from protocols import registry
 from protocols.api import MS, Environment
 from sim.cluster.topology import Topology
 from sim.scenario import Scenario
+from tests.support.broken_rules import PRODUCTS, broken, far_apart
 
-PRODUCTS = {
-    # The code of a rule, a file that breaks it at a round trip of 300 ms, and the same as a protocol.
-    "etcd": (
-        "timeout-below-ten-round-trips",
-        "election-timeout: 1000\nheartbeat-interval: 100",
-        {"name": "etcd-cluster"},
-    ),
-    "consul": (
-        "timeout-below-ten-round-trips",
-        "server = true\nbootstrap_expect = 3\nperformance { raft_multiplier = 2 }",
-        {"name": "consul-cluster", "raft_multiplier": 2},
-    ),
-    "kubernetes": (
-        "no-safety-margin",
-        "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\n"
-        "leaderElection: {leaseDuration: 17s, renewDeadline: 10s, retryPeriod: 2s}",
-        {"name": "kubernetes", "preset": "kube-scheduler", "lease_duration": "17s"},
-    ),
-    "zookeeper": (
-        "session-too-short",
-        "tickTime=2000\ninitLimit=10\nsyncLimit=5\nserver.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2",
-        {"name": "zookeeper", "session_timeout": "10s"},
-    ),
-    "patroni": (
-        "timers-adjusted",
-        "ttl: 25\nloop_wait: 10\nretry_timeout: 10",
-        {"name": "patroni", "ttl": "25s"},
-    ),
-}
 CRASH = {"at": "12s..13s", "power_off": "leader"}
-
-
-def far_apart(protocol: Any, **more: Any) -> Scenario:
-    """Return a scenario with a round trip of 300 ms."""
-    return from_dict({"duration": "30s", "protocol": protocol, "network": {"latency": "150ms"}, **more})
-
-
-def broken(scenario: Scenario) -> list[Finding]:
-    return [finding for finding in notices_of(scenario) if finding.is_broken_rule]
-
-
-@pytest.mark.parametrize("product", PRODUCTS)
-def test_check_and_run_agree_on_the_rule_and_its_fix(product: str, tmp_path: Path) -> None:
-    code, text, protocol = PRODUCTS[product]
-    (tmp_path / "file").write_text(text)
-    options: dict[str, Any] = {"session_timeout": "10s"} if product == "zookeeper" else {}
-    checked = leadersim.check(tmp_path / "file", members=3, rtt="300ms", detail="findings", **options)
-    scenario = far_apart(protocol)
-    found = broken(scenario)
-
-    assert found[0].code == code
-    assert [(each.code, each.fields["fix"]) for each in checked.findings if each.is_broken_rule] == [
-        (each.code, each.fields["fix"]) for each in found
-    ]
-    assert broken(load(scenario, found[0].fields["set"])) == []
 
 
 @pytest.mark.parametrize("product", PRODUCTS)
@@ -86,18 +29,6 @@ def test_explain_proposes_the_fix_and_nothing_that_breaks_a_rule(product: str) -
 
     assert mitigations(scenario)[0].settings == fix
     assert [each for each in mitigations(mended, [0]) if broken(load(mended, each.settings))] == []
-
-
-@pytest.mark.parametrize("product", PRODUCTS)
-def test_run_accepts_what_check_may_recommend(product: str, tmp_path: Path) -> None:
-    (tmp_path / "file").write_text(PRODUCTS[product][1])
-    sizes = ("members=3", "servers=3") if product == "patroni" else ("members=3",)
-    (deployment,) = deployments_of(read([str(tmp_path / "file")], Options(sizes, rtt=300 * MS)))
-    assert deployment is not None
-    candidates = next(deployment.system.candidates(0))
-
-    assert candidates
-    assert [each for each in candidates if broken(far_apart(each.block()))] == []
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""The models agree with measurements of real processes in cases that they once got wrong."""
+"""Elections in the models of etcd, Sentinel and ZooKeeper agree with measurements of real processes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Three properties of the answers of all commands.
+"""Three properties of the output of all commands.
 
 - Wording decides nothing. The sentences of findings and of protocols can be replaced, and only text changes.
 - No line exceeds the terminal. `tests/scenarios/test_library.py` checks that for the shipped examples.

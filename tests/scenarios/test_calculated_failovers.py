@@ -1,4 +1,4 @@
-"""Questions that people ask, answered by the simulator and by a calculation that shares nothing with it.
+"""Failovers take as long in the simulator as in a calculation that shares nothing with it.
 
 The calculations know the timers and the network, and draw what is random. What they leave out, such as lost
 races and slow disks, takes less than the tolerance.
@@ -15,10 +15,7 @@ import pytest
 import yaml
 
 import leadersim
-from sim.trace.records import BecameLeader
-from tests.support.answers import codes
 from tests.support.paths import DOCUMENTS
-from tests.support.scenarios import scenario_file
 
 PAGES = {page.stem: page for page in DOCUMENTS}
 RUNS = 40
@@ -165,12 +162,3 @@ def test_the_failover_of_each_protocol_takes_the_calculated_time(protocol: str) 
     }  # fmt: skip
     found = failovers(scenario)
     assert same([each["failover_time"] for each in found], calculated[protocol], besides=0.02)
-
-
-def test_overlapping_leaders_are_reported_without_writes() -> None:
-    """Two put their names into etcd at the same time, and lead to the end of the run."""
-    found = leadersim.run(scenario_file("etcd-naive-blind-put-start"), seed=1)
-    _, second, *_ = sorted(record.at_ns for record in found.records if type(record) is BecameLeader)
-
-    assert found.metrics["split_brain_time"] == pytest.approx((found.records[-1].at_ns - second) / 1e9)
-    assert "split-brain" in codes(found.summary)

@@ -1,4 +1,4 @@
-"""Services as users wrote them, each of which once gave a wrong answer or did not run."""
+"""The services in `cases`, which are written as users write them, run and get the right verdict."""
 
 from __future__ import annotations
 

@@ -1,21 +1,24 @@
-"""Ordinary scenarios whose screens once hid the answer."""
+"""What the summary of simulated runs shows: its expectations, its events and its last line."""
 
 from __future__ import annotations
-
-from typing import Any
 
 import pytest
 
 import leadersim
 from analysis.summary.events import events
-from leadersim._explain.mitigations import likely_mitigations
-from sim.cluster.topology import Topology
 
 CRASH = {
     "warm_up": "auto",
     "duration": "10s",
     "protocol": {"name": "raft", "nodes": 3, "timeout": "2s"},
     "faults": [{"at": "1s", "crash": "leader"}],
+}
+KUBERNETES = {"name": "kubernetes", "nodes": 2, "lease_duration": "15s", "renew_deadline": "4s"}
+HOLDER_CRASH = {"duration": "30s", "protocol": KUBERNETES, "faults": [{"at": "5s", "crash": "leader"}]}
+SPLIT = {
+    "duration": "3s",
+    "protocol": {"name": "bully", "nodes": 3},
+    "faults": [{"at": "1s", "isolate": "leader", "for": "1500ms"}],
 }
 
 
@@ -56,57 +59,6 @@ def test_an_outage_shows_the_wait_that_prolonged_it() -> None:
     assert wait.at_ns / 1e9 == pytest.approx(58, abs=0.1)
 
 
-@pytest.mark.parametrize(
-    ("protocol", "needs"),
-    [
-        ({"name": "raft", "nodes": 4}, "3 of 4 nodes"),
-        ({"name": "raft", "membership": "single", "learners": 2}, ""),
-        ({"name": "bully", "nodes": 3}, "1 of 3 nodes"),
-        ({"name": "zookeeper", "servers": 5}, "3 of 5 servers"),
-        ({"name": "redis-sentinel", "quorum": 3}, "3 of 3 servers"),
-        ({"name": "lease"}, "its one server"),
-    ],
-)
-def test_what_a_protocol_needs_follows_from_its_quorum_rules(protocol: dict[str, Any], needs: str) -> None:
-    assert Topology(leadersim.load(CRASH | {"protocol": protocol})).start_record.needs == needs
-
-
-def test_a_raft_that_elects_a_writer_is_told_of_check_quorum_and_the_leader_lease() -> None:
-    cut_off = {"workload": "external-store", "faults": [{"at": "1s", "partition": ["leader", "others"]}]}
-    scenario = leadersim.load(CRASH | cut_off)
-    result = leadersim.run(scenario)
-    (lease,) = (
-        each for each in likely_mitigations(result, scenario) if "protocol.check_quorum" in each.paths
-    )
-
-    assert "check_quorum off" in str(result)
-    assert leadersim.run(leadersim.load(scenario, lease.settings)).metrics["split_brain_time"] == 0
-
-
-@pytest.mark.parametrize(("node", "status"), [({}, "inconclusive"), ({"node": "leader"}, "fail")])
-def test_a_drift_that_slows_the_leader_does_not_test_for_early_jobs(
-    node: dict[str, str], status: str
-) -> None:
-    changes = {
-        "workload": "job-scheduler",
-        "faults": [{"at": "1s", "drift": "30%", **node}],
-        "expect": {"anomalies.early_starts": 0},
-    }
-    assert leadersim.run(CRASH | changes).status == status
-
-
-@pytest.mark.parametrize(
-    "later", [{"latency": "3ms"}, {"loss": "1%"}, {"degrade": {"from": "leader", "duplicate": "1%"}}]
-)
-@pytest.mark.parametrize("only", [{}, {"message": "append_entries"}])
-def test_a_milder_fault_does_not_heal_a_link(only: dict[str, str], later: dict[str, Any]) -> None:
-    """No heartbeat arrives for 8 s, and the election timeout is at most 4 s."""
-    silence = {"at": "1s", "degrade": {"from": "leader", "loss": "100%", **only}, "for": "8s"}
-    faults = [silence, {"at": "1100ms..1200ms", "for": "8s", **later}]
-
-    assert leadersim.run(CRASH | {"faults": faults}).metrics["leader_changes"]
-
-
 def test_a_comparison_has_a_column_for_a_limit_that_all_share_or_that_is_not_met() -> None:
     shared = {"leader_changes": 1}
     scenarios = [
@@ -127,3 +79,27 @@ def test_the_last_line_names_a_broken_limit_beside_the_harm() -> None:
     conclusion = leadersim.run(CRASH | cut_off | {"expect": {"leader_changes": 0}}).summary._conclusion()
 
     assert conclusion.text == "The run also had unfenced split brain, and broke the limit on leader_changes."
+
+
+def test_the_finding_that_fails_a_sweep_is_not_crowded_out() -> None:
+    """Three scenarios expect their split brain. That of the fourth is not expected."""
+    scenarios = [
+        SPLIT | {"name": f"s{ms}", "faults": [{"at": "1s", "isolate": "leader", "for": f"{ms}ms"}]}
+        for ms in (1000, 1200, 1400, 1600)
+    ]
+    for scenario in scenarios[:3]:
+        scenario["expect"] = {"split_brain_incidents": ">= 1"}
+
+    conclusion = leadersim.sweep(scenarios, seeds=1, jobs=1).summary._answer().conclusion
+
+    assert conclusion is not None
+    assert conclusion.text.startswith("s1600 had unfenced split brain. s1000, s1200 and s1400 had")
+
+
+def test_the_events_say_when_an_isolated_leader_gave_up() -> None:
+    """The leader renews every 2 s, and gives up 4 s after its first failed attempt began."""
+    result = leadersim.run(HOLDER_CRASH | {"faults": [{"at": "5s", "isolate": "leader", "for": "20s"}]})
+    went_on_s = result.leaderships["end"][0] - 5
+
+    assert 4 <= went_on_s <= 6.1
+    assert f"stopped leading after {went_on_s:.1f} s" in " ".join(result.as_markdown().split())

@@ -1,0 +1,98 @@
+"""An inconclusive run suggests the options that decide it."""
+
+from __future__ import annotations
+
+import json
+import shlex
+from pathlib import Path
+
+import pytest
+
+import leadersim
+from leadersim._cli.program import status
+from tests.support.lease_lines import BUSY, IDLE, PAUSE, RAFT
+from tests.support.runs import RAFT_CRASH
+from tests.support.short_scenarios import raft_scenario, write_lease_scenario
+
+CRASH = "faults: [{at: 5s, crash: leader, for: 10s}]"
+
+
+@pytest.mark.parametrize(
+    ("faults", "advice", "status"),
+    [
+        ("{at: 5s, crash: [n1, n2]}", {"expect.not_recovered": "0"}, "fail"),
+        ("{at: 5s, crash: [n1, n2], for: 200s}", {"duration": 205}, "pass"),
+        (
+            "{at: 5s, crash: [n1, n2]}, {at: 5s, crash: n3, for: 200s}",
+            {"duration": 205, "expect.not_recovered": "0"},
+            "fail",
+        ),
+    ],
+)
+def test_advice_decides_a_lost_quorum_without_changing_a_fault(
+    faults: str, advice: dict[str, object], status: str
+) -> None:
+    scenario = raft_scenario(f"faults: [{faults}]")
+    (unknown,) = (check for check in leadersim.run(scenario).verdict.checks if check.outcome == "unknown")
+    overrides = {path: f"{value}s" if path == "duration" else value for path, value in advice.items()}
+
+    assert unknown.fix == advice
+    assert leadersim.run(scenario, overrides=overrides).verdict.status == status
+
+
+ADVICE: dict[str, tuple[int, *tuple[str, ...]]] = {
+    "spared": (1, IDLE, PAUSE),
+    "paused for good": (1, IDLE, "faults: [{at: 5s, pause: leader, for: 1h}]"),
+    "isolated for good": (1, BUSY, "faults: [{at: 1s..5s, isolate: leader}]"),
+    "isolated from ZooKeeper": (
+        1,
+        "protocol: {name: zookeeper, timeout: 4s}",
+        IDLE,
+        "faults: [{at: 5s, isolate: leader}]",
+    ),
+    "no quorum": (0, RAFT, "faults: [{at: 5s, crash: majority, restart_after: 200s}]"),
+    "no quorum for good": (1, RAFT, "faults: [{at: 5s, crash: majority}]"),
+    "long outage": (1, "faults: [{at: 15s, crash: servers}]", "expect: {longest_outage: < 100s}"),
+    "growing harm": (
+        1,
+        "protocol: raft",
+        IDLE,
+        "faults: [{at: 15s, partition: [leader, others]}]",
+        "expect: {stale_writes: <= 50, split_brain_time: '>= 0'}",
+    ),
+    "spared database": (1, "workload: {name: database-primary, rate: 5/s}", PAUSE),
+    "spared jobs": (
+        1,
+        "workload: job-scheduler",
+        PAUSE,
+        "expect: {stale_writes: '>= 0', anomalies.jobs_run_twice: 0}",
+    ),
+    "slow network": (1, "network: {latency: 200ms}", "duration: 5s", "expect: {availability: '>= 99%'}"),
+    "loss and a deviation": (0, "network: {loss: 5%}", "duration: 5s", "expect: {availability: '>= 50%'}"),
+    "rare fault": (0, "faults: [{rate: 1/year, crash: leader, for: 1s}]"),
+    "no fault": (1, "expect: {election_time: < 1s}"),
+    "no store": (0, CRASH, "expect: {stale_writes: 0}"),
+    "jobs after the end": (
+        1,
+        "workload: {name: job-scheduler, catch_up: 5s}",
+        "faults: [{at: 19s, crash: contenders, for: 15s}]",
+        "expect: {anomalies.jobs_missed: <= 5}",
+    ),
+    "unfinished outage": (1, "faults: [{at: 19s, crash: leader}]", "expect: {downtime: < 2s}"),
+}
+
+
+@pytest.mark.parametrize("case", ADVICE)
+def test_the_suggested_line_decides(case: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    exit_code, *lines = ADVICE[case]
+    command = ["run", write_lease_scenario(tmp_path, *lines), "--seeds", "2", "--jobs", "1"]
+
+    assert status([*command, "--json"]) == 3
+    advice = json.loads(capsys.readouterr().out)["text"]["steps"][0]["command"]
+    assert status([*command, *shlex.split(advice)]) == exit_code
+
+
+def test_more_runs_are_not_advised_for_a_time_that_no_run_has() -> None:
+    sweep = leadersim.sweep(RAFT_CRASH | {"expect": {"handover_time.p90": "< 1s"}}, seeds=2, jobs=1)
+
+    assert sweep.checks["reason"][0] == "nothing-to-time"

@@ -1,0 +1,146 @@
+"""The outages, the downtime and the availability of simulated runs."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from statistics import fmean
+
+import pytest
+
+import leadersim
+from tests.support.files import write_scenario
+from tests.support.reference_values import load_completed, p50, swept
+from tests.support.result_cases import MEASURES, case, digits, run_case
+from tests.support.runs import run, run_without_warm_up
+
+LOCK = {"name": "distributed-lock", "hold": ["1s", "1s"]}
+RAFT = {"name": "raft", "nodes": 3}
+CLIENTS = {"name": "database-primary", "rate": "20/s"}
+ISOLATED = {
+    "duration": "2min",
+    "protocol": {"name": "kubernetes", "nodes": 3},
+    "faults": [{"at": "30s..35s", "isolate": "leader", "for": "60s"}],
+}
+
+
+@pytest.mark.parametrize("ttl", ["5s", "20s"])
+def test_a_released_lock_that_nobody_can_acquire_is_down_whatever_its_ttl(ttl: str) -> None:
+    """Every reply takes longer than a Redlock client waits for it, for 50 s."""
+    slow = {"at": "5s", "degrade": {"from": "servers", "latency": "100ms"}, "for": "50s"}
+
+    metrics = run_without_warm_up({"name": "redlock", "ttl": ttl}, "60s", slow, workload=LOCK).metrics
+
+    assert 45 < (metrics["downtime"] or 0) < 55
+
+
+@pytest.mark.parametrize("protocol", ["etcd", "consul-lock"])
+def test_ordinary_acquisitions_over_a_slow_network_are_not_downtime(protocol: str) -> None:
+    workload, network = {"name": "distributed-lock", "retry": "1s"}, {"latency": "110ms"}
+    harmless = {"at": "20s", "pause": "a follower", "for": "10ms"}
+
+    result = run_without_warm_up(protocol, "40s", harmless, workload=workload, network=network)
+
+    assert result.metrics["downtime"] == 0
+
+
+def test_a_run_does_not_end_before_hanging_requests_are_overdue() -> None:
+    stall = {"at": "7s", "disk": {"of": "all", "stall": True}}
+    result = run(RAFT, "10s", stall, workload=CLIENTS | {"deadline": "5s"}, client_timeout="5s")
+
+    assert result.metrics["downtime"] == pytest.approx(3, abs=0.2)
+
+
+def test_stalled_writes_with_short_pauses_between_them_are_one_outage() -> None:
+    slow = {"at": "10s", "degrade": {"latency": "700ms"}, "for": "15s"}
+
+    assert run("kubernetes", "30s", slow, workload="distributed-lock").metrics["outages"] == 1
+
+
+def test_seconds_of_failed_requests_are_listed_however_long_the_client_timeout() -> None:
+    slow = {"at": "2s", "degrade": {"latency": "2s", "to": "clients"}, "for": "4s"}
+
+    assert run(RAFT, "10s", slow, workload=CLIENTS, client_timeout="10s").metrics["outages"] == 1
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_broken_clock_raises_availability_but_lowers_the_share_with_one_leader(seed: int) -> None:
+    sound = run_case("drift-availability", seed=seed).metrics
+    broken = run_case("drift-availability", {"faults.0.clock.rate": "-50%"}, seed).metrics
+
+    assert digits(broken["availability"]) >= digits(sound["availability"])
+    assert digits(broken["split_brain_share"]) > digits(sound["split_brain_share"]) == 0
+    assert digits(broken["one_leader_share"]) < digits(sound["one_leader_share"])
+
+
+def test_shares_are_columns_of_a_sweep() -> None:
+    runs = leadersim.sweep(MEASURES / "drift-availability.yaml", seeds=2).runs
+
+    assert {"no_leader_share", "one_leader_share", "split_brain_share"} <= set(runs.columns)
+
+
+def test_outage_lasts_until_the_first_answer_of_the_new_master() -> None:
+    metrics = run_case("sentinel-tail").metrics
+
+    assert digits(metrics["failover_time"]) == 3.34
+    assert digits(metrics["downtime"]) == 4.16
+    assert metrics["outages"] == 1
+
+
+def test_failover_is_downtime_even_if_no_request_fails() -> None:
+    metrics = run_case("short-failover-rare-requests").metrics
+
+    assert metrics["failed_writes"] == 0
+    assert digits(metrics["downtime"]) == digits(metrics["failover_time"]) == 0.169
+
+
+def test_network_too_slow_for_any_request_is_an_outage() -> None:
+    result = run_case("slow-network")
+
+    assert digits(result.metrics["downtime"]) == 20.0
+    assert digits(result.metrics["availability"]) == 0.661
+    assert list(result.outages.reason) == ["no service"]
+
+
+@pytest.mark.slow
+def test_compare_measures_an_isolated_holder_by_the_wait_for_its_successor() -> None:
+    """A node that reaches nobody cannot serve, so a long lease is not an advantage."""
+    protocols = ["kubernetes", "zookeeper", "lease", "lock-server"]
+    sweep = leadersim.compare(load_completed(ISOLATED), protocols, seeds=10, jobs=1)
+    by_protocol = {summary.protocol: summary for summary in sweep.summaries}
+
+    # ZooKeeper's session lasts 10 s, Kubernetes' lease 15 s, and the others 30 s.
+    assert sweep.configurations.set_index("protocol")["downtime"].idxmin() == "zookeeper"
+    assert round(fmean(by_protocol["lock-server"].values("downtime").values()), 1) == 26.2
+    assert p50(swept(ISOLATED, 20).values("failover_time").values()) == 17.1
+
+
+@pytest.mark.slow
+def test_compare_charges_a_long_lease_in_full() -> None:
+    """The successor waits for two thirds to all of the TTL, and for up to one poll of a second."""
+    written = ISOLATED | {"protocol": "lock-server"}
+    sweep = leadersim.compare(load_completed(written), vary={"protocol.ttl": ["60s", "6s"]}, seeds=20, jobs=1)
+
+    for summary, ttl_s in zip(sweep.summaries, (60, 6), strict=True):
+        downtimes = summary.values("downtime").values()
+        assert 2 / 3 * ttl_s - 0.1 < min(downtimes) <= max(downtimes) < ttl_s + 1.1
+
+
+@pytest.mark.slow
+def test_a_lock_that_is_released_on_purpose_causes_no_downtime() -> None:
+    """The lock is idle between its holders, which is no outage."""
+    result = leadersim.run(case("lock-released-on-purpose"))
+
+    assert (result.metrics["downtime"], result.metrics["availability"]) == (0, 1)
+    assert result.metrics["failover_time"] is None
+    assert result.verdict.status == "pass"
+
+
+@pytest.mark.slow
+def test_a_leader_whose_clock_stands_still_does_not_serve(tmp_path: Path) -> None:
+    """The timer for the next write never fires. A write is overdue after two intervals of 1 s."""
+    text = (
+        "duration: 30s\nprotocol: {name: raft, nodes: 1}\nworkload: {name: external-store, rate: 1/s}\n"
+        "faults: [{at: 5s, clock: {of: servers, freeze: true}, for: 20s}]"
+    )
+
+    assert 18 <= (leadersim.run(write_scenario(tmp_path, text)).metrics["downtime"] or 0) <= 20
