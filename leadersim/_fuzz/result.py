@@ -6,7 +6,7 @@ import os
 import re
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from dataclasses import asdict, dataclass, replace
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -26,15 +26,14 @@ from analysis.render import (
     Table,
 )
 from analysis.verdict import HasVerdict, decide
-from leadersim._addons.hosted.fuzz.screen import covered, failure_sections, not_failures
-from leadersim._addons.hosted.fuzz.search import Coverage, Failure
 from leadersim._fuzz.search import CASES_MIN, Counterexample, FuzzStats, FuzzTarget
+from leadersim._fuzz.service_results import Coverage, Failure
 from leadersim._run.current_test import current_test
 from leadersim._steps.replay import Replay
 from protocols import registry
 from sim.attempt import EXCEPTION
 from sim.errors import UserError
-from sim.interface import Argument, is_command_line
+from sim.interface import is_command_line
 from sim.shell import path_argument, quoted
 from sim.steps.file import has_steps
 from sim.syntax.yaml_document import to_yaml
@@ -100,6 +99,7 @@ class FuzzResult(HasVerdict, Displayable):
     failures: tuple[Failure, ...] = ()
     coverage: Coverage | None = None
     _needs_trust: bool = False  # whether `scenarios` use code or data of their own
+    _outs: tuple[Path, ...] = ()  # the files that were named for a counterexample, even if none was found
     _timeline: Sequence[Block] = ()  # of a counterexample that is a scenario
     _pass_text: str = ""  # written by the process that searched, since the caller may have another spec
     _notes: tuple[Finding, ...] = ()  # on which code was searched
@@ -158,14 +158,20 @@ class FuzzResult(HasVerdict, Displayable):
     def command(self) -> str:
         """The command that continues the search, or that finds and shrinks the counterexample again."""
         arguments = ["leadersim", "fuzz", self.protocol, *map(path_argument, self.scenarios)]
-        for option, names in (("--keep", self.target.keep), ("--ignore", self.target.ignore)):
-            arguments += [option, ",".join(names)] if names else []
-        arguments += ["--lose-state"] if self.target.lose_state else []
-        arguments += ["--corpus", path_argument(self.corpus)] if self.corpus else []
-        arguments += ["--trust"] if self._needs_trust else []
-        return quoted(
-            [*arguments, "--from", str(self.first + (0 if self.counterexample else self.stats.cases))]
-        )
+        if self.target.keep:
+            arguments += ["--keep", ",".join(self.target.keep)]
+        if self.target.ignore:
+            arguments += ["--ignore", ",".join(self.target.ignore)]
+        if self.target.lose_state:
+            arguments.append("--lose-state")
+        if self.corpus:
+            arguments += ["--corpus", path_argument(self.corpus)]
+        if self._needs_trust:
+            arguments.append("--trust")
+        for out in self._outs:
+            arguments += ["-o", path_argument(out)]
+        first = self.first if self.counterexample else self.first + self.stats.cases
+        return quoted([*arguments, "--from", str(first)])
 
     def as_dict(self) -> dict[str, Any]:
         """Return the result as `--json` prints it.
@@ -193,35 +199,6 @@ class FuzzResult(HasVerdict, Displayable):
             "cpu_time": round(stats.cpu_s, 1),
             "continue": self.command,
             **self._answer().as_dict(),
-            **self._of_a_service(),
-        }
-
-    def _of_a_service(self) -> dict[str, Any]:
-        """Return the further keys of `as_dict` for a service."""
-        coverage = self.coverage
-        if coverage is None:
-            return {}
-        failures = [
-            {
-                **asdict(each.cause),
-                "cases": each.cases,
-                "file": each.file and str(each.file),
-                "scenario": each.scenario,
-            }
-            for each in self.failures
-        ]
-        unguaranteed = [
-            {"property": key[0], "reason": key[1], "cases": cases, "scenario": coverage.examples[key]}
-            for key, cases in coverage.unguaranteed.items()
-        ]
-        counts = {"lease": coverage.lease_s} | {
-            name: getattr(coverage, name)
-            for name in ("requests", "planned", "tried", "random", "tolerated", "has_terms")
-        }
-        return {
-            "failures": failures,
-            "coverage": counts | {"unguaranteed": unguaranteed, "exceptions": dict(coverage.exceptions)},
-            "findings": [finding.as_dict() for finding in (*self._findings, *self._notes)],
         }
 
     def write(self, path: Path | str) -> None:
@@ -238,79 +215,54 @@ class FuzzResult(HasVerdict, Displayable):
         write_text(Path(expand_home(path)), to_yaml(self.scenario))
 
     def _saved(self, path: Path | str | None) -> FuzzResult:
-        """Write the counterexamples, and return the result with their files. Only `path` is overwritten.
-
-        Cases that do not count are written only beside a `path`, so that a search which passes leaves no
-        files that nobody asked for.
-        """
-        if path and self.coverage:
-            beside = Path(path).with_stem(f"{Path(path).stem}-unguaranteed")
-            for key, scenario in self.coverage.examples.items():
-                self.coverage.files[key] = _free_path(beside, scenario)
-                write_text(self.coverage.files[key], to_yaml(scenario))
+        """Write the counterexample, and return the result with its file. Only `path` is overwritten."""
         if self.counterexample is None:
             return self
-        named = Path(path or f"fuzz-{re.sub('[^a-z0-9]+', '-', self.protocol.lower())}.yaml")
-        file = named if path else _free_path(named, self.scenario)
+        file = Path(path) if path else find_free_path(self._default_file, self.scenario)
         self.write(file)
-        failures = [replace(failure, file=file) for failure in self.failures]
-        for failure in failures[1:]:
-            failure.file = _free_path(named, failure.scenario)
-            write_text(failure.file, to_yaml(failure.scenario))
-        return replace(self, file=file, failures=tuple(failures))
+        return replace(self, file=file)
+
+    @property
+    def _default_file(self) -> Path:
+        return Path(f"fuzz-{re.sub('[^a-z0-9]+', '-', self.protocol.lower())}.yaml")
 
     # The answer ---------------------------------------------------------------------------------
 
     def _answer(self) -> Answer:
-        apart = list(not_failures(self.coverage)) if self.coverage else []
-        findings = self._findings
         if self.counterexample is None:
-            blocks = [*apart, *self._skipped()]
+            blocks = list(self._skipped())
             conclusion = self._nothing_found()
-            call = f"leadersim.fuzz(..., first={self.first + self.stats.cases})"
-            steps = [NextStep("continue", command=self.command, call=call)]
-            if self.coverage and not (self.ok or self.coverage.random):  # it would start all over
-                advice = f"Repeat the search with a higher {Argument.SECONDS} or {Argument.CASES}."
-                steps = [NextStep("next", advice if self.stats.is_finished else "Repeat the search.")]
-            elif self.stats.cases >= CASES_MIN and not self.stats.evidence.has_rivals:
-                steps = []  # more of the same would not help
-        elif self.coverage and self.failures:
-            sections = list(failure_sections(self.failures, self.coverage))
-            unsaved = [] if self.file else [self._shown_scenario()]
-            blocks = [*sections, *unsaved, *apart, *self._skipped()]
-            findings = ()  # the sections show them
-            count = format_count(len(sections), "counterexample")
-            text = f"{self.protocol} violated a guarantee; found {count}."
-            conclusion = Conclusion("fail", LABELS["fail"], text)
-            steps = self._next_steps()
-            has_raised = any("exception" in each.fields for each in self.failures[0].findings)
-            if self.stats.cases and not (self.stats.elections or has_raised):
-                steps.insert(
-                    0, NextStep("next", "No copy ever led. Does `main` reach its call of `leading`?")
-                )
+            steps = self._steps_to_continue()
         else:
             blocks = [*self._shown_counterexample(), *self._skipped()]
-            conclusion = Conclusion(
-                "fail", LABELS["fail"], self._origin(self.counterexample), self.findings[0]
-            )
+            origin = self._origin(self.counterexample)
+            conclusion = Conclusion("fail", LABELS["fail"], origin, self.findings[0])
             steps = self._next_steps()
         title = f"Fuzzing {self.protocol}"
-        return Answer(title, list(self._scope()), (), blocks, [*findings, *self._notes], conclusion, steps)
+        findings = [*self._findings, *self._notes]
+        return Answer(title, list(self._scope()), (), blocks, findings, conclusion, steps)
+
+    def _steps_to_continue(self) -> list[NextStep]:
+        if self.stats.cases >= CASES_MIN and not self.stats.evidence.has_rivals:
+            return []  # more of the same would not help
+        call = f"leadersim.fuzz(..., first={self.first + self.stats.cases})"
+        return [NextStep("continue", command=self.command, call=call)]
 
     @property
     def _findings(self) -> tuple[Finding, ...]:
         return self.findings or tuple(filter(None, [self._inconclusive_reason]))
 
     def _scope(self) -> Iterator[Paragraph]:
-        has_searched = self.stats.cases or self.counterexample is None  # otherwise a file failed first
-        if has_searched and not self.ok:  # a pass has all of this in its last line
-            yield Paragraph(str(self.stats), minor=True)
-        if has_searched and self.coverage is not None:
-            yield covered(self.coverage)
+        if self.stats.cases or self.counterexample is None:  # otherwise a file failed first
+            yield from self._describe_search()
         if self.target.ignore and not self.ok:
             yield Paragraph(f"Ignored: {join_words(self.target.ignore)}.", minor=True)
         if EXCEPTION in self.target.ignore:
             yield Paragraph("An exception still ends its test case.", minor=True)
+
+    def _describe_search(self) -> Iterator[Paragraph]:
+        if not self.ok:  # a pass has all of this in its last line
+            yield Paragraph(str(self.stats), minor=True)
 
     def _nothing_found(self) -> Conclusion:
         if not self.ok:
@@ -353,26 +305,32 @@ class FuzzResult(HasVerdict, Displayable):
         return Section("The scenario that fails", [Code(to_yaml(shown))])
 
     def _next_steps(self) -> list[NextStep]:
-        arguments = [path_argument(self.file or "FILE")]
         source = repr(str(self.file)) if self.file else "result.scenario"
+        is_step_file = has_steps(self.scenario)
+        function = "replay" if is_step_file else "run"
+        command = self._command_for_file("run")
+        advice = ""
+        if not command:
+            advice = 'For a command that replays it, define the spec in a module, and pass "module:SPEC".'
+        elif not self.file:
+            advice = "Copy the YAML above into a FILE."
+        steps = [NextStep("replay", advice, command, f"leadersim.{function}({source})")]
+        if not is_step_file:
+            command = self._command_for_file("explain")
+            steps.append(NextStep("why", command=command, call=f"leadersim.explain({source})"))
+        elif is_command_line():
+            advice = "With --verbose, the replay also shows every saved record and sent message."
+            steps.append(NextStep("next", advice))
+        return steps
+
+    def _command_for_file(self, verb: str) -> str:
+        """Return a command that reads the counterexample, or "" if only this process knows the protocol."""
+        if registry.is_local(self.protocol) and not is_command_line():
+            return ""
+        arguments = ["leadersim", verb, path_argument(self.file or "FILE")]
         if ":" in self.protocol or self._needs_trust:  # a scenario runs no code by itself
             arguments.append("--trust")
-        steps = [
-            NextStep(
-                "replay",
-                "" if self.file else "Copy the YAML above into a FILE.",
-                quoted(["leadersim", "run", *arguments]),
-                f"leadersim.{'replay' if has_steps(self.scenario) else 'run'}({source})",
-            )
-        ]
-        if registry.is_local(self.protocol) and not is_command_line():
-            text = 'For a command that replays it, define the spec in a module, and pass "module:SPEC".'
-            steps = [replace(steps[0], text=text, command="")]
-        if has_steps(self.scenario):
-            text = "With --verbose, the replay also shows every saved record and sent message."
-            return [*steps, NextStep("next", text)] if is_command_line() else steps
-        command = quoted(["leadersim", "explain", *arguments]) if steps[0].command else ""
-        return [*steps, NextStep("why", command=command, call=f"leadersim.explain({source})")]
+        return quoted(arguments)
 
     def _skipped(self) -> Iterator[Block]:
         if not self.skipped:
@@ -385,7 +343,7 @@ class FuzzResult(HasVerdict, Displayable):
         yield Section("Skipped", blocks)
 
 
-def _free_path(wanted: Path, scenario: dict[str, Any]) -> Path:
+def find_free_path(wanted: Path, scenario: dict[str, Any]) -> Path:
     """Return a path at which no other counterexample is overwritten, since it may be a regression test."""
     content = to_yaml(scenario).encode()
     path = wanted

@@ -202,9 +202,8 @@ class LeaderEvents:
     def _given_up_ns(self, requests: Sequence[_Request]) -> int:
         """Return when the last sender of these requests gave up, or the present if one is still waiting."""
         now = self._trace.now
-        return min(
-            now, max(now if request.deadline_ns is None else request.deadline_ns for request in requests)
-        )
+        deadlines = [now if request.deadline_ns is None else request.deadline_ns for request in requests]
+        return min(now, max(deadlines))
 
     def _stalled_until_given_up(self, node: str, term: int, requests: Sequence[_Request]) -> None:
         since_ns = min(request.since_ns for request in requests)
@@ -262,13 +261,13 @@ Members = tuple[tuple[str, ...], tuple[str, ...], tuple[str, ...]]
 class MembershipEvents:
     """Writes MembersChanged for the initial configuration and each change at the newest leader."""
 
-    def __init__(self, trace: Trace, has_service: bool) -> None:
+    def __init__(self, trace: Trace, has_lock_service: bool) -> None:
         self._trace = trace
         self._known: dict[str, Members] = {}  # each node's current configuration
         self._written: Members | None = None
         self._leader = ("", -1)
         trace.listen("membership", self.on_membership)
-        trace.listen("service_led" if has_service else "led", self.on_led)
+        trace.listen("service_led" if has_lock_service else "led", self.on_led)
 
     def on_membership(
         self, node: str, voters: tuple[str, ...], outgoing: tuple[str, ...], learners: tuple[str, ...]

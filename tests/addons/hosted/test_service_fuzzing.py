@@ -11,7 +11,6 @@ import pytest
 import leadersim
 from leadersim._addons.hosted.fuzz import screen
 from leadersim._addons.hosted.fuzz.cases import ServiceCases
-from leadersim._addons.hosted.requests import RecordedRequest
 from leadersim._cases.oracle import check_case
 from leadersim._cases.shrink import shrink
 from leadersim._cli.output.console import find_modules_here
@@ -21,6 +20,7 @@ from leadersim._fuzz.fuzzer import fuzz_target
 from protocols.api import SECOND
 from sim.engine.run_limits import RunLimits, work_s
 from sim.errors import UserError
+from sim.faults.triggers import RecordedRequest
 from sim.run import simulate
 from sim.syntax.yaml_document import to_yaml
 from sim.trace.records import BecameLeader, Message, Started
