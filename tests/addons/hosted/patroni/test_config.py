@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 
 from leadersim import find, load, run
+from leadersim._addons.hosted.patroni import SPEC as PATRONI
 from leadersim._addons.hosted.patroni.config import read_config
 from leadersim._addons.hosted.patroni.parameters import TIMERS, PatroniParameters
 from leadersim._addons.hosted.patroni.quorum_rules import quorum_rules
@@ -20,7 +21,7 @@ from leadersim._run.loading import from_dict, loads, notices_of
 from leadersim.errors import ScenarioError, UserError
 from protocols.api import SECOND
 from sim.scenario import Scenario
-from tests.addons.hosted.patroni.support import needs_patroni, scenario
+from tests.addons.hosted.patroni.support import needs_patroni, patroni_scenario
 from tests.support.paths import ROOT
 
 FILE = """
@@ -203,7 +204,7 @@ def test_timers_are_adjusted_as_patroni_adjusts_them() -> None:
 
 
 def test_the_mitigations_are_the_safeguards_and_the_timers() -> None:
-    costs = {str(each).removeprefix("protocol."): each.cost for each in mitigations(scenario())}
+    costs = {str(each).removeprefix("protocol."): each.cost for each in mitigations(patroni_scenario())}
 
     assert {"watchdog=true", "failsafe_mode=true", "synchronous_mode=true"} < costs.keys()
     assert {"loop_wait=5s", "retry_timeout=5s", "ttl=1min"} < costs.keys()
@@ -230,7 +231,7 @@ def test_without_patroni_one_line_says_how_to_install_it(monkeypatch: pytest.Mon
     monkeypatch.setattr("leadersim._addons.hosted.patroni.spec.find_spec", lambda name: None)
 
     with pytest.raises(UserError, match=r"^[^\n]*pip install \S*\[patroni\]\S*$"):
-        run(scenario())
+        run(patroni_scenario())
 
 
 @pytest.mark.slow
@@ -269,3 +270,12 @@ def test_a_round_trip_beyond_the_election_timeout_of_etcd_is_named(latency: str,
 def test_only_a_file_can_lack_what_patroni_needs_to_start() -> None:
     assert read_config("tags: {nofailover: true}")["config"].written["notices"]
     assert not read_config({"tags": {"nofailover": True}})["config"].written["notices"]
+
+
+@pytest.mark.parametrize(("section", "store"), [("consul", "consul"), ("etcd", "etcd"), ("etcd3", "etcd3")])
+def test_patroni_remembers_the_dcs_of_its_file(section: str, store: str) -> None:
+    """`store` replaces it in the simulation, and the warning depends on it."""
+    assert PATRONI.read_config is not None
+    values = PATRONI.read_config({"scope": "a", section: {}}, ["store"])
+
+    assert PATRONI.parameters(**values).configured_store == store

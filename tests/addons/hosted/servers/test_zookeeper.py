@@ -1,0 +1,39 @@
+"""Requests that client libraries send to ZooKeeper in addition to those of their election recipes."""
+
+from __future__ import annotations
+
+import socket
+import time
+
+import pytest
+
+import leadersim
+from leadersim import leading, servers, service
+from sim.trace.records import BecameLeader
+from tests.addons.hosted.support import lock_scenario
+
+
+def ask_zookeeper() -> None:
+    """aiozk asks each server for its version, until that closes the connection."""
+    time.sleep(5)  # until they have a leader
+    with socket.create_connection(("zookeeper", 2181)) as connection:
+        connection.sendall(b"srvr")
+        assert connection.makefile().read().startswith("Zookeeper version: 3.8.")
+
+
+def main() -> None:
+    """Lead if every answer was right."""
+    ask_zookeeper()
+    leading(lambda: True)
+    time.sleep(3600)
+
+
+SPEC = service(main, {"zookeeper": servers.zookeeper})
+
+
+@pytest.mark.slow
+def test_servers_answer_what_libraries_ask_first() -> None:
+    """A wrong response makes the service raise, and the run reports the line."""
+    asked = lock_scenario("", []) | {"protocol": {"name": f"{__name__}:SPEC", "nodes": 1}, "duration": "10s"}
+
+    assert any(type(record) is BecameLeader for record in leadersim.run(asked).records)
