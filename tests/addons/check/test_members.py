@@ -215,10 +215,88 @@ def test_identical_files_may_be_clones_or_copies(case: str) -> None:
     assert (result.status, list_codes(result)) == ("inconclusive", ["identity-unclear"])
 
 
+@pytest.mark.parametrize("case", IDENTITIES)
+def test_a_word_in_capitals_is_compared_like_any_other(case: str) -> None:
+    assert list_codes(check_identities(case, HOSTS, ("NODE1", "NODE2", "NODE1"))) == ["duplicate-identity"]
+
+
 def test_an_identity_that_was_not_compared_gets_one_note() -> None:
     write(dict.fromkeys(["a.hcl", "b.hcl"], 'server = true\nnode_name = "${HOSTNAME}"'))
     (election,) = read(["a.hcl", "b.hcl"]).elections
     assert [note.split()[0] for note in election.notes] == ["node_name"]
+
+
+NAMED = {
+    "c.hcl": 'server = true\nnode_name = "NAME"\n',
+    "n.hcl": 'name = "NAME"\nserver { enabled = true }\n',
+    "v.hcl": 'storage "raft" { node_id = "NAME" }\n',
+    "lock.hcl": 'storage "consul" {}\napi_addr = "http://NAME"\n',
+    "s.conf": "sentinel monitor m a 1 2\nsentinel myid NAME\n",
+    "e.yml": "name: NAME\npre-vote: true\n",
+    "p.yml": "name: NAME\nscope: s\nbootstrap: {dcs: {}}\netcd3: {host: e}\n",
+}
+ADVERTISE = 'bind_addr = "0.0.0.0"\nadvertise_addr = "h"\n'
+ANNOUNCE = "sentinel announce-ip h\n"
+PEER_URLS = "initial-advertise-peer-urls: "
+
+
+@pytest.mark.parametrize(
+    ("name", "first", "second", "is_shared"),
+    [
+        ("c.hcl", ADVERTISE, ADVERTISE, True),
+        ("c.hcl", ADVERTISE, ADVERTISE + "ports { server = 8300, serf_lan = 9301 }", True),
+        ("c.hcl", ADVERTISE, ADVERTISE + "ports { server = 9300 }", True),
+        ("c.hcl", ADVERTISE, ADVERTISE + "ports { server = 9300, serf_lan = 9301 }", False),
+        ("c.hcl", ADVERTISE, 'bind_addr = "h"', True),
+        ("c.hcl", 'bind_addr = "h"\nadvertise_addr = "g"', 'bind_addr = "h"', False),
+        ("c.hcl", 'bind_addr = "[::]"', 'bind_addr = "[::]"', False),
+        ("c.hcl", 'bind_addr = "{{ GetPrivateIP }}"', 'bind_addr = "{{ GetPrivateIP }}"', False),
+        ("n.hcl", 'advertise { rpc = "h" }', 'advertise { rpc = "h:4647" }', True),
+        ("n.hcl", 'advertise { serf = "2001:db8::1" }', 'advertise { serf = "[2001:db8::1]:4648" }', True),
+        ("n.hcl", 'advertise { rpc = "h" }', 'advertise { rpc = "h" }\nports { rpc = 5647 }', False),
+        ("v.hcl", 'cluster_addr = "https://h:8201"', 'cluster_addr = "http://H:8201/"', True),
+        ("v.hcl", 'api_addr = "https://balancer"', 'api_addr = "https://balancer"', False),
+        ("lock.hcl", 'cluster_addr = "https://h:8201"', 'cluster_addr = "https://h:8201"', True),
+        ("s.conf", ANNOUNCE, ANNOUNCE + "port 26379", True),
+        ("s.conf", ANNOUNCE, ANNOUNCE + "port 5000\nsentinel announce-port 26379", True),
+        ("s.conf", ANNOUNCE, ANNOUNCE + "sentinel announce-port 0", True),
+        ("s.conf", ANNOUNCE, ANNOUNCE + "port 5000", False),
+        ("s.conf", "bind h", "bind h", True),
+        ("s.conf", "bind 127.0.0.1 g", "bind 127.0.0.1 h", False),
+        ("e.yml", PEER_URLS + "http://g:2380,http://h:2380", PEER_URLS + "http://h:2380", True),
+        ("e.yml", PEER_URLS + "http://h:2380", PEER_URLS + "http://h:2381", False),
+        ("p.yml", "restapi: {listen: 'h:8008'}", "restapi: {connect_address: 'h:8008'}", True),
+        ("p.yml", "restapi: {listen: ':8008'}", "restapi: {listen: ':8008'}", False),
+    ],
+)
+def test_members_must_advertise_different_addresses(
+    name: str, first: str, second: str, is_shared: bool
+) -> None:
+    files = {
+        f"a/{name}": NAMED[name].replace("NAME", "a") + first,
+        f"b/{name}": NAMED[name].replace("NAME", "b") + second,
+    }
+    assert ("duplicate-identity" in list_codes(check(files))) == is_shared
+
+
+def test_an_address_is_found_in_a_file_of_its_own() -> None:
+    files = {}
+    for host in "ab":
+        files[f"{host}/server.hcl"] = NAMED["c.hcl"].replace("NAME", host)
+        files[f"{host}/address.hcl"] = ADVERTISE
+    assert check(files, "members=3").status == "fail"
+    assert check(files | {"b/ports.hcl": "ports { server = 1, serf_lan = 2 }"}, "members=3").status == "pass"
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"e.yml": "initial-cluster: a=http://localhost:1,b=http://localhost:2,c=http://localhost:2"},
+        {"zoo.cfg": f"{ZOO}server.1=localhost:1:2\nserver.2=localhost:3:4;5\nserver.3=localhost:3:4;6"},
+    ],
+)
+def test_a_list_of_voters_with_a_repeated_address_does_not_pass(files: Files) -> None:
+    assert list_codes(check(files)) == ["not-supported"]
 
 
 def test_a_file_that_is_named_twice_is_one_member() -> None:
@@ -232,7 +310,9 @@ def test_an_identity_is_found_in_another_file_of_the_agent() -> None:
     for host in HOSTS:
         files[f"{host}/server.hcl"] = SERVER.format(host=host)
         files[f"{host}/node.hcl"] = 'node_name = "x"'
-    assert list_codes(check(files)) == ["duplicate-identity"]
+    (finding,) = check(files).findings
+    assert finding.code == "duplicate-identity"
+    assert finding.fields["files"] == [f"{host}/node.hcl" for host in HOSTS[:2]]
 
 
 def test_a_file_beside_several_agents_names_none_of_them() -> None:
@@ -255,6 +335,7 @@ def test_a_number_that_zookeeper_gives_to_two_servers_is_reported() -> None:
     ("replicas", "flag", "is_shared"),
     [
         (2, "--leader-election-identity=web", True),
+        (2, "--leader-election-identity=POD_NAME", True),
         (1, "--leader-election-identity=web", False),
         (2, "--leader-election-identity=$(POD_NAME)", False),
         (2, "--leader-election-id=web", False),

@@ -16,7 +16,7 @@ from tests.support.files import write
 
 CONSUL = "server = true\nbootstrap_expect = 3"
 ACL = "acl { enabled = true }"
-PATRONI = "scope: s\nrestapi: {listen: 'localhost:1'}\netcd3: {host: e}\n"
+PATRONI = "scope: s\nrestapi: {listen: '0.0.0.0:1'}\netcd3: {host: e}\n"
 BOOTSTRAP = "bootstrap: {dcs: {loop_wait: 5}}\n"
 
 

@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from dataclasses import fields, replace
 
 from analysis.grouping import group_by
 from leadersim._addons.check.election import SCALES, ConfiguredElection, FileFinding, FileSetting, Options
-from leadersim._addons.check.readers.draft import Draft
+from leadersim._addons.check.readers.draft import NO_MACHINE, Draft
 from leadersim._addons.check.readers.identities import (
     compare_identities,
     list_templates,
@@ -19,9 +18,6 @@ from sim.errors import UserError
 from sim.syntax.base import nearest
 from sim.trace.wording import join_words
 
-_NO_MACHINE = re.compile(r"|localhost|127\..*|::1?|0\.0\.0\.0")
-"""The hosts that name no particular machine, as in a test on one computer."""
-
 
 def group_members(drafts: list[Draft]) -> list[list[Draft]]:
     """Return the members of each cluster."""
@@ -31,7 +27,7 @@ def group_members(drafts: list[Draft]) -> list[list[Draft]]:
         for key in {key for member in members for key in member.sizes}:
             _share_size(members, key, least=len(voters) if key == "members" else 0)
         members[0].refusals += compare_identities(members)
-        hosts = [host for _, host in voters if not _NO_MACHINE.fullmatch(host)]
+        hosts = [host for _, host in voters if not NO_MACHINE.fullmatch(host)]
         if len(set(hosts)) < len(hosts):
             members[0].refuse(
                 "unsupported",

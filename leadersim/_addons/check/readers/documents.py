@@ -38,6 +38,7 @@ _YAML = re.compile(r"""---|%YAML|- |\{\s*($|["}])|\[\s*($|\{)|(\{\s*)?["']?[\w./
 _HCL = re.compile(
     r'^[ \t]*"?((storage|ha_storage|backend) +"?\w+"?\s*\{'
     r'|(server|performance|autopilot)"?[ =]*(\{|true|false|"?\$)'
+    r'|(advertise|addresses|ports)"?[ =]*\{|(advertise|bind|cluster)_addr"? *= *"|^name *= *"'
     r"|(bootstrap_expect|raft_prevote_disabled|raft_multiplier|leave_on_terminate|node_name|node_id)\b)",
     re.MULTILINE,
 )
@@ -193,6 +194,11 @@ class ConfigDocument:
 def printable(name: str) -> str:
     """Return the name of an object or file without anything that could be a value, markup or an escape."""
     return name if re.fullmatch(r"[\w./-]{0,200}", name, re.ASCII) and UNKNOWN not in name else "..."
+
+
+def printable_path(path: str) -> str:
+    """Return a path with a question mark for each character that is unsafe to print."""
+    return re.sub(r"[^\w./ <>@+-]", "?", Path(path).as_posix())
 
 
 def suggest_system(system: str = "SYSTEM") -> str:

@@ -35,7 +35,11 @@ _GO_PART = rf"([0-9]{{1,12}}(?:\.[0-9]{{0,9}})?|\.[0-9]{{1,9}})({'|'.join(_GO_UN
 _FLAGS = dict.fromkeys(("true", "t", "1", "yes", "on"), 1) | dict.fromkeys(
     ("false", "f", "0", "no", "off"), 0
 )
-_PLACEHOLDER = re.compile(r"[$%{<@`]|__|^[A-Z_]{4,}")
+_VARIABLE = re.compile(r"[$%{<@`]|__")
+_CAPITALS = re.compile("[A-Z_]{4,}")
+_ANY_INTERFACE = re.compile(r"(|\*|0\.0\.0\.0|\[?::\]?)(:\w+)?")
+NO_MACHINE = re.compile(r"|localhost|127\..*|::1?|0\.0\.0\.0")
+"""The hosts that name no particular machine, as in a test on one computer."""
 _HOST = re.compile(r"\[?((?<=\[)[0-9a-f:]+(?=\])|[a-z0-9][a-z0-9_.-]*)(?:[]:/]|$)")
 _EXPECTED = {
     "duration": "a duration above zero with a unit, such as 15s",
@@ -58,15 +62,29 @@ def value_of(entry: ConfigEntry, unit: Unit) -> int | None:
     return int(sum(Fraction(number) * _GO_UNITS[name] for number, name in re.findall(_GO_PART, text)))
 
 
+def is_variable(node: ConfigNode) -> bool:
+    """Return whether a value has the syntax of a variable or a template, such as `${HOST}` or `__HOST__`."""
+    return bool(_VARIABLE.search(node.text))
+
+
 def is_placeholder(node: ConfigNode) -> bool:
-    """Return whether a value is a template or a variable."""
-    return bool(_PLACEHOLDER.search(node.text))
+    """Return whether a value is a variable, or a word such as `TIMEOUT` that a script may replace."""
+    return is_variable(node) or bool(_CAPITALS.match(node.text))
 
 
 def parse_host(address: str) -> str:
     """Return the host of an address or a URL. That of a template or a variable is ""."""
     match = _HOST.match(address.strip().rpartition("//")[2].rpartition("@")[2].lower())
     return match[1] if match else ""
+
+
+def _parse_endpoint(address: str, default_port: str) -> str:
+    """Return an address or a URL as `host:port`, so that different spellings of it are equal."""
+    endpoint = address.strip().lower().rpartition("//")[2].partition("/")[0]
+    if endpoint.count(":") > 1 and not endpoint.startswith("["):
+        endpoint = f"[{endpoint}]"  # an IPv6 address without a port
+    has_port = ":" in endpoint and not endpoint.endswith("]")
+    return endpoint if has_port else f"{endpoint}:{default_port}"
 
 
 def letters(name: str) -> str:
@@ -82,7 +100,8 @@ class Draft(ConfiguredElection):
         document: The document that it is read from.
         cluster: Drafts of one system with the same value are the members of one election.
         voters: The name and the host of each voter that it lists.
-        identities: The settings that must differ between members, by name. An unwritten one is empty.
+        identities: The names and IDs that must differ between members, by setting. An unwritten one is empty.
+        advertised: The addresses at which the other members reach it, each as `host:port`.
         listeners: The addresses on which it listens, by name. Members may share these, as with 0.0.0.0,
             but two files in which they differ belong to two members.
         may_grow: Whether its cluster only starts with the written number of members.
@@ -98,6 +117,7 @@ class Draft(ConfiguredElection):
     cluster: Hashable = None
     voters: list[tuple[str, str]] = field(default_factory=list)
     identities: dict[str, ConfigNode] = field(default_factory=dict)
+    advertised: list[ConfigEntry] = field(default_factory=list)
     listeners: dict[str, ConfigNode] = field(default_factory=dict)
     may_grow: bool = False
     optional: dict[str, FileSetting] = field(default_factory=dict)
@@ -131,6 +151,23 @@ class Draft(ConfiguredElection):
         """Add a size. Without a number it is missing, and without a line it is the program's default."""
         size = FileSetting(noun, number or 0, "count", KEYED, "written" if at else "default", at)
         self.sizes[key] = size.as_missing() if number is None else size
+
+    def advertise(self, entry: ConfigEntry | None, default_port: str = "") -> None:
+        """Add an address that it gives to the other members.
+
+        Most programs advertise the address on which they listen, unless another is configured. If that is
+        0.0.0.0, they look up one of their machine, which the files do not show.
+        """
+        if entry and not _ANY_INTERFACE.fullmatch(entry.node.text):
+            endpoint = entry.node.with_text(_parse_endpoint(entry.node.text, default_port))
+            self.advertised.append(ConfigEntry(entry.name, endpoint))
+
+    def refuse_repeated(self, addresses: list[ConfigNode]) -> None:
+        """Refuse a list of voters in which two have the same address and port."""
+        literal = [address.text for address in addresses if not is_variable(address)]
+        if len(set(literal)) < len(literal):
+            reason = "several voters are listed with the same address and port; give each its own"
+            self.refuse("unsupported", reason, addresses[0].location)
 
     def require(self, keys: Iterable[str], reason: str, at: Location | None = None) -> None:
         """Drop the values of some settings or sizes, because the program may get others."""

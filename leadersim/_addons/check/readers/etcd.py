@@ -44,7 +44,10 @@ def read_member(draft: Draft) -> Draft:
         key = name.replace("-", "_")
         draft.take(key, entries.get(name), FileSetting(name, getattr(defaults, key), unit, KEYED))
     _count_members(draft, root["initial-cluster"], root["initial-cluster-state"])
-    draft.identities = {name: root[name] for name in ("name", "initial-advertise-peer-urls")}
+    draft.identities["name"] = root["name"]
+    urls = root["initial-advertise-peer-urls"]
+    for url in urls.text.split(","):
+        draft.advertise(ConfigEntry("initial-advertise-peer-urls", urls.with_text(url)))
     draft.listeners = {name: root[name] for name in _LISTENERS}
     if (forced := entries.get("force-new-cluster")) and value_of(forced, "flag") != 0:
         draft.refuse(
@@ -68,6 +71,8 @@ def _count_members(draft: Draft, listed: ConfigNode, state: ConfigNode) -> None:
     draft.voters = list({part.partition("=")[0]: parse_host(part) for part in parts}.items())
     is_literal = parts and all(re.match(r"[\w.-]+=", part) for part in parts)
     draft.count("members", "members", len(draft.voters) if is_literal else None, listed.location)
+    if is_literal:
+        draft.refuse_repeated([listed.with_text(part.partition("=")[2]) for part in parts])
     if draft.document.root and not listed:  # a member with data takes its peers from there
         draft.notes.append("the file lists no peers, so a member without data runs alone")
     if state.text == "existing":

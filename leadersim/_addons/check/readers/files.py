@@ -19,6 +19,7 @@ from leadersim._addons.check.readers.documents import (
     Unreadable,
     parse,
     printable,
+    printable_path,
 )
 from sim.shell import path_argument, quoted
 from sim.untrusted.files import is_folder, read_argument, text_of
@@ -57,7 +58,7 @@ def read_files(paths: Iterable[str]) -> list[InputFile]:
     for file in files:
         try:
             file.text = _read_text(file.name)
-            path = re.sub(r"[^\w./ <>@+-]", "?", Path(file.name).as_posix())
+            path = printable_path(file.name)
             start, lines = Location(file.name, 1), file.text.split("\n")
             whole = ConfigDocument(Path(file.name).name, start, lines, Budget(file.name), path=path)
             file.documents = list(parse(whole, file.errors))

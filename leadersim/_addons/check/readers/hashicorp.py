@@ -38,15 +38,23 @@ _OF_SERVERS: dict[tuple[str, ...], Unit] = {
 _IDENTITIES: dict[str, list[tuple[str, ...]]] = {
     "consul": [("node_name",), ("node_id",)],
     "nomad": [("name",)],
-    "vault": [("storage", "raft", "node_id"), ("ha_storage", "raft", "node_id"), ("cluster_addr",)],
+    "vault": [("storage", "raft", "node_id"), ("ha_storage", "raft", "node_id")],
 }
-_LISTENERS = (
-    ("bind_addr",),
-    ("advertise_addr",),
-    ("advertise", "rpc"),
-    ("api_addr",),
-    ("listener", "tcp", "address"),
-)
+_ENDPOINTS: dict[str, list[tuple[str, str, list[str]]]] = {
+    "consul": [
+        ("server", "8300", ["advertise_addr", "bind_addr"]),
+        ("serf_lan", "8301", ["advertise_addr", "bind_addr"]),
+    ],
+    "nomad": [
+        ("rpc", "4647", ["advertise.rpc", "addresses.rpc", "bind_addr"]),
+        ("serf", "4648", ["advertise.serf", "addresses.serf", "bind_addr"]),
+    ],
+    "vault": [("", "", ["cluster_addr"])],
+}
+"""What a server advertises to the others: the key under `ports`, its default, and the settings that can give
+the address, of which the first that is written counts. Sources: `agent/config/builder.go` of Consul, and
+`normalizeAddrs` of Nomad."""
+_LISTENERS = (("bind_addr",), ("api_addr",), ("listener", "tcp", "address"))
 _OF_NOMAD_AND_CONSUL = {"autopilot", "leave_on_terminate"}
 _CHECKED = 'only "raft" and "consul" can be checked'
 _CLIENT = "this agent is not a server; pass the configuration of a server"
@@ -91,18 +99,25 @@ def _find_own_files(draft: Draft, drafts: list[Draft], files: list[ConfigDocumen
     agents = [other for other in drafts if other.system == draft.system and other.document.folder == folder]
     if len(agents) > 1:
         return [draft.document]
-    return [file for file in files if file.folder == folder]
+    # Consul and Nomad may share a folder, and both have `bind_addr`.
+    foreign = {other.document for other in drafts} - {draft.document}
+    return [file for file in files if file.folder == folder and file not in foreign]
 
 
 def _read_identities(draft: Draft, documents: list[ConfigDocument]) -> None:
-    if draft.variant == "vault":  # the holders of a lock in Consul are told apart by their sessions
-        return
     for path in _IDENTITIES[draft.system]:
         if entry := _find_last(documents, *path):
             draft.identities[entry.name] = entry.node
     for path in _LISTENERS:
         if entry := _find_last(documents, *path):
             draft.listeners[".".join(path)] = entry.node
+    for port_key, default_port, settings in _ENDPOINTS[draft.system]:
+        port = _find_last(documents, "ports", port_key)
+        for setting in settings:
+            if entry := _find_last(documents, *setting.split(".")):
+                name = f"{setting} and {port_key} port" if port_key else setting
+                draft.advertise(ConfigEntry(name, entry.node), port.node.text if port else default_port)
+                break
 
 
 def _find_last(documents: list[ConfigDocument], *path: str) -> ConfigEntry | None:

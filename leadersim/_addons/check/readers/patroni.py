@@ -114,7 +114,8 @@ def _read_member(
     draft.variant, draft.cluster = _find_store(node), _identify_cluster(node)
     draft.identities["name"] = node["name"]
     for section in ("restapi", "postgresql"):
-        draft.identities[f"{section}.connect_address"] = node[section]["connect_address"]
+        key = "connect_address" if node[section]["connect_address"] else "listen"
+        draft.advertise(ConfigEntry(f"{section}.{key}", node[section][key]))
         draft.listeners[f"{section}.listen"] = node[section]["listen"]
     tags = _parse_strictly(draft, document).get("tags")
     bootstrap = node["bootstrap"]

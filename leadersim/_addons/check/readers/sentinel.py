@@ -20,7 +20,7 @@ from leadersim._addons.check.readers.documents import (
     ConfigNode,
     printable,
 )
-from leadersim._addons.check.readers.draft import Draft, is_placeholder, parse_host
+from leadersim._addons.check.readers.draft import NO_MACHINE, Draft, is_placeholder, is_variable, parse_host
 from protocols.api import SECOND
 from sim.untrusted.files import entries as list_folder
 
@@ -271,7 +271,9 @@ def _read_options(draft: Draft, lines: list[list[ConfigNode]]) -> dict[str, Conf
 
 
 def _read_identities(draft: Draft, text: list[ConfigNode], directives: Directives) -> None:
-    draft.listeners = {name: directives[name].node for name in ("bind", "port") if name in directives}
+    for name in ("bind", "port", "tls-port"):
+        if name in directives:
+            draft.listeners[name] = directives[name].node
     for line in text:
         words = _split(line) if line.text.lower().startswith("sentinel") else []
         option = words[1].text.lower() if len(words) == 3 else ""
@@ -279,13 +281,28 @@ def _read_identities(draft: Draft, text: list[ConfigNode], directives: Directive
             draft.identities["sentinel myid"] = words[2]
         elif option in ("announce-ip", "announce-port"):
             draft.listeners[option] = words[2]
+    _read_announced_address(draft)
+
+
+def _read_announced_address(draft: Draft) -> None:
+    """Add the address that a sentinel puts into its hello messages."""
+    written = draft.listeners
+    port = "26379"
+    for name in ("tls-port", "port", "announce-port"):  # the last one counts, and 0 turns one off
+        if name in written and written[name].text != "0":
+            port = written[name].text
+    if "announce-ip" in written:
+        draft.advertise(ConfigEntry("sentinel announce-ip and port", written["announce-ip"]), port)
+    # A loopback address says nothing, because `bind` usually lists another after it.
+    elif "bind" in written and not NO_MACHINE.fullmatch(parse_host(written["bind"].text)):
+        draft.advertise(ConfigEntry("bind address and port", written["bind"]), port)
 
 
 def _refuse_repeated_ids(draft: Draft, lines: list[list[ConfigNode]]) -> None:
     """Refuse a list of known sentinels in which two have the same ID."""
     seen = set()
     for words in lines:
-        if words[0].text.lower() != "known-sentinel" or len(words) != 5 or is_placeholder(words[4]):
+        if words[0].text.lower() != "known-sentinel" or len(words) != 5 or is_variable(words[4]):
             continue
         if words[4].text in seen:
             reason = 'Sentinel rejects this line ("Duplicate runid for sentinel"); remove it'

@@ -107,6 +107,7 @@ def _count_voters(draft: Draft, servers: Properties) -> None:
     draft.voters = [
         (key, parse_host(node.text)) for key, node in voters.items() if not node.text.startswith("0.0.0.0")
     ]
+    draft.refuse_repeated([node.with_text(node.text.partition(";")[0]) for node in voters.values()])
     if observers := len(servers) - len(voters):
         draft.notes.append(f"observers do not vote and are not simulated; the file lists {observers}")
 
