@@ -138,6 +138,9 @@ def check(
 
     with closing(runner), Line(progress, quiet):
         result._simulate(runner)
+    for out in outs:
+        if not is_document(out):
+            result._prepare_files(out)  # a refusal must come before any report is written
     if as_json:
         sys.stdout.write(json_of(result.as_dict()))
     else:

@@ -2,20 +2,39 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator, Mapping
+from hashlib import blake2b
+from pathlib import Path
 from typing import Any
 
+from leadersim._addons.check.assessment import Assessment
 from leadersim._addons.check.measurements import CaseSample, Measurement
 from leadersim._addons.check.systems.base import HARMS, FaultCase, System
 from leadersim._addons.check.systems.database import DatabaseSystem
 from protocols.api import SECOND
+from sim.errors import UserError
 from sim.scenario.model import VERSION
+from sim.syntax.yaml_document import SIZE_MAX, to_yaml
+from sim.untrusted.files import read_file, text_of, walk
+
+_HEADER = "# Written by `leadersim check`, which may replace this file unless you edit it. Checksum:"
 
 _OUTCOMES = {
     "survives": ("", "the smallest that cost the leader its leadership", "leadership_lost >= 1"),
     "always": ("-survived", "the largest that the leader survived", "leadership_lost == 0"),
     "stale": ("-stale-leader", "the smallest that left a stale leader", "stale_leaders >= 1"),
 }
+
+
+def list_scenarios(found: Assessment) -> list[dict[str, Any]]:
+    """Return the scenarios of an election. Those with other settings have a prefix, such as `proposed-`."""
+    assert found.measured
+    listed = list(scenarios(found.measured))
+    for prefix, other in {**found.alternatives, "proposed": found.proposal}.items():
+        if other:
+            for scenario in scenarios(other):
+                listed.append(scenario | {"name": f"{prefix}-{scenario['name']}"})
+    return listed
 
 
 def scenarios(measured: Measurement) -> Iterator[dict[str, Any]]:
@@ -62,3 +81,38 @@ def _scenario(system: System, case: FaultCase, number: int, name: str, outcome: 
         "seed": system.seed(number),
         **system.scenario(case, number),
     }
+
+
+def as_file(scenario: Mapping[str, object]) -> str:
+    """Return the text of a scenario's file. Its first line lets a later check recognise it."""
+    return _add_header(to_yaml(scenario))
+
+
+def _add_header(body: str) -> str:
+    return f"{_HEADER} {blake2b(body.encode(), digest_size=4).hexdigest()}\n{body}"
+
+
+def refuse_conflicts(out: Path, paths: Collection[Path]) -> None:
+    """Raise UserError if writing these files would lose the user's work, or mix the results of two checks."""
+
+    def is_wanted(path: Path, is_folder: bool) -> bool:
+        if is_folder:
+            return path.parent == out  # each of several elections has a subfolder
+        return path.suffix == ".yaml"
+
+    for path in walk(out, is_wanted):
+        try:
+            text = text_of(read_file(path, SIZE_MAX))
+        except OSError:
+            text = ""
+        is_as_written = text == _add_header(text.partition("\n")[2])
+        if path in paths and not is_as_written:
+            raise UserError(
+                f"this check would replace {path}, which you may have written or edited; "
+                "move that file, or use another directory"
+            )
+        if path not in paths and text.startswith(_HEADER):
+            raise UserError(
+                f"{path} is from an earlier check, and would be mixed with the scenarios of this one; "
+                "remove the old scenarios, or use another directory"
+            )

@@ -34,7 +34,6 @@ from leadersim._arguments import Overrides, checked
 from sim.interface import is_command_line
 from sim.shell import quoted
 from sim.syntax.quantities import positive_duration
-from sim.syntax.yaml_document import to_yaml
 from sim.trace.wording import join_words
 from sim.untrusted.files import expand_home, write_text
 
@@ -143,24 +142,27 @@ class Check(HasVerdict):
             The paths of the files.
 
         Raises:
-            UserError: A file cannot be written.
+            UserError: A file cannot be written. Nothing is written if that would replace a file that you
+                wrote or edited, or leave scenarios of an earlier check among the new ones.
         """
-        out = expand_home(out)
-        paths = []
-        simulated = [
-            (assessment, assessment.measured) for assessment in self._assessments if assessment.measured
-        ]
-        for number, (assessment, measured) in enumerate(simulated, start=1):
-            name = re.sub("[^a-z0-9]+", "-", assessment.election.name.lower())[-60:]
-            folder = Path(out, f"{number}-{name.strip('-')}") if len(simulated) > 1 else Path(out)
-            scenarios = [*replays.scenarios(measured)]
-            for prefix, other in {**assessment.alternatives, "proposed": assessment.proposal}.items():
-                if other:
-                    scenarios += [s | {"name": f"{prefix}-{s['name']}"} for s in replays.scenarios(other)]
-            for values in scenarios:
-                paths.append(folder / f"{values['name']}.yaml")
-                write_text(paths[-1], to_yaml(values))
-        return paths
+        files = self._prepare_files(Path(expand_home(out)))
+        for path, text in files.items():
+            write_text(path, text)
+        return list(files)
+
+    def _prepare_files(self, out: Path) -> dict[Path, str]:
+        """Return the text of each scenario by its path, or raise UserError if `out` cannot take them."""
+        files = {}
+        simulated = [assessment for assessment in self._assessments if assessment.measured]
+        for number, assessment in enumerate(simulated, start=1):
+            folder = out
+            if len(simulated) > 1:
+                name = re.sub("[^a-z0-9]+", "-", assessment.election.name.lower())[-60:]
+                folder = out / f"{number}-{name.strip('-')}"
+            for scenario in replays.list_scenarios(assessment):
+                files[folder / f"{scenario['name']}.yaml"] = replays.as_file(scenario)
+        replays.refuse_conflicts(out, files)
+        return files
 
     def _suggest_settings(self) -> list[str]:
         """Return the settings that the findings ask for."""

@@ -77,6 +77,42 @@ def test_each_row_replays_and_no_output_has_a_secret(run_check: Run) -> None:
     assert "hunter2" not in "".join([text, errors, *saved, leadersim.check("a.yaml").as_markdown()])
 
 
+def read_folder(folder: str) -> dict[Path, str]:
+    return {path: path.read_text() for path in Path(folder).rglob("*.yaml")}
+
+
+@pytest.mark.slow
+def test_scenarios_of_two_checks_are_never_mixed(run: Run) -> None:
+    Path("out").mkdir()
+    Path("out/mine.yaml").write_text("duration: 1s\nprotocol: raft")
+    assert run("kubernetes", "-o", "out")[0] == 0
+    assert run("kubernetes", "--rtt", "2ms", "-o", "out")[0] == 0  # replaces every file
+    before = read_folder("out")
+
+    # One replica has no machine-dead.yaml, and each of two elections has a subfolder.
+    assert run("kubernetes", "--members", "1", "-o", "a.md", "-o", "out")[0] == 2
+    Path("b.yaml").write_text(deployment("cart"))
+    with pytest.raises(UserError, match="earlier check"):
+        leadersim.check(["a.yaml", "b.yaml"]).save("out")
+    assert (read_folder("out"), Path("a.md").exists()) == (before, False)
+
+    assert run("a.yaml", "b.yaml", "-o", "both")[0] == 0
+    assert run("a.yaml", "-o", "both")[0] == 2
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_edited", [True, False])
+def test_a_scenario_that_the_user_wrote_or_edited_is_not_replaced(run: Run, is_edited: bool) -> None:
+    Path("out").mkdir()
+    if is_edited:
+        run("kubernetes", "-o", "out")
+    with Path("out/machine-dead.yaml").open("a") as file:
+        file.write("expect: {failover_time: < 30s}\n")
+    before = read_folder("out")
+
+    assert (run("kubernetes", "-o", "out")[0], read_folder("out")) == (2, before)
+
+
 @pytest.mark.slow
 def test_the_recommended_values_meet_the_requirements(run_check: Run) -> None:
     wanted = ("--require", "survives.coordinator_latency >= 7s", "--require", "failover_time.max < 40s")
