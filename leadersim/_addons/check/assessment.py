@@ -215,39 +215,44 @@ def _verdicts(requirements: Iterable[Requirement], measured: Measurement) -> dic
 
 def _measure(runner: ExperimentRunner, found: Assessment, deployment: Deployment, has_screen: bool) -> None:
     system = deployment.system
+    findings = found.election.findings
+    requirements = list(dict.fromkeys(found.pending))
     required = figures_of(found.pending)
     names, limits = _plan(system, found.detail)
     cases = system.cases() if found.detail == "full" else []
-    wanted = {name: () for name in names} | required
+    wanted = dict.fromkeys(names, ()) | required
     measured = measure(runner, system, wanted, cases, limits)
-    found.verdicts |= _verdicts(found.pending, measured)
+    found.verdicts |= _verdicts(requirements, measured)
     if not measured.is_stable:
-        found.election.findings.append(deployment.finding("no-stable-leader", *system.timers))
+        findings.append(deployment.finding("no-stable-leader", *system.timers))
         return
-    unmet = [requirement for requirement in dict.fromkeys(found.pending) if not found.verdicts[requirement]]
+
+    unmet = [requirement for requirement in requirements if not found.verdicts[requirement]]
     if unmet and (best := recommend(runner, system, found.pending)):
         # The screen shows the figures that the change makes worse, even if no requirement names them.
-        shown = dict.fromkeys(_trade_off(deployment, best) if has_screen else (), ()) | required
+        side_effects = _trade_off(deployment, best) if has_screen else ()
+        shown = dict.fromkeys(side_effects, ()) | required
         found.proposal = measure(runner, best, shown)
         measured = measure(runner, system, shown | wanted, cases, limits)
     found.measured = measured
-    found.election.findings += [
-        _report_unmet(found, deployment, requirement, measured) for requirement in unmet
-    ]
+    for requirement in unmet:
+        findings.append(_report_unmet(found, deployment, requirement, measured))
+
     # Each battery meets some limit of the model, which its screen lists. Those behind a verdict are findings.
     decisive = {name: () for name in system.failover_figures if name in wanted} | required
     for deviation in measure(runner, system, decisive).deviations:
-        found.election.findings.append(deployment.finding(MODEL_LIMIT, **model_limit(deviation).fields))
-    for requirement in dict.fromkeys(found.pending):
+        findings.append(deployment.finding(MODEL_LIMIT, **model_limit(deviation).fields))
+    for requirement in requirements:
         if found.verdicts[requirement]:
-            _doubt(runner, found, deployment, requirement)
-    found.alternatives = {
-        other.name: measure(runner, other.system, dict.fromkeys(other.figures, ()), like=system)
-        for other in _alternatives(deployment, found.detail)
-    }
+            _reopen_if_beyond_model(runner, found, deployment, requirement)
+
+    for name, other, figures in _alternatives(deployment, found.detail):
+        found.alternatives[name] = measure(runner, other, dict.fromkeys(figures, ()), like=system)
 
 
-def _doubt(runner: ExperimentRunner, found: Assessment, deployment: Deployment, met: Requirement) -> None:
+def _reopen_if_beyond_model(
+    runner: ExperimentRunner, found: Assessment, deployment: Deployment, met: Requirement
+) -> None:
     """Leave a requirement undecided if the model could hide that the real system does not meet it."""
     limited = [_METRICS.get(met.figure.group, "downtime")]
     for deviation in measure(runner, deployment.system, figures_of([met])).deviations:
@@ -294,17 +299,16 @@ def _trade_off(deployment: Deployment, other: System) -> tuple[FigureName, ...]:
     """Return the figures that show what another configuration gains and costs."""
     system = deployment.system
     still_off = [safeguard.name for safeguard in other.safeguards()]
-    names = [
-        name
-        for safeguard in system.safeguards()
-        if safeguard.name not in still_off
-        for name in safeguard.figures
-    ]
+    names: list[FigureName] = []
+    for safeguard in system.safeguards():
+        if safeguard.name not in still_off:
+            names += safeguard.figures
     if any(other.values[key] != system.values[key] for key in system.timers):
-        slow = system.failover_figures[1]
-        names.append(slow if slow in other.figure_names() else FigureName("failover_time", "max"))
-        names.append(next(name for name in system.concerns if name.group == "survives"))
-        names.append(FigureName("no_split_brain", "pause"))
+        _, slow = system.failover_figures
+        if slow not in other.figure_names():  # the other has too few runs for that percentile
+            slow = FigureName("failover_time", "max")
+        tolerance = next(name for name in system.concerns if name.group == "survives")
+        names += [slow, tolerance, FigureName("no_split_brain", "pause")]
     return tuple(name for name in names if name in system.figure_names())
 
 
@@ -323,5 +327,6 @@ def _alternatives(deployment: Deployment, detail: Detail) -> Iterator[Alternativ
             for candidate in series
         }
         other = by_distance[min(by_distance)] if by_distance else system
-        if (other.timeout_ns - system.timeout_ns) * (factor - 1) > 0:
+        is_on_the_right_side = (other.timeout_ns - system.timeout_ns) * (factor - 1) > 0
+        if is_on_the_right_side:
             yield Alternative(name, other, _trade_off(deployment, other))

@@ -123,10 +123,12 @@ class Trials:
 
     def run(self) -> list[TrialResult]:
         """Return the outcomes of the valid runs."""
-        runs = (trial(self.system, self.case, number) for number in self.numbers)
-        return [
-            _outcome(number, run) for number, run in zip(self.numbers, runs, strict=True) if is_valid(run)
-        ]
+        outcomes = []
+        for number in self.numbers:
+            metrics = trial(self.system, self.case, number)
+            if is_valid(metrics):
+                outcomes.append(_outcome(number, metrics))
+        return outcomes
 
 
 def highest_passed(

@@ -16,16 +16,14 @@ if TYPE_CHECKING:
 
 def charts(found: Assessment) -> list[Plot]:
     """Return one chart of the present and the proposed configuration, or none without failovers."""
-    measurements = {"now": found.measured, "proposed": found.proposal}
-    samples = {
-        f"{measured.system.label(case)} ({label}, {len(sample.outcomes)} runs)": sample.distribution(
-            measured.system.measure_of(case)
-        )
-        for label, measured in measurements.items()
-        if measured
-        for case, sample in measured.samples.items()
-        if not case.size and any(outcome.failover for outcome in sample.outcomes)
-    }
+    samples = {}
+    for when, measured in (("now", found.measured), ("proposed", found.proposal)):
+        if not measured:
+            continue
+        for case, sample in measured.samples.items():
+            if not case.size and any(outcome.failover for outcome in sample.outcomes):
+                label = f"{measured.system.label(case)} ({when}, {sample.runs} runs)"
+                samples[label] = sample.distribution(measured.system.measure_of(case))
     if not samples:
         return []
     file = BytesIO()

@@ -13,7 +13,7 @@ from leadersim._addons.check.election import (
     FileFinding,
     FileSetting,
     ParsedFiles,
-    translated,
+    use_written_names,
 )
 from leadersim._addons.check.systems.base import PERIODS_MAX, FigureName, System
 from leadersim._addons.check.systems.database import DatabaseSystem
@@ -24,6 +24,7 @@ from leadersim._addons.check.systems.zookeeper import ZooKeeperClients
 from protocols.api import Remark
 from sim.errors import ScenarioError
 from sim.interface import Argument
+from sim.rng.distributions import Histogram
 
 MEMBERS_MAX = 15
 
@@ -72,9 +73,11 @@ class Deployment:
 
     def changes(self, other: System) -> list[str]:
         """Return the settings that turn this configuration into another, in the syntax of the user's file."""
-        keys = {key for key, value in other.settings if value != self.system.values[key]}
-        keys.difference_update(other.derived)
-        return [self.settings[key].spelled(value) for key, value in other.settings if key in keys]
+        changes = []
+        for key, value in other.settings:
+            if value != self.system.values[key] and key not in other.derived:
+                changes.append(self.settings[key].spelled(value))
+        return changes
 
 
 def deployments_of(files: ParsedFiles) -> list[Deployment | None]:
@@ -90,17 +93,21 @@ def deployment_of(election: ConfiguredElection, metrics: Sequence[EtcdMetrics]) 
     product = system_of(election)
     options = election.options
     metrics = metrics if election.system == "etcd" else ()
-    settings, notes = dict(election.settings), [*election.notes, *(n for m in metrics for n in m.notes)]
+    settings = dict(election.settings)
+    notes = list(election.notes)
+    for scrape in metrics:
+        notes += scrape.notes
     if product is ZooKeeperClients and options.session_timeout:
         settings["session_timeout"] = FileSetting(
             "sessionTimeout", options.session_timeout, "ms", origin="stated"
         )
-    values = {key: setting.value for key, setting in settings.items()}
-    numbers = {key: min(size.value, MEMBERS_MAX) for key, size in election.sizes.items()}
-    for size in election.sizes.values():
+    values = tuple((key, setting.value) for key, setting in settings.items())
+    numbers = {}
+    for key, size in election.sizes.items():
+        numbers[key] = min(size.value, MEMBERS_MAX)
         if size.value > MEMBERS_MAX:
             notes.append(f"only {MEMBERS_MAX} of the {size.value} {size.name} are simulated")
-    system = product(tuple(values.items()), election.variant, numbers["members"])
+    system = product(values, election.variant, numbers["members"])
     if "servers" in numbers:
         system = replace(system, servers=numbers["servers"])
     system, assumed = _on_its_network(system, election, metrics)
@@ -113,7 +120,7 @@ def deployment_of(election: ConfiguredElection, metrics: Sequence[EtcdMetrics]) 
     assumed.append("each process has a machine and an identity of its own")
     if election.location.line:
         assumed.append("nothing overrides the files")
-    return _validated(Deployment(election, system, settings, tuple(assumed), tuple(notes)))
+    return _check_simulable(Deployment(election, system, settings, tuple(assumed), tuple(notes)))
 
 
 def _on_its_network(
@@ -125,13 +132,15 @@ def _on_its_network(
     """
     options = election.options
     trips = [(rtt_ns, str(scrape.location)) for scrape in metrics for rtt_ns in scrape.round_trip_ns.values()]
-    rtt_ns, source = (
-        max(trips) if trips and not options.rtt else (options.rtt or system.rtt_ns, str(Argument.RTT))
-    )
+    if trips and not options.rtt:
+        rtt_ns, source = max(trips)
+    else:
+        rtt_ns = options.rtt or system.rtt_ns
+        source = str(Argument.RTT)
     network = f"a round trip of {format_duration(rtt_ns)} ({source})"
     disks = [(scrape.fsync, scrape.location) for scrape in metrics if scrape.fsync]
     if disks and not options.fsync:
-        histogram, file = max(disks, key=lambda disk: disk[0].edges[disk[0].counts.index(disk[0].counts[-1])])
+        histogram, file = max(disks, key=lambda disk: _slowest_ns(disk[0]))
         return replace(system, rtt_ns=rtt_ns, fsync=histogram), [network, f"the fsync times of {file}"]
     p99_ns = options.fsync or system.fsync
     assert isinstance(p99_ns, int)
@@ -139,7 +148,12 @@ def _on_its_network(
     return replace(system, rtt_ns=rtt_ns, fsync=p99_ns), [network, disk]
 
 
-def _validated(deployment: Deployment) -> Deployment:
+def _slowest_ns(histogram: Histogram) -> float:
+    """Return the upper edge of the last bucket that has a sample. The counts are cumulative."""
+    return histogram.edges[histogram.counts.index(histogram.counts[-1])]
+
+
+def _check_simulable(deployment: Deployment) -> Deployment:
     """Add the protocol's notices, or the reason why it cannot simulate this configuration."""
     system = deployment.system
     settings = deployment.settings
@@ -157,10 +171,10 @@ def _validated(deployment: Deployment) -> Deployment:
     try:
         notices = list(system.spec.notices(system.parameters))
     except ScenarioError as error:
-        return replace(deployment, skip_reason=translated(error.problems[0].message, settings))
+        return replace(deployment, skip_reason=use_written_names(error.problems[0].message, settings))
     if system.timeout_ns > PERIODS_MAX * system.period_ns:
         reason = f"a timeout of over {PERIODS_MAX:,} heartbeats takes too long to check; write a scenario"
         return replace(deployment, skip_reason=reason)
-    notes = [translated(notice, settings) for notice in notices if not isinstance(notice, Remark)]
+    notes = [use_written_names(notice, settings) for notice in notices if not isinstance(notice, Remark)]
     assumed = (*deployment.assumed, *system.assumptions())
     return replace(deployment, notes=(*deployment.notes, *notes), assumed=assumed)

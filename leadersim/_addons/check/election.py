@@ -196,7 +196,7 @@ class FileSetting:
         return origin if self.adjusted is None else f"{origin}, adjusted to {self.text(self.adjusted)}"
 
 
-def translated(text: str, settings: Mapping[str, FileSetting]) -> str:
+def use_written_names(text: str, settings: Mapping[str, FileSetting]) -> str:
     """Return a message of the simulator with the names that the user's file has for the settings."""
     names = {key: setting.name for key, setting in settings.items() if setting.name}
     return re.sub(r"\w+", lambda word: names.get(word[0], word[0]), text)
@@ -204,9 +204,11 @@ def translated(text: str, settings: Mapping[str, FileSetting]) -> str:
 
 def status_of(findings: Iterable[FileFinding]) -> Status:
     """Return the status that the first refusal among some findings gives, or `ok` if there is none."""
-    return next(
-        (status for finding in findings for status, codes in CODES.items() if finding.code in codes), "ok"
-    )
+    for finding in findings:
+        for status, codes in CODES.items():
+            if finding.code in codes:
+                return status
+    return "ok"
 
 
 @dataclass
@@ -229,7 +231,7 @@ class ConfiguredElection:
         options: The options of the command.
         only_timer: The key of the timer to which the program keeps the others in proportion, if it does.
         is_lease_fixed: Whether the program is known to have no setting for its lease duration.
-        barred: How many of the database servers are known never to be promoted.
+        never_promoted: How many of the database servers are known never to be promoted.
         switch: The setting that would turn the election on, if it is off and several replicas need it.
     """
 
@@ -244,7 +246,7 @@ class ConfiguredElection:
     config: str = ""
     findings: list[FileFinding] = field(default_factory=list)
     options: Options = Options()
-    barred: int = 0
+    never_promoted: int = 0
     switch: str = ""
     only_timer: str = ""
     is_lease_fixed: bool = False
@@ -269,6 +271,11 @@ class ConfiguredElection:
         return self.sizes["members"].value
 
     @property
+    def running(self) -> int:
+        """The number of members that run."""
+        return self.members - self.absent
+
+    @property
     def missing(self) -> list[str]:
         """The keys of the settings and sizes that have no value."""
         return [key for key, setting in (self.settings | self.sizes).items() if setting.origin == "missing"]
@@ -282,7 +289,7 @@ class ConfiguredElection:
     def has_no_candidate(self) -> bool:
         """Whether there are standbys, but at most one of all database servers may be promoted."""
         servers = self.sizes["replicas"].value + 1 if self.system == "sentinel" else self.members
-        return servers > 1 and servers - self.barred <= 1
+        return servers > 1 and servers - self.never_promoted <= 1
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,9 +7,9 @@ from typing import Any
 
 from analysis.render import Answer, Code, terminal
 from leadersim._addons.check.assessment import Assessment
-from leadersim._addons.check.election import FileFinding
-from leadersim._addons.check.measurements import Measurement
-from leadersim._addons.check.systems.base import HARMS
+from leadersim._addons.check.election import FileFinding, FileSetting
+from leadersim._addons.check.measurements import CaseSample, Measurement
+from leadersim._addons.check.systems.base import IMPACTS, System
 from leadersim._addons.check.systems.database import WITHOUT_LAG, DatabaseSystem
 from protocols.api import SECOND
 from sim.escaping import escape
@@ -44,56 +44,59 @@ def election_as_dict(found: Assessment) -> dict[str, Any]:
     }
     if deployment is None:
         return values
+    sizes = {key: size.value for key, size in election.sizes.items()}
+    settings = {key: _setting_as_dict(setting) for key, setting in deployment.settings.items()}
+    alternatives = {}
+    for name, other in found.alternatives.items():
+        alternatives[name] = {"changes": deployment.changes(other.system), **_measurement_as_dict(other)}
     return {
         **values,
-        **{key: size.value for key, size in election.sizes.items()},
-        "running": election.members - election.absent,
-        "settings": {
-            key: {
-                "name": setting.name,
-                "value": setting.text(),
-                "origin": setting.origin,
-                "source": setting.source,
-                "location": setting.location and str(setting.location),
-            }
-            for key, setting in deployment.settings.items()
-        },
+        **sizes,
+        "running": election.running,
+        "settings": settings,
         "text": {"assumed": list(deployment.assumed), "notes": list(deployment.notes)},
         **_measurement_as_dict(found.measured or Measurement(deployment.system)),
         "recommended": found.recommended or None,
-        "alternatives": {
-            name: {
-                "changes": deployment.changes(alternative.system),
-                **_measurement_as_dict(alternative),
-            }
-            for name, alternative in found.alternatives.items()
-        },
+        "alternatives": alternatives,
     }
 
 
-def _measurement_as_dict(measured: Measurement) -> dict[str, Any]:
-    faults = []
-    limits = dict[str, Any]()
-    for case, sample in measured.samples.items():
-        measures: Sequence[str] = ["failover"]
-        if isinstance(measured.system, DatabaseSystem):
-            measures = ["outage"] if case.fault in WITHOUT_LAG else HARMS
-        faults.append({
-            "fault": case.fault,
-            "size": case.size / SECOND or None,
-            "runs": len(sample.outcomes),
-            "demoted": sum(outcome.is_demoted for outcome in sample.outcomes),
-            "replaced": sum(outcome.is_replaced for outcome in sample.outcomes),
-            **{measure: sample.distribution(measure).as_dict() for measure in measures},
-        })  # fmt: skip
+def _setting_as_dict(setting: FileSetting) -> dict[str, object]:
+    return {
+        "name": setting.name,
+        "value": setting.text(),
+        "origin": setting.origin,
+        "source": setting.source,
+        "location": setting.location and str(setting.location),
+    }
+
+
+def _measurement_as_dict(measured: Measurement) -> dict[str, object]:
+    figures = {}
+    for name, figure in measured.figures.items():
+        figures[str(name)] = {"value": figure.value, "censored": figure.censored}
+    faults = [_sample_as_dict(measured.system, sample) for sample in measured.samples.values()]
+    limits: dict[str, dict[str, object]] = {}
     for (fault, kind), (size, beyond, number, _) in measured.limits.items():
         unit = 100 if fault == "clock_drift" else SECOND
+        never_held = kind == "always" and not size  # even the largest fault was survived
         limits.setdefault(fault, {})[kind] = {
-            "held_at": size / unit if size or kind != "always" else None,
+            "held_at": None if never_held else size / unit,
             "crossed_at": None if number is None else beyond / unit,
         }
-    figures = {
-        str(name): {"value": figure.value, "censored": figure.censored}
-        for name, figure in measured.figures.items()
-    }
     return {"figures": figures, "faults": faults, "limits": limits}
+
+
+def _sample_as_dict(system: System, sample: CaseSample) -> dict[str, object]:
+    fault, size = sample.case
+    measures: Sequence[str] = ["failover"]
+    if isinstance(system, DatabaseSystem):
+        measures = ["outage"] if fault in WITHOUT_LAG else IMPACTS
+    return {
+        "fault": fault,
+        "size": size / SECOND or None,
+        "runs": sample.runs,
+        "demoted": sample.demoted,
+        "replaced": sample.replaced,
+        **{measure: sample.distribution(measure).as_dict() for measure in measures},
+    }

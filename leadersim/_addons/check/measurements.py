@@ -11,7 +11,7 @@ from analysis.measures.distribution import Distribution, Observed
 from leadersim._addons.check.battery import Limit, LimitSearch, TrialResult, Trials
 from leadersim._addons.check.runner import ExperimentRunner
 from leadersim._addons.check.systems.base import (
-    HARMS,
+    IMPACTS,
     LIMITS,
     TIMES,
     Deviations,
@@ -51,6 +51,21 @@ class CaseSample:
     case: FaultCase
     outcomes: Sequence[TrialResult]
 
+    @property
+    def runs(self) -> int:
+        """The number of runs."""
+        return len(self.outcomes)
+
+    @property
+    def demoted(self) -> int:
+        """The number of runs in which the leader lost its role."""
+        return sum(outcome.is_demoted for outcome in self.outcomes)
+
+    @property
+    def replaced(self) -> int:
+        """The number of runs in which another node became leader."""
+        return sum(outcome.is_replaced for outcome in self.outcomes)
+
     def field(self, measure: str) -> str:
         """Return the field of the outcomes that gives a measure.
 
@@ -63,7 +78,7 @@ class CaseSample:
         return measure
 
     def distribution(self, measure: str) -> Distribution:
-        """Return "failover" or one of `HARMS` by the number of the run."""
+        """Return "failover" or one of `IMPACTS` by the number of the run."""
         name = self.field(measure)
         # If the leader was lost and no change was timed, the outage is all that is known.
         by_run = {outcome.number: [getattr(outcome, name) or outcome.outage] for outcome in self.outcomes}
@@ -121,19 +136,29 @@ def measure(
         like: A configuration to compare with. Its faults of fixed size are used.
     """
     fixed = (like or system).cases()
-    sources = {name: _sources(system, fixed, name, sizes_ns) for name, sizes_ns in figures.items()}
+    sources = {}
     reaches: dict[LimitKey, int] = dict.fromkeys(limits, 0)
     for name, sizes_ns in figures.items():
+        sources[name] = _sources(system, fixed, name, sizes_ns)
         if name.group == "survives":
             reaches[name.subject, "survives"] = max(sizes_ns, default=0)
-    searched = {key: reach for key, reach in reaches.items() if all(key[0] != case.fault for case in fixed)}
-    first = system.cases()[:1] if searched else []
-    samples = _samples(runner, system, [*first, *cases, *chain(*sources.values())])
-    if any(len(sample.outcomes) < system.runs(case) for case, sample in samples.items()):
+
+    # The limit of a fault with fixed sizes is read from their runs. Any other limit needs a search, which
+    # begins with the seeds that were extreme in the main case.
+    fixed_faults = {case.fault for case in fixed}
+    searched = [(fault, kind) for fault, kind in reaches if fault not in fixed_faults]
+    needed = [*cases, *chain(*sources.values())]
+    if searched:
+        needed.insert(0, system.main_case)
+    samples = _samples(runner, system, needed)
+    if any(sample.runs < system.runs(case) for case, sample in samples.items()):
         return Measurement(system, is_stable=False)
-    searches = (_search(system, samples[first[0]], *key, reach) for key, reach in searched.items())
+
+    searches = [_search(system, samples[system.main_case], *key, reaches[key]) for key in searched]
     found = dict(zip(searched, runner.run(searches), strict=True))
-    found |= {key: _largest_survived(key[0], samples) for key in reaches if key not in searched}
+    for fault, kind in reaches:
+        if fault in fixed_faults:
+            found[fault, kind] = _largest_survived(fault, samples)
     measured = Measurement(system, {}, samples, found)
     return replace(measured, figures={name: _figure(measured, name, sources[name]) for name in figures})
 
@@ -144,7 +169,7 @@ def _sources(
     """Return the cases that a figure comes from."""
     group, fault = figure
     if group == "failover_time":
-        return system.cases()[:1]
+        return [system.main_case]
     if group == "graceful_stop":
         return [FaultCase(group)]
     if group == "survives":  # only the system's own sizes are sure to lie on both sides of its limit
@@ -166,7 +191,8 @@ def _samples(
     runner.run(chain(*batches.values()))
     samples = {}
     for case, trials in batches.items():
-        count, outcomes = system.runs(case), list(chain(*runner.run(trials)))
+        count = system.runs(case)
+        outcomes = list(chain(*runner.run(trials)))
         if len(outcomes) < count:
             outcomes += runner.run([Trials(system, case, range(count, count + 1 + count // 10))])[0]
         samples[case] = CaseSample(case, tuple(outcomes[:count]))
@@ -193,11 +219,11 @@ def _largest_survived(fault: str, samples: Mapping[FaultCase, CaseSample]) -> Li
 
 def _figure(measured: Measurement, name: FigureName, sources: Sequence[FaultCase]) -> MeasuredFigure:
     system = measured.system
-    (group, subject) = name
+    group, subject = name
     samples = [measured.samples[case] for case in sources]
     if group in TIMES:
         return samples[0].figure(system.measure_of(sources[0]), subject)
-    if group in HARMS:
+    if group in IMPACTS:
         return max(
             (sample.figure(group) for sample in samples), key=lambda figure: (figure.censored, figure.value)
         )

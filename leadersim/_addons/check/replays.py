@@ -9,7 +9,7 @@ from typing import Any
 
 from leadersim._addons.check.assessment import Assessment
 from leadersim._addons.check.measurements import CaseSample, Measurement
-from leadersim._addons.check.systems.base import HARMS, FaultCase, System
+from leadersim._addons.check.systems.base import IMPACTS, FaultCase, System
 from leadersim._addons.check.systems.database import DatabaseSystem
 from protocols.api import SECOND
 from sim.errors import UserError
@@ -44,7 +44,7 @@ def scenarios(measured: Measurement) -> Iterator[dict[str, Any]]:
         yield from _worst_runs(system, sample)
     for (fault, kind), (_, beyond, number, _) in measured.limits.items():
         case = FaultCase(fault, beyond)
-        (suffix, meaning, condition) = _OUTCOMES[kind]
+        suffix, meaning, condition = _OUTCOMES[kind]
         if case in measured.samples or (number is None and kind != "survives"):
             continue
         if number is None:
@@ -62,12 +62,14 @@ def _worst_runs(system: System, sample: CaseSample) -> Iterator[dict[str, Any]]:
     case = sample.case
     measures = ["failover"]
     if isinstance(system, DatabaseSystem):
-        measures = [sample.field(measure) for measure in HARMS]
+        measures = [sample.field(measure) for measure in IMPACTS]
     name = f"{case.fault}-{case.size / SECOND:g}s" if case.size else case.fault
     figures: dict[int, list[str]] = {}
     for measure in measures:
         by_run = sample.distribution(measure).by_seed
-        figures.setdefault(max([*figures, *by_run], key=by_run.__getitem__), []).append(measure)
+        # Of equally bad runs, one that is already listed wins, so that it needs no second file.
+        worst = max([*figures, *by_run], key=by_run.__getitem__)
+        figures.setdefault(worst, []).append(measure)
     for index, (number, shown) in enumerate(figures.items()):
         listed = ", ".join(f"{measure} max = {sample.figure(measure).text}" for measure in shown)
         yield _scenario(system, case, number, f"{name}-{shown[0]}" if index else name, listed)

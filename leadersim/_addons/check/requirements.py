@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from bisect import bisect_left
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
@@ -12,7 +13,7 @@ from operator import eq, ge, gt, le, lt
 from leadersim._addons.check.measurements import BOUND_MAX_NS, DELAYS, MeasuredFigure, measure
 from leadersim._addons.check.runner import ExperimentRunner
 from leadersim._addons.check.systems.base import (
-    HARMS,
+    IMPACTS,
     LIMITS,
     STATISTICS,
     TIMES,
@@ -52,13 +53,15 @@ class Requirement:
         if text.strip().startswith("machine_failures"):
             raise UserError("machine_failures was removed; use `power_off` faults in a scenario")
         match = re.fullmatch(r"\s*(\w+)\.(\w+)\s*(<=?|>=?|==(?= *0s?\s*$))\s*(\S+)\s*", text)
-        if not match or match[1] not in (LIMITS if ">" in match[3] else (*TIMES, *HARMS)):
+        group, subject, operator, bound = match.groups() if match else ("", "", "", "")
+        groups = LIMITS if ">" in operator else (*TIMES, *IMPACTS)
+        if group not in groups:
             raise UserError(f"found the requirement {text!r}, expected one such as {FORMS}")
-        subjects = STATISTICS if match[1] in TIMES else (*FAULT_NAMES, "any")
-        if match[2] not in subjects:
-            raise UserError(f"the requirement {text!r}: unknown '{match[2]}'{nearest(match[2], subjects)}")
+        subjects = STATISTICS if group in TIMES else (*FAULT_NAMES, "any")
+        if subject not in subjects:
+            raise UserError(f"the requirement {text!r}: unknown '{subject}'{nearest(subject, subjects)}")
         try:
-            return cls(FigureName(match[1], match[2]), match[3], match[4], _bound(match[1], match[4]))
+            return cls(FigureName(group, subject), operator, bound, _bound(group, bound))
         except ValueError as error:
             raise UserError(f"the requirement {text!r}: {error}") from None
 
@@ -99,12 +102,10 @@ def _bound(group: str, text: str) -> float:
 
 def figures_of(requirements: Sequence[Requirement]) -> dict[FigureName, tuple[int, ...]]:
     """Return the figures that decide some requirements, as `measure` takes them."""
-    return {
-        requirement.figure: tuple(
-            other.reach_ns for other in requirements if other.figure == requirement.figure
-        )
-        for requirement in requirements
-    }
+    reaches: dict[FigureName, tuple[int, ...]] = defaultdict(tuple)
+    for requirement in requirements:
+        reaches[requirement.figure] += (requirement.reach_ns,)
+    return dict(reaches)
 
 
 def recommend(runner: ExperimentRunner, system: System, requirements: Sequence[Requirement]) -> System | None:
@@ -122,13 +123,13 @@ def recommend(runner: ExperimentRunner, system: System, requirements: Sequence[R
 
 def _meets(runner: ExperimentRunner, requirements: Iterable[Requirement], system: System) -> bool:
     """Return whether a configuration meets requirements. Nothing is measured after the first that fails."""
-    return all(
-        requirement.figure in system.figure_names()
-        and requirement.is_met_by(
-            measure(runner, system, figures_of([requirement])).figures.get(requirement.figure)
-        )
-        for requirement in requirements
-    )
+    for requirement in requirements:
+        if requirement.figure not in system.figure_names():
+            return False
+        measured = measure(runner, system, figures_of([requirement]))
+        if not requirement.is_met_by(measured.figures.get(requirement.figure)):
+            return False
+    return True
 
 
 def _proposals(
@@ -136,22 +137,37 @@ def _proposals(
 ) -> Iterator[System]:
     """Yield the configuration with the safeguards that help, and then the best of each series of timers."""
     for requirement in requirements:
-        if requirement.figure.group not in TIMES and not _meets(runner, [requirement], system):
-            helpful = next(filter(partial(_meets, runner, [requirement]), _safeguarded(system)), None)
-            if helpful:
-                system = helpful
+        if requirement.figure.group in TIMES or _meets(runner, [requirement], system):
+            continue
+        for safeguarded in _safeguarded(system):
+            if _meets(runner, [requirement], safeguarded):
+                system = safeguarded
                 yield system
-    safety = [requirement for requirement in requirements if requirement.figure.group == "no_split_brain"]
-    margin_ns = max(
-        (requirement.reach_ns for requirement in safety if requirement.figure.subject in DELAYS), default=0
-    )
-    is_fast = partial(
-        _meets, runner, [requirement for requirement in requirements if requirement.is_upper_bound]
-    )
-    lower_bounds = [
-        _with_headroom(requirement, system) for requirement in requirements if not requirement.is_upper_bound
-    ]
+                break
+    yield from _propose_timers(runner, system, requirements)
+
+
+def _propose_timers(
+    runner: ExperimentRunner, system: System, requirements: Sequence[Requirement]
+) -> Iterator[System]:
+    """Search each series from the present timeout: upwards if that is fast enough, and else downwards."""
+    upper_bounds = []
+    lower_bounds = []
+    safety = []
+    margin_ns = 0
+    for requirement in requirements:
+        if requirement.is_upper_bound:
+            upper_bounds.append(requirement)
+        else:
+            lower_bounds.append(_with_headroom(requirement, system))
+        group, fault = requirement.figure
+        if group == "no_split_brain":
+            safety.append(requirement)
+            if fault in DELAYS:
+                margin_ns = max(margin_ns, requirement.reach_ns)
+    is_fast = partial(_meets, runner, upper_bounds)
     is_tolerant = partial(_meets, runner, lower_bounds)
+
     timeout_ns = system.timeout_ns
     for candidates in system.candidates(margin_ns):
         series = [candidate for candidate in candidates if _meets(runner, safety, candidate)]
@@ -187,9 +203,12 @@ def _safeguarded(system: System) -> Iterator[System]:
 
 def _first(series: Sequence[System], holds: Callable[[System], bool]) -> System | None:
     """Return the first configuration for which `holds` is true, by an exponential search."""
-    low, high = 0, 0
+    last = len(series) - 1
+    low = 0
+    high = 0
     while not holds(series[high]):
-        if high == len(series) - 1:
+        if high == last:
             return None
-        low, high = high + 1, min(3 * high + 1, len(series) - 1)
+        low = high + 1
+        high = min(3 * high + 1, last)
     return series[bisect_left(series, True, low, high, key=holds)]

@@ -76,7 +76,7 @@ def _voters(deployment: Deployment) -> Iterator[FileFinding]:
 def _absent_voters(deployment: Deployment, quorum: int) -> FileFinding:
     election = deployment.election
     known = election.sizes["members"]
-    running = election.members - election.absent
+    running = election.running
     if election.system in ("consul", "nomad"):  # the first election waits for all of bootstrap_expect
         quorum = known.value
     code = "absent-voters"
@@ -89,7 +89,7 @@ def _absent_voters(deployment: Deployment, quorum: int) -> FileFinding:
 def _coordinator(deployment: Deployment) -> Iterator[FileFinding]:
     """Report members that were replicated for availability, but whose coordinator survives no failure."""
     election = deployment.election
-    servers = deployment.election.sizes.get("servers")
+    servers = election.sizes.get("servers")
     if not servers or servers.value > 2 or election.members == 1:
         return
     if servers.value == 2:
@@ -132,22 +132,20 @@ def _of_the_product(deployment: Deployment) -> Iterator[FileFinding]:
         if rule.parameters[0] in deployment.settings:
             spelled = [deployment.settings[key].spelled(value) for key, value in rule.fix.items()]
             fields = finding_of(rule, protocol.parameters, spelled).fields
-            yield deployment.finding(_graded(rule, deployment), *rule.parameters, **fields)
+            yield deployment.finding(_choose_code(rule, deployment), *rule.parameters, **fields)
 
 
-def _graded(rule: BrokenRule, deployment: Deployment) -> str:
+def _choose_code(rule: BrokenRule, deployment: Deployment) -> str:
     """Return the code of a rule. How much the unsafe timers of a Lease matter depends on who chose them."""
     system = deployment.system
-    election = deployment.election
     if not isinstance(system, Kubernetes) or not deployment.is_simulated:
         return rule.code
-    is_written = any(deployment.settings[key].is_chosen for key in system.timers)
     if not system.has_standby:
         return "stale-leader-with-standby"
-    if is_written:
+    if any(deployment.settings[key].is_chosen for key in system.timers):
         is_certain = system.parameters.acting > system.parameters.waiting
         return "unsafe-timers" if is_certain else rule.code
-    return "unsafe-timers-in-code" if election.is_lease_fixed else rule.code
+    return "unsafe-timers-in-code" if deployment.election.is_lease_fixed else rule.code
 
 
 def _release_on_cancel(deployment: Deployment) -> Iterator[FileFinding]:

@@ -87,10 +87,16 @@ class ExperimentRunner:
     def run(self, experiments: Iterable[Experiment]) -> list[Any]:
         """Return the results in the same order. Raise SweepLost if worker processes keep dying."""
         wanted = list(experiments)
-        cached = {experiment: _load(experiment) for experiment in wanted if experiment not in self.results}
-        self.asked += len(cached)
-        self.results |= {experiment: result for experiment, result in cached.items() if result is not None}
-        missing = [experiment for experiment in cached if experiment not in self.results]
+        missing = []
+        for experiment in dict.fromkeys(wanted):
+            if experiment in self.results:
+                continue
+            self.asked += 1
+            cached = _load(experiment)
+            if cached is None:
+                missing.append(experiment)
+            else:
+                self.results[experiment] = cached
         if len(missing) > 1 and type(self._pool) is Pool:  # a check that is cached starts no process
             self._pool = pool_for(None, self._jobs)
         for experiment, result in zip(missing, self._pool.map(methodcaller("run"), missing), strict=True):

@@ -12,7 +12,7 @@ from analysis.render.finding import MODEL_LIMIT
 from leadersim._addons.check.assessment import Assessment
 from leadersim._addons.check.deployment import Deployment
 from leadersim._addons.check.measurements import MeasuredFigure, Measurement
-from leadersim._addons.check.systems.base import HARMS, LIMITS, FaultCase, FigureName, LimitKind
+from leadersim._addons.check.systems.base import IMPACTS, LIMITS, FaultCase, FigureName, LimitKind
 from leadersim._addons.check.systems.coordination import ConsensusSystem, LeaseSystem
 from leadersim._addons.check.systems.database import WITHOUT_LAG, WRITES_PER_SECOND, DatabaseSystem
 from sim.trace.wording import join_words
@@ -29,12 +29,13 @@ def screens(assessments: Iterable[Assessment], with_charts: bool) -> Iterator[An
     for found in assessments:
         if deployment := found.deployment:
             answer = _results(found, deployment)
-            groups.setdefault((deployment.system, repr(answer)), (answer, found, []))[2].append(deployment)
+            _, _, group = groups.setdefault((deployment.system, repr(answer)), (answer, found, []))
+            group.append(deployment)
     for answer, found, group in groups.values():
-        places = [
-            Paragraph(deployment.election.location.with_name(deployment.election.name), minor=True)
-            for deployment in group
-        ]
+        places = []
+        for deployment in group:
+            election = deployment.election
+            places.append(Paragraph(election.location.with_name(election.name), minor=True))
         if with_charts:
             from leadersim._addons.check.chart import charts  # imported late: it needs matplotlib
 
@@ -44,17 +45,17 @@ def screens(assessments: Iterable[Assessment], with_charts: bool) -> Iterator[An
 
 def _results(found: Assessment, deployment: Deployment) -> Answer:
     system = deployment.system
-    measured = found.measured
+    election = deployment.election
     title = f"{system.title}, {deployment.size_text}"
-    if deployment.election.absent:
-        title += f", {deployment.election.members - deployment.election.absent} running"
-    sentences = []
-    blocks = list[Block]()
-    if measured and found.detail != "findings":
-        sentences = list(_summary(found, deployment, measured))
-    if measured:
-        blocks = list(_tables(found, deployment, measured))
-    if not (deployment.election.absent or deployment.election.barred):
+    if election.absent:
+        title += f", {election.running} running"
+    sentences: list[str] = []
+    blocks: list[Block] = []
+    if measured := found.measured:
+        if found.detail != "findings":
+            sentences += _summary(found, deployment, measured)
+        blocks += _tables(found, deployment, measured)
+    if not (election.absent or election.never_promoted):
         sentences.append(system.prerequisites())
     paragraphs = [Paragraph(text.strip()) for text in sentences if text.strip()]
     return Answer(title, figures=paragraphs, blocks=blocks)
@@ -66,7 +67,7 @@ def _results(found: Assessment, deployment: Deployment) -> Answer:
 def _summary(found: Assessment, deployment: Deployment, measured: Measurement) -> Iterator[str]:
     """Yield paragraphs on the failover time, what the leader survives, and split brain or lost writes."""
     system = deployment.system
-    yield " ".join(_failover(deployment, measured))
+    yield _failover(deployment, measured)
     yield " ".join(_tolerance(found, deployment, measured))
     for name in system.concerns:
         if name.group == "lost_writes":
@@ -77,31 +78,30 @@ def _summary(found: Assessment, deployment: Deployment, measured: Measurement) -
         yield " ".join(_split_brain(deployment, system, measured))
 
 
-def _proviso(deployment: Deployment, figure: FigureName) -> str:
+def _describe_assumed(deployment: Deployment, figure: FigureName) -> str:
     """Return the end of a sentence whose figure depends on assumed settings."""
     assumed = [deployment.settings[key].spelled() for key in deployment.assumed_behind(figure)]
     return f", assuming {join_words(assumed)}" if assumed else ""
 
 
-def _failover(deployment: Deployment, measured: Measurement) -> Iterator[str]:
+def _failover(deployment: Deployment, measured: Measurement) -> str:
     system = deployment.system
     typical, slow = system.failover_figures
     leader = system.leader_noun
     median = measured.figures[typical]
     tail = f"{slow.subject} {measured.figures[slow].text}"
     if median.censored:
-        yield f"When the {leader}'s machine dies, service does not resume: the outage is {median.text}."
-    elif isinstance(system, DatabaseSystem):
-        yield f"When the {leader}'s machine dies, writes resume after {median.text} (RTO; {tail})."
-    elif isinstance(system, LeaseSystem) and not system.has_standby:
-        yield f"When the only replica is killed, it leads again after {median.text} ({tail})."
-    else:
-        yield f"When the {leader} dies, failover takes {median.text} ({tail})."
+        return f"When the {leader}'s machine dies, service does not resume: the outage is {median.text}."
+    if isinstance(system, DatabaseSystem):
+        return f"When the {leader}'s machine dies, writes resume after {median.text} (RTO; {tail})."
+    if isinstance(system, LeaseSystem) and not system.has_standby:
+        return f"When the only replica is killed, it leads again after {median.text} ({tail})."
+    return f"When the {leader} dies, failover takes {median.text} ({tail})."
 
 
 def _tolerance(found: Assessment, deployment: Deployment, measured: Measurement) -> Iterator[str]:
     system = deployment.system
-    leader = deployment.system.leader_noun
+    leader = system.leader_noun
     figures = measured.figures
     names = [name for name in system.concerns if name.group == "survives"]
     survived = [name for name in names if figures[name].value]
@@ -113,8 +113,7 @@ def _tolerance(found: Assessment, deployment: Deployment, measured: Measurement)
         if not figures[name].value:
             yield f"Even {case.size_text} of {system.noun(case.fault)} can cost the {leader} its role."
         elif number is not None and (sample := measured.samples.get(case)):
-            demoted = sum(outcome.is_demoted for outcome in sample.outcomes)
-            yield f"At {case.size_text}, it lost its role in {demoted} of {len(sample.outcomes)} runs."
+            yield f"At {case.size_text}, it lost its role in {sample.demoted} of {sample.runs} runs."
         yield system.explanation(name)
         for changes, figure in _safeguards(found, deployment, measured, name):
             yield f"With {join_words(changes)}, it survives {figure.text}."
@@ -126,11 +125,8 @@ def _safeguards(
     """Yield the settings of each safeguard that is meant for a figure and improves it, and the new figure."""
     for safeguard in deployment.system.safeguards():
         figure = found.alternatives[safeguard.name].figures.get(name)
-        if (
-            figure
-            and name == safeguard.figures[0]
-            and _direction(name, measured.figures[name], figure) == "better"
-        ):
+        is_meant = name == safeguard.figures[0]
+        if figure and is_meant and _direction(name, measured.figures[name], figure) == "better":
             yield deployment.changes(safeguard.system), figure
 
 
@@ -145,7 +141,7 @@ def _loss(
     size = case.size_text
     lost = _writes(sample.figure("lost_writes"))
     if fault != "replication_lag":
-        lost += _proviso(deployment, name)
+        lost += _describe_assumed(deployment, name)
     yield {
         "replication_lag": f"A failover to replicas that are {size} behind loses {lost}.",
         "partition": f"A partition of {size} that leaves a client with the {leader} loses {lost}.",
@@ -171,7 +167,7 @@ def _split_brain(deployment: Deployment, system: LeaseSystem, measured: Measurem
     elif system.margin_ns:
         yield (
             "A partitioned leader stops before its successor starts, unless pauses, late replies and clock "
-            f"drift add up to more than {measured.figures[name].text}{_proviso(deployment, name)}."
+            f"drift add up to more than {measured.figures[name].text}{_describe_assumed(deployment, name)}."
         )
     else:
         yield (
@@ -196,10 +192,10 @@ def _table(heading: str, titles: Iterable[str], rows: Iterable[Sequence[str]], *
 
 
 def _tables(found: Assessment, deployment: Deployment, measured: Measurement) -> Iterator[Block]:
-    rows = [
-        [str(requirement), "" if ok is None else measured.figures[requirement.figure].text, _VERDICTS[ok]]
-        for requirement, ok in found.verdicts.items()
-    ]
+    rows = []
+    for requirement, is_met in found.verdicts.items():
+        value = "" if is_met is None else measured.figures[requirement.figure].text
+        rows.append([str(requirement), value, _VERDICTS[is_met]])
     if rows:
         yield Table([Column(), Column(kind="number"), Column()], rows)
     if found.proposal:
@@ -210,7 +206,7 @@ def _tables(found: Assessment, deployment: Deployment, measured: Measurement) ->
     if found.detail != "full":
         return
     if isinstance(deployment.system, DatabaseSystem):
-        yield _harms(measured)
+        yield _impacts(measured)
     else:
         yield _failovers(measured)
         yield _limits(measured)
@@ -220,22 +216,22 @@ def _tables(found: Assessment, deployment: Deployment, measured: Measurement) ->
 
 def _failovers(measured: Measurement) -> Section:
     system = measured.system
-    first = system.cases()[0]
-    rows = (
-        [system.label(case), *(sample.figure("failover", name).text for name in system.statistics(first))]
-        for case, sample in measured.samples.items()
-    )
-    return _table(f"Failover time ({system.runs(first)} runs)", system.statistics(first), rows)
+    statistics = system.statistics(system.main_case)
+    rows = []
+    for case, sample in measured.samples.items():
+        times = [sample.figure("failover", name).text for name in statistics]
+        rows.append([system.label(case), *times])
+    return _table(f"Failover time ({system.runs(system.main_case)} runs)", statistics, rows)
 
 
 def _limits(measured: Measurement) -> Section:
     system = measured.system
     faults = dict.fromkeys(fault for fault, _ in measured.limits)
     kinds = system.limit_kinds("pause")
-    rows = (
-        [system.label(FaultCase(fault)), *(_limit(measured, fault, kind) for kind in kinds)]
-        for fault in faults
-    )
+    rows = []
+    for fault in faults:
+        sizes = [_limit(measured, fault, kind) for kind in kinds]
+        rows.append([system.label(FaultCase(fault)), *sizes])
     legend = (
         f"Each limit held in {system.runs(FaultCase('pause'))} runs, so up to 3 % may not. "
         "A leader that survives keeps its role, but may not serve during the fault."
@@ -254,11 +250,11 @@ def _limit(measured: Measurement, fault: str, kind: LimitKind) -> str:
     return f"from {FaultCase(fault, size).size_text}" if size else "not seen"
 
 
-def _harms(measured: Measurement) -> Section:
+def _impacts(measured: Measurement) -> Section:
     rows = []
     for case, sample in measured.samples.items():
-        replaced = f"{sum(outcome.is_replaced for outcome in sample.outcomes)}/{len(sample.outcomes)}"
-        worst = [sample.figure(measure).text for measure in HARMS]
+        replaced = f"{sample.replaced}/{sample.runs}"
+        worst = [sample.figure(measure).text for measure in IMPACTS]
         if case.fault in WITHOUT_LAG:
             worst[1:] = "", ""
         rows.append([measured.system.label(case), replaced, sample.figure("outage", "p50").text, *worst])
@@ -274,11 +270,12 @@ def _harms(measured: Measurement) -> Section:
 def _difference(deployment: Deployment, old: Measurement, new: Measurement) -> Iterator[list[str]]:
     """Yield a row for each setting in which two configurations differ, and for each figure of both."""
     for key, setting in deployment.settings.items():
-        values = [measured.system.values.get(key, setting.value) for measured in (old, new)]
-        if values[0] != values[1] and key not in new.system.derived:
-            yield [setting.name or key, *map(setting.text, values), ""]
+        before = old.system.values.get(key, setting.value)
+        after = new.system.values.get(key, setting.value)
+        if before != after and key not in new.system.derived:
+            yield [setting.name or key, setting.text(before), setting.text(after), ""]
     if not (old.is_stable and new.is_stable):
-        yield ["stable leader", *("yes" if measured.is_stable else "no" for measured in (old, new)), ""]
+        yield ["stable leader", "yes" if old.is_stable else "no", "yes" if new.is_stable else "no", ""]
     for name, figure in new.figures.items():
         if earlier := old.figures.get(name):
             yield [str(name), earlier.text, figure.text, _direction(name, earlier, figure)]
@@ -296,7 +293,7 @@ def _direction(name: FigureName, old: MeasuredFigure, new: MeasuredFigure) -> st
 # What the figures rest on -----------------------------------------------------------------------------
 
 
-def _attributed(group: Sequence[Deployment], lines: Sequence[Sequence[str]]) -> Iterator[str]:
+def _merge_lines(group: Sequence[Deployment], lines: Sequence[Sequence[str]]) -> Iterator[str]:
     """Yield the lines of each election once. Those that apply only to some begin with their names."""
     for line in dict.fromkeys(chain(*lines)):
         names = [
@@ -306,24 +303,37 @@ def _attributed(group: Sequence[Deployment], lines: Sequence[Sequence[str]]) -> 
 
 
 def _notes(group: Sequence[Deployment], found: Assessment) -> Table:
+    notes = _merge_lines(group, [deployment.notes for deployment in group])
+    assumed = _merge_lines(group, [deployment.assumed for deployment in group])
+    parts: dict[str, Iterable[str]] = {
+        "Settings": _list_settings(group),
+        "Notes": notes,
+        "Limits": _list_model_limits(found),
+        "Assumed": ["; ".join(assumed)],
+    }
+    rows = []
+    for label, lines in parts.items():
+        for index, line in enumerate(lines):
+            rows.append([label if index == 0 else "", line])
+    return Table([Column(), Column()], rows)
+
+
+def _list_settings(group: Sequence[Deployment]) -> list[str]:
+    """Return each setting once, with all the places that give it, as in `ttl: 30 (line 4; default)`."""
     files = {deployment.election.location.file for deployment in group}
     sources: dict[str, dict[str, None]] = {}
-    for setting in chain(
-        *((deployment.election.sizes | dict(deployment.settings)).values() for deployment in group)
-    ):
-        source = setting.source
-        if setting.location and {setting.location.file} != files:
-            source = f"{setting.location.file}, {source}"
-        sources.setdefault(setting.spelled(), {})[source] = None
-    parts = {
-        "Settings": [f"{spelled} ({'; '.join(places)})" for spelled, places in sources.items()],
-        "Notes": list(_attributed(group, [deployment.notes for deployment in group])),
-    }
-    if found.measured and found.measured.figures:
-        reported = [
-            finding.fields["name"] for finding in found.election.findings if finding.code == MODEL_LIMIT
-        ]
-        parts["Limits"] = [each.warning for each in found.measured.deviations if each.name not in reported]
-    parts["Assumed"] = ["; ".join(_attributed(group, [deployment.assumed for deployment in group]))]
-    rows = [["" if n else label, line] for label, lines in parts.items() for n, line in enumerate(lines)]
-    return Table([Column(), Column()], rows)
+    for deployment in group:
+        for setting in {**deployment.election.sizes, **deployment.settings}.values():
+            source = setting.source
+            if setting.location and {setting.location.file} != files:
+                source = f"{setting.location.file}, {source}"
+            sources.setdefault(setting.spelled(), {})[source] = None
+    return [f"{spelled} ({'; '.join(places)})" for spelled, places in sources.items()]
+
+
+def _list_model_limits(found: Assessment) -> list[str]:
+    """Return the known limitations of the model that the runs met, unless a finding reports them."""
+    if not found.measured or not found.measured.figures:
+        return []
+    reported = [finding.fields["name"] for finding in found.election.findings if finding.code == MODEL_LIMIT]
+    return [each.warning for each in found.measured.deviations if each.name not in reported]

@@ -78,8 +78,12 @@ class Settings(Model):
     @property
     def values(self) -> dict[str, int]:
         """The settings that are given, as `FileSetting.value` has them."""
-        given = {key: value for key in Settings.model_fields if (value := getattr(self, key)) is not None}
-        return {key: _CHOICES[key].index(value) if key in _CHOICES else value for key, value in given.items()}
+        given = {}
+        for key in Settings.model_fields:
+            value = getattr(self, key)
+            if value is not None:
+                given[key] = _CHOICES[key].index(value) if key in _CHOICES else value
+        return given
 
 
 class _Facts(Settings):

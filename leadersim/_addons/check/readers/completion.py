@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from dataclasses import fields, replace
 
 from analysis.grouping import group_by
@@ -61,32 +60,41 @@ def assign_statements(clusters: list[list[Draft]], statements: list[Statement], 
     for statement in sorted(statements, key=lambda statement: bool(statement.election)):
         named = _select(clusters, statement)
         fitting = [members for members in named if statement.key in members[0].keys]
-        lacking = [members for members in fitting if any(member.lacks(statement.key) for member in members)]
+        lacking = [members for members in fitting if _is_lacking(members, statement.key)]
         # Beside Consul's own file, `members=2` is meant for the Vault that has no size.
         for members in lacking or fitting:
             for member in members:
                 member.statements[statement.key] = statement
-        if is_strict and statement.election and not named:
-            names = [first.name for first, *_ in clusters]
-            raise UserError(
-                f"{statement.origin}: no election has this name{nearest(statement.election, names)}"
-            )
-        if is_strict and not fitting and any(first.settings for first, *_ in named):
-            keys = dict.fromkeys(key for first, *_ in named for key in first.keys)
-            raise UserError(
-                f"{statement.origin}: no election here has this key{nearest(statement.key, keys)}"
-            )
+        if is_strict and not fitting:
+            _refuse_unused(statement, clusters, named)
+
+
+def _is_lacking(members: list[Draft], key: str) -> bool:
+    return any(member.lacks(key) for member in members)
+
+
+def _refuse_unused(statement: Statement, clusters: list[list[Draft]], named: list[list[Draft]]) -> None:
+    """Raise UserError for a wrong name or key. An election without settings has another problem to report."""
+    if statement.election and not named:
+        names = [first.name for first, *_ in clusters]
+        raise UserError(f"{statement.origin}: no election has this name{nearest(statement.election, names)}")
+    if any(first.settings for first, *_ in named):
+        keys = dict.fromkeys(key for first, *_ in named for key in first.keys)
+        raise UserError(f"{statement.origin}: no election here has this key{nearest(statement.key, keys)}")
 
 
 def _select(clusters: list[list[Draft]], statement: Statement) -> list[list[Draft]]:
     """Return the clusters with the name in a statement, or else with that system or part of a name."""
     name = statement.election
-    exact = [members for members in clusters if any(member.name == name for member in members)]
-    return exact or [
-        members
-        for members in clusters
-        if name in ("", members[0].system) or f"/{name}/" in f"/{members[0].name}/"
-    ]
+    exact = []
+    partial = []
+    for members in clusters:
+        first = members[0]
+        if any(member.name == name for member in members):
+            exact.append(members)
+        elif name in ("", first.system) or f"/{name}/" in f"/{first.name}/":
+            partial.append(members)
+    return exact or partial
 
 
 def complete(members: list[Draft], options: Options) -> ConfiguredElection:
@@ -99,26 +107,28 @@ def complete(members: list[Draft], options: Options) -> ConfiguredElection:
             member.verify(member)
     draft = _choose_representative(members)
     first = members[0]
-    findings = [*(_choose_refusal(draft) or _ask_for_missing(members)), *draft.findings]
+    obstacles = _choose_refusal(draft) or _ask_for_missing(members)
     # Beside the file of one member, the path of another would seem to blame that one.
     shows_election = len(members) == 1 or first.name != first.document.path
-    return replace(
-        ConfiguredElection(
-            **{field.name: getattr(draft, field.name) for field in fields(ConfiguredElection)}
-        ),
-        name=first.name,
-        location=first.location,
-        notes=[*draft.notes, *list_templates(members)],
-        barred=draft.barred if first.system == "sentinel" else sum(member.barred for member in members),
-        findings=[
-            replace(finding, election=first.name, shows_election=shows_election) for finding in findings
-        ],
-        options=options,
+
+    election = ConfiguredElection(
+        **{each.name: getattr(draft, each.name) for each in fields(ConfiguredElection)}
     )
+    election.name = first.name
+    election.location = first.location
+    election.options = options
+    election.notes = draft.notes + list_templates(members)
+    election.findings = [
+        replace(finding, election=first.name, shows_election=shows_election)
+        for finding in obstacles + draft.findings
+    ]
+    if first.system != "sentinel":  # each sentinel has already counted all servers
+        election.never_promoted = sum(member.never_promoted for member in members)
+    return election
 
 
 def _state_settings(draft: Draft) -> None:
-    for key, setting in (draft.optional | draft.settings).items():
+    for key, setting in draft.all_settings.items():
         if statement := draft.statements.get(key):
             draft.settings[key] = _state(draft, setting, statement)
 
@@ -152,23 +162,28 @@ def _choose_representative(members: list[Draft]) -> Draft:
 
     That is a member that cannot be simulated, or else one with the most common values.
     """
-    refused = [member for member in members if member.refusals]
-    refused += [member for member in members if not member.has_all_settings]
-    if refused:
-        return refused[0]
-    values = [tuple(member.values.items()) for member in members]
-    usual = members[values.index(Counter(values).most_common(1)[0][0])]
     for member in members:
-        known = [(finding.code, finding.fields) for finding in usual.findings]
-        usual.findings += [
-            finding for finding in member.findings if (finding.code, finding.fields) not in known
-        ]
-        for key, setting in (member.optional | member.settings).items():
-            other = (usual.optional | usual.settings).get(key, setting)
-            if setting.value != other.value:
-                location = setting.location or member.location
-                usual.report("members-differ", location, setting=setting.spelled(), usual=other.text())
+        if member.refusals:
+            return member
+    for member in members:
+        if not member.has_all_settings:
+            return member
+    alike = group_by(members, lambda member: tuple(member.values.items()))
+    usual = max(alike.values(), key=len)[0]
+    for member in members:
+        _merge_findings(usual, member)
     return usual
+
+
+def _merge_findings(usual: Draft, member: Draft) -> None:
+    """Add a member's own findings to those of the usual one, and report the settings in which they differ."""
+    known = [(finding.code, finding.fields) for finding in usual.findings]
+    usual.findings += [finding for finding in member.findings if (finding.code, finding.fields) not in known]
+    for key, setting in member.all_settings.items():
+        other = usual.all_settings.get(key, setting)
+        if setting.value != other.value:
+            location = setting.location or member.location
+            usual.report("members-differ", location, setting=setting.spelled(), usual=other.text())
 
 
 def _choose_refusal(draft: Draft) -> list[FileFinding]:
@@ -176,7 +191,7 @@ def _choose_refusal(draft: Draft) -> list[FileFinding]:
     if draft.switch:  # the election is off, which is a mistake only with several replicas
         if "members" in draft.missing:
             return [_ask(draft, ["members"])]
-        if max(draft.members, draft.max_replicas) > 1:
+        if draft.may_have_several:
             return [
                 FileFinding("election-off", {"switch": draft.switch}, location=draft.refusals[0].location)
             ]

@@ -237,7 +237,8 @@ def _parse_text(document: ConfigDocument) -> ConfigDocument:
     if _TEMPLATE.search(text):
         raise Unreadable(document.location, IS_TEMPLATE)
     if _HCL.search(text):
-        document.syntax, document.root = "hcl", _build_hcl(document)
+        document.root = _build_hcl(document)
+        document.syntax = "hcl"
     return document
 
 

@@ -18,7 +18,7 @@ from leadersim._addons.check.election import (
     Status,
     Unit,
     status_of,
-    translated,
+    use_written_names,
 )
 from leadersim._addons.check.readers.documents import (
     KEYED,
@@ -139,6 +139,16 @@ class Draft(ConfiguredElection):
         return [*self.settings, *self.optional, *self.sizes]
 
     @property
+    def all_settings(self) -> dict[str, FileSetting]:
+        """Its settings, and the defaults of the optional ones that it does not have."""
+        return self.optional | self.settings
+
+    @property
+    def may_have_several(self) -> bool:
+        """Whether its cluster has more than one member, or an autoscaler may add some."""
+        return max(self.members, self.max_replicas) > 1
+
+    @property
     def status(self) -> Status:
         """The status so far, which is that of the first refusal."""
         return status_of(self.refusals)
@@ -246,7 +256,7 @@ class Draft(ConfiguredElection):
         timers = [key for key, setting in self.settings.items() if setting.unit != "flag"]
         culprits = [key for key in timers if self._can_repair(key, check)] or timers
         location = next(filter(None, (self.settings[key].location for key in culprits)), None)
-        self.refuse("invalid", translated(problem, self.settings), location)
+        self.refuse("invalid", use_written_names(problem, self.settings), location)
 
     def _can_repair(self, key: str, check: Callable[..., Iterable[str]]) -> bool:
         """Return whether all rules hold with some multiple of one setting."""

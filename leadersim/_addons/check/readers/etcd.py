@@ -86,41 +86,43 @@ def metrics(text: str, file: str) -> EtcdMetrics | None:
     if histograms.ETCD_FSYNC not in text and histograms.ETCD_ROUND_TRIP not in text:
         return None
     lines = histograms.find_bucket_lines(text)
-    notes = list[str]()
     peers: dict[str, list[str]] = {}
     for line in lines.get(histograms.ETCD_ROUND_TRIP, ()):
-        if peer := re.search(r'To="([0-9a-f]{1,16})"', line):
-            peers.setdefault(peer[1], []).append(line)
+        if match := re.search(r'To="([0-9a-f]{1,16})"', line):
+            peers.setdefault(match[1], []).append(line)
     if not peers and histograms.ETCD_FSYNC not in lines:
         return None
 
-    def read_histogram(name: str, samples: list[str], notices: list[str]) -> Histogram | None:
-        try:
-            buckets = histograms.add_up_series(samples, name, file)
-            return histograms.from_buckets(buckets, None, notices) if any(buckets.values()) else None
-        except ValueError as error:
-            problem = str(error).removeprefix(f"{file} ")
-            raise Unreadable(Location(file), f"{problem}; pass the whole output of etcd's /metrics") from None
-
-    samples = lines.get(histograms.ETCD_FSYNC)
-    fsync = read_histogram(histograms.ETCD_FSYNC, samples, notes) if samples else None
-    trips = {
-        peer: found
-        for peer in peers
-        if (found := read_histogram(histograms.ETCD_ROUND_TRIP, peers[peer], []))
-    }
-    if fsync is None and not trips:
+    notes: list[str] = []
+    fsync = None
+    if samples := lines.get(histograms.ETCD_FSYNC):
+        fsync = _read_histogram(histograms.ETCD_FSYNC, samples, file, notes)
+    round_trips_ns = {}
+    for peer, samples in peers.items():
+        if histogram := _read_histogram(histograms.ETCD_ROUND_TRIP, samples, file, []):
+            round_trips_ns[peer] = _lower_quartile(histogram)
+    if fsync is None and not round_trips_ns:
         raise Unreadable(
             Location(file), "the histograms are empty; scrape a member that has been running for a while"
         )
-    quartiles = {peer: _lower_quartile(histogram) for peer, histogram in trips.items()}
-    notes = [note.removesuffix(" (set `maximum`)") for note in notes]
-    return EtcdMetrics(Location(file), fsync, quartiles, tuple(notes))
+    notes = [note.removesuffix(" (set `maximum`)") for note in notes]  # only a scenario has that key
+    return EtcdMetrics(Location(file), fsync, round_trips_ns, tuple(notes))
+
+
+def _read_histogram(name: str, samples: list[str], file: str, notes: list[str]) -> Histogram | None:
+    """Return the histogram in some lines of a scrape, or None if it is empty. This may add to `notes`."""
+    try:
+        buckets = histograms.add_up_series(samples, name, file)
+        return histograms.from_buckets(buckets, None, notes) if any(buckets.values()) else None
+    except ValueError as error:
+        problem = str(error).removeprefix(f"{file} ")
+        raise Unreadable(Location(file), f"{problem}; pass the whole output of etcd's /metrics") from None
 
 
 def _lower_quartile(histogram: Histogram) -> int:
     edges = histogram.edges
     counts = histogram.counts
-    upper = bisect_left(counts, rank := counts[-1] / 4)
+    rank = counts[-1] / 4
+    upper = bisect_left(counts, rank)
     share = (rank - counts[upper - 1]) / (counts[upper] - counts[upper - 1])
     return round(edges[upper - 1] + share * (edges[upper] - edges[upper - 1]))

@@ -48,7 +48,8 @@ class InputFile:
 
     def refuse(self, reason: str) -> None:
         """Give up the whole file."""
-        self.documents, self.errors = [], [Unreadable(Location(self.name), reason)]
+        self.documents = []
+        self.errors = [Unreadable(Location(self.name), reason)]
 
 
 def read_files(paths: Iterable[str]) -> list[InputFile]:
@@ -59,7 +60,8 @@ def read_files(paths: Iterable[str]) -> list[InputFile]:
         try:
             file.text = _read_text(file.name)
             path = printable_path(file.name)
-            start, lines = Location(file.name, 1), file.text.split("\n")
+            start = Location(file.name, 1)
+            lines = file.text.split("\n")
             whole = ConfigDocument(Path(file.name).name, start, lines, Budget(file.name), path=path)
             file.documents = list(parse(whole, file.errors))
         except Unreadable as error:

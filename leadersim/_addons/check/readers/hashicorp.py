@@ -122,8 +122,15 @@ def _read_identities(draft: Draft, documents: list[ConfigDocument]) -> None:
 
 def _find_last(documents: list[ConfigDocument], *path: str) -> ConfigEntry | None:
     """Return the last value at a path, as later files override earlier ones."""
-    found = [(document, node) for document in documents for node in document.root.all(*path) if node.text]
-    return ConfigEntry(path[-1], found[-1][1], _choose_template(found[-1][0])) if found else None
+    for document in reversed(documents):
+        for node in reversed(document.root.all(*path)):
+            if node.text:
+                return ConfigEntry(path[-1], node, _choose_template(document))
+    return None
+
+
+def _has_any(document: ConfigDocument, *paths: tuple[str, ...]) -> bool:
+    return any(_find_last([document], *path) for path in paths)
 
 
 def _is_json(document: ConfigDocument) -> bool:
@@ -138,21 +145,20 @@ def _read(draft: Draft, documents: list[ConfigDocument], *block: str) -> Draft:
     for document in documents:
         document.used = True
     spec = SPECS[draft.system]
+    usual = spec.parameters()
     key = "performance_multiplier" if draft.system == "vault" else "raft_multiplier"
     entry = _find_last(documents, *block, key)
     if entry and entry.node.text == "0" and draft.system == "nomad":
         entry = None
     template = _choose_template(draft.document)
-    draft.take(key, entry, FileSetting(key, getattr(spec.parameters(), key), "count", template))
+    draft.take(key, entry, FileSetting(key, getattr(usual, key), "count", template))
     if whole := _find_last(documents, *block):  # text in place of the block
         draft.require([key], f"the value of {whole.name} is not literal", whole.location)
     if draft.system == "vault":  # no file has this, so only `--set` can
-        draft.optional["setup_time"] = FileSetting(
-            "setup_time", spec.parameters().setup_time, "duration", _HCL
-        )
+        draft.optional["setup_time"] = FileSetting("setup_time", usual.setup_time, "duration", _HCL)
     for path, unit in _OPTIONAL[draft.system].items():
         name = path[-1]
-        draft.optional[name] = FileSetting(name, getattr(spec.parameters(), name), unit, template)
+        draft.optional[name] = FileSetting(name, getattr(usual, name), unit, template)
         if written := _find_last(documents, *path):
             draft.take(name, written, draft.optional[name], may_be_zero=True)
     leaves = _find_last(documents, "leave_on_terminate")
@@ -170,10 +176,12 @@ def _merge(
     main: ConfigDocument, mains: list[ConfigDocument], files: list[ConfigDocument]
 ) -> list[ConfigDocument]:
     """Return the files of one agent: its main file, and those that are nearer to no other main file."""
-    parts = [file for file in files if file not in mains]
-    return [
-        file for file in files if file is main or (file in parts and main in file.nearest(mains or [main]))
-    ]
+    merged = []
+    for file in files:
+        is_part = file not in mains and main in file.nearest(mains or [main])
+        if file is main or is_part:
+            merged.append(file)
+    return merged
 
 
 def _read_vault(document: ConfigDocument) -> Iterator[Draft]:
@@ -226,59 +234,54 @@ def _read_vault_on_consul(draft: Draft, document: ConfigDocument, key: str) -> D
 
 
 def _read_nomad(files: list[ConfigDocument]) -> Iterator[Draft]:
-    keys = ("enabled", "raft_multiplier", "bootstrap_expect")
-    own = [file for file in files if any(_find_last([file], "server", key) for key in keys)]
-    mains = [file for file in own if _find_last([file], "server", "enabled")] or own[:1]
+    """Yield the servers. Each has a main file, which says whether the `server` block is enabled."""
+    signs = ("server", "enabled"), ("server", "raft_multiplier"), ("server", "bootstrap_expect")
+    own = [file for file in files if _has_any(file, *signs)]
+    mains = [file for file in own if _has_any(file, ("server", "enabled"))] or own[:1]
     folders = {file.folder for file in own}
-    files = [
-        file
-        for file in files
-        if file in own
-        or (
-            file.folder in folders
-            and file.root.keys.keys() & _OF_NOMAD_AND_CONSUL
-            and not file.root["server"]
-        )
-    ]
+    relevant = []
+    for file in files:
+        # Consul has these settings too, so such a file is Nomad's only if it lies beside one of Nomad.
+        has_shared_settings = file.root.keys.keys() & _OF_NOMAD_AND_CONSUL and not file.root["server"]
+        if file in own or (has_shared_settings and file.folder in folders):
+            relevant.append(file)
     for main in mains:
-        documents = _merge(main, mains, files)
+        documents = _merge(main, mains, relevant)
         draft = Draft.of("nomad", main)
-        expected, enabled = (_find_last(documents, "server", key) for key in ("bootstrap_expect", "enabled"))
-        _count(draft, expected)
-        if enabled and enabled.node.text == "false":
+        _count(draft, _find_last(documents, "server", "bootstrap_expect"))
+        if _is_false(_find_last(documents, "server", "enabled")):
             yield draft.refuse("disabled", _CLIENT)
         else:
             yield _read(draft, documents, "server")
 
 
+def _is_false(entry: ConfigEntry | None) -> bool:
+    return entry is not None and entry.node.text == "false"
+
+
 def _read_consul(files: list[ConfigDocument]) -> Iterator[Draft]:
     """Yield the servers. Consul merges the files of a folder, so those without `server` apply to all."""
-    paths = ("server",), ("bootstrap_expect",), ("performance", "raft_multiplier"), (_NO_PRE_VOTE,)
-    own = [document for document in files if any(_find_last([document], *path) for path in paths)]
+    signs = ("server",), ("bootstrap_expect",), ("performance", "raft_multiplier"), (_NO_PRE_VOTE,)
     # Nomad has these settings too, so a file with nothing else only adds to a server of Consul.
-    files = [
-        document
-        for document in files
-        if document in own
-        or (
-            not document.root.all("server")
-            and any(
-                _find_last([document], *path)
-                for path in (*_OPTIONAL["consul"], ("performance",), ("raft_multiplier",))
-            )
-        )
-    ]
-    mains = [document for document in files if _find_last([document], "server")]
+    additions = *_OPTIONAL["consul"], ("performance",), ("raft_multiplier",)
+    own = [file for file in files if _has_any(file, *signs)]
+    mains = [file for file in own if _has_any(file, ("server",))]
+    relevant = []
+    for file in files:
+        if file in own or (_has_any(file, *additions) and not file.root.all("server")):
+            relevant.append(file)
+    # The main files come first, because reading one uses up the files that belong to it.
     for document in sorted(own, key=lambda document: document not in mains):
+        if document.used:
+            continue
         draft = Draft.of("consul", document)
         role = _find_last([document], "server")
-        if role and role.node.text == "false":
-            if not document.used:
-                yield draft.refuse("disabled", _CLIENT)
-        elif not document.used:
-            if not role:
-                draft.notes.append("the file does not say `server = true`; it is read as a server's")
-            yield _read_consul_server(draft, _merge(document, mains, files))
+        if _is_false(role):
+            yield draft.refuse("disabled", _CLIENT)
+            continue
+        if not role:
+            draft.notes.append("the file does not say `server = true`; it is read as a server's")
+        yield _read_consul_server(draft, _merge(document, mains, relevant))
 
 
 def _read_consul_server(draft: Draft, documents: list[ConfigDocument]) -> Draft:

@@ -35,7 +35,7 @@ def compare_identities(members: list[Draft]) -> list[FileFinding]:
 
 def report_shared_by_replicas(draft: Draft) -> None:
     """Report an identity in a manifest, from which several replicas are started."""
-    if draft.system != "kubernetes" or max(draft.members, draft.max_replicas) < 2:
+    if draft.system != "kubernetes" or not draft.may_have_several:
         return
     for setting, node in draft.identities.items():
         if node.text and not is_variable(node):

@@ -216,13 +216,14 @@ def _read_configuration(resource: Resource) -> Draft | None:
     if not block.keys and not (program.name and resource.kind.endswith("Configuration")):
         return None
     draft = _start_draft(resource, resource.label(), block or root)
-    entries = [
-        ConfigEntry("leaderElection.enabled" if name == "enabled" else name, value, KEYED)
-        for name, value in block.keys.items()
-        if value and value.text != "0s"  # Kubernetes replaces zero with the default
-    ]
-    misspelled = draft.ignore_misspelled(entries, _FIELDS.values()) if program.name else []
-    _read_entries(draft, program, [entry for entry in entries if entry not in misspelled], is_file=True)
+    entries = []
+    for name, value in block.keys.items():
+        if value and value.text != "0s":  # Kubernetes replaces zero with the default
+            entries.append(ConfigEntry("leaderElection.enabled" if name == "enabled" else name, value, KEYED))
+    if program.name:
+        misspelled = draft.ignore_misspelled(entries, _FIELDS.values())
+        entries = [entry for entry in entries if entry not in misspelled]
+    _read_entries(draft, program, entries, is_file=True)
     if not program.name:
         _require_unwritten(draft, _UNKNOWN_PROGRAM)
     return draft

@@ -12,7 +12,7 @@ from dataclasses import replace
 from typing import Any
 
 from analysis.grouping import group_by
-from leadersim._addons.check.election import FileFinding, FileSetting
+from leadersim._addons.check.election import FileFinding, FileSetting, Location, Status
 from leadersim._addons.check.readers.documents import (
     KEYED,
     UNKNOWN,
@@ -83,13 +83,13 @@ def _is_dynamic(root: ConfigNode) -> bool:
 
 
 def _list_entries(node: ConfigNode) -> dict[str, ConfigEntry]:
-    names = {"primary_start_timeout": "master_start_timeout"}, {name: name for name in DEFAULTS}
-    return {
-        key: ConfigEntry(name, node[name], KEYED)
-        for spelling in names
-        for key, name in spelling.items()
-        if node[name]
-    }
+    entries = {}
+    if old := node["master_start_timeout"]:  # the former name, which the present one overrides
+        entries["primary_start_timeout"] = ConfigEntry("master_start_timeout", old, KEYED)
+    for name in DEFAULTS:
+        if node[name]:
+            entries[name] = ConfigEntry(name, node[name], KEYED)
+    return entries
 
 
 def _parse_strictly(draft: Draft, document: ConfigDocument) -> Mapping[str, object]:
@@ -111,7 +111,8 @@ def _read_member(
 ) -> Draft:
     node = document.root
     draft = Draft.of("patroni", document, printable(node["scope"].text), node.location)
-    draft.variant, draft.cluster = _find_store(node), _identify_cluster(node)
+    draft.variant = _find_store(node)
+    draft.cluster = _identify_cluster(node)
     draft.identities["name"] = node["name"]
     for section in ("restapi", "postgresql"):
         key = "connect_address" if node[section]["connect_address"] else "listen"
@@ -126,7 +127,8 @@ def _read_member(
     creator = next((file for file in (document, *cluster) if "bootstrap" in file.root.keys), None)
     dynamic = ConfigNode()
     if live:
-        live.used, dynamic = True, live.root
+        live.used = True
+        dynamic = live.root
     elif creator:
         dynamic = creator.root["bootstrap"]["dcs"]
         draft.notes.append(
@@ -192,36 +194,49 @@ def _complete(
     for key, usual in DEFAULTS.items():
         _read_setting(draft, key, entries.get(key), usual)
     _read_watchdog(draft, (member or ConfigNode())["watchdog"]["mode"], watchdog)
-    templates = [key for key in _TIMERS if _is_template(dynamic[key])]  # which an option has to replace
-    dynamic = ConfigNode(keys={key: node for key, node in dynamic.keys.items() if key not in templates})
-    tree = ConfigNode(
-        keys={"ttl": ConfigNode("30")} | {key: node for key, node in dynamic.keys.items() if node}
-    )
-    if member:
-        bootstrap = replace(member["bootstrap"], keys=member["bootstrap"].keys | {"dcs": dynamic})
-        tree = ConfigNode(keys=member.keys | {"bootstrap": bootstrap})
+    tree = _build_file(dynamic, member)
     try:
-        content = _to_python(tree) | ({"tags": tags} if tags else {})
+        content = _to_python(tree)
+        if tags:
+            content["tags"] = tags
         written = dict(read_config(content, ("store",), is_parsed_file=True)["config"].written)
     except ValueError as error:
-        unread = (
-            entry.node.location for key, entry in entries.items() if key in _TIMERS and not entry.node.count
-        )
-        return draft.refuse(
-            "invalid" if isinstance(error, Rejected) else "unsupported", str(error), next(unread, None)
-        )
+        status: Status = "invalid" if isinstance(error, Rejected) else "unsupported"
+        return draft.refuse(status, str(error), _find_unread_timer(entries))
     draft.notes += written.pop("notices")
     tags = written.get("tags", {})
     for tag in ("nofailover", "nosync"):
         if member and tags.get(tag):
             draft.report("member-tagged", member["tags"][tag].location, tag=tag)
-    draft.barred = int(tags.get("nofailover", tags.get("failover_priority", 1) <= 0))
-    draft.config = json.dumps(
-        {key: value for key, value in written.items() if key not in STORES}, sort_keys=True
-    )
+    draft.never_promoted = int(tags.get("nofailover", tags.get("failover_priority", 1) <= 0))
+    without_store = {key: value for key, value in written.items() if key not in STORES}
+    draft.config = json.dumps(without_store, sort_keys=True)
     parameters = dynamic["postgresql"]["parameters"].keys | tree["postgresql"]["parameters"].keys
     draft.verify = lambda draft: _verify(draft, ConfigNode(keys=parameters))
     return draft
+
+
+def _build_file(dynamic: ConfigNode, member: ConfigNode | None) -> ConfigNode:
+    """Return the file that the protocol's reader gets: a member's with these settings, or only those."""
+    literal = dict(dynamic.keys)
+    for key in _TIMERS:
+        if _is_template(dynamic[key]):  # an option has to replace it
+            del literal[key]
+    if member:
+        bootstrap = replace(
+            member["bootstrap"], keys=member["bootstrap"].keys | {"dcs": ConfigNode(keys=literal)}
+        )
+        return ConfigNode(keys=member.keys | {"bootstrap": bootstrap})
+    written = {key: node for key, node in literal.items() if node}
+    return ConfigNode(keys={"ttl": ConfigNode("30")} | written)
+
+
+def _find_unread_timer(entries: dict[str, ConfigEntry]) -> Location | None:
+    """Return the line of the first timer that is not a whole number above zero."""
+    for key, entry in entries.items():
+        if key in _TIMERS and not entry.node.count:
+            return entry.location
+    return None
 
 
 def _verify(draft: Draft, parameters: ConfigNode) -> None:

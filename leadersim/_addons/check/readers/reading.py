@@ -52,12 +52,22 @@ def read(
             beside a file.
     """
     statements = [Statement.parse(text) for text in options.settings if not text.startswith(ACCEPT)]
-    names = [os.fspath(path) for path in paths]
-    # Whoever means a folder `kubernetes` must not get a pass on the defaults.
-    systems = [name for name in names if name in SYSTEMS and not os.path.lexists(name)]
-    files = read_files(name for name in names if name not in systems)
-    metrics = {file: scrape for file in files if (scrape := _read_metrics(file))}
-    files = [file for file in files if file not in metrics]
+    systems = []
+    file_names = []
+    for path in paths:
+        name = os.fspath(path)
+        # Whoever means a folder `kubernetes` must not get a pass on the defaults.
+        if name in SYSTEMS and not os.path.lexists(name):
+            systems.append(name)
+        else:
+            file_names.append(name)
+    metrics = []
+    files = []
+    for file in read_files(file_names):
+        if scrape := _read_metrics(file):
+            metrics.append(scrape)
+        else:
+            files.append(file)
     if systems and files:
         raise UserError(f"the name {systems[0]} stands in place of a file; pass one or the other")
     try:
@@ -70,12 +80,12 @@ def read(
         drafts.append(SYSTEMS[name](Draft.of(name, empty)))
     clusters = group_members(drafts)
     assign_statements(clusters, statements, is_strict=not errors)
-    findings = [
-        FileFinding("unreadable-file", {"reason": f"{reason}."}, location=location)
-        for location, reason in (error.args for error in errors)
-    ]
+    findings = []
+    for unread in errors:
+        location, reason = unread.args
+        findings.append(FileFinding("unreadable-file", {"reason": f"{reason}."}, location=location))
     elections = tuple(complete(members, options) for members in clusters)
-    return ParsedFiles(elections, tuple(metrics.values()), tuple(findings), options)
+    return ParsedFiles(elections, tuple(metrics), tuple(findings), options)
 
 
 def _read_metrics(file: InputFile) -> EtcdMetrics | None:
@@ -88,17 +98,30 @@ def _read_metrics(file: InputFile) -> EtcdMetrics | None:
 
 def _read_drafts(files: list[InputFile]) -> tuple[list[Draft], list[Unreadable]]:
     """Return the members of all elections in the order of the files, and what was not read."""
-    documents = [document for file in files for document in file.documents]
-    objects = [document for document in documents if document.root["kind"] and document.syntax == "tree"]
-    others = [document for document in documents if document not in objects]
+    objects = []  # of Kubernetes
+    others = []
+    for file in files:
+        for document in file.documents:
+            if document.root["kind"] and document.syntax == "tree":
+                objects.append(document)
+            else:
+                others.append(document)
     manifests = Manifests(objects)
     controllers = kubernetes.read(manifests)
     errors = list(find_unread(manifests, controllers))
-    drafts = [*controllers.values(), *(draft for reader in _READERS for draft in reader(others))]
-    used = [draft.document for draft in drafts] + [document for document in documents if document.used]
+    drafts = list(controllers.values())
+    for reader in _READERS:
+        drafts += reader(others)
+
+    # A file that adds nothing is an error, or the check would seem to cover it.
+    used = {draft.document for draft in drafts}
+    used.update(document for document in objects + others if document.used)
     if controllers or errors:  # any object may belong to a workload, as a role or a Service does
-        used += objects
-    errors += [_explain_file(file) for file in files if file.errors or set(used).isdisjoint(file.documents)]
+        used.update(objects)
+    for file in files:
+        if file.errors or used.isdisjoint(file.documents):
+            errors.append(_explain_file(file))
+
     order = [file.name for file in files]
     drafts.sort(key=lambda draft: (order.index(draft.document.location.file), draft.location.line))
     return drafts, errors

@@ -13,7 +13,8 @@ from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
-from leadersim._addons.check.election import FileSetting
+from analysis.grouping import group_by
+from leadersim._addons.check.election import FileSetting, Location
 from leadersim._addons.check.readers.documents import (
     ConfigDocument,
     ConfigEntry,
@@ -76,6 +77,7 @@ _SERVER = re.compile(
 )
 _NAMES = {key: usual.name for key, usual in OF_SENTINEL.items()}
 _INCLUDES_MAX = 3
+_DEFAULT_PORT = "26379"
 _DIRECTIVES_OF_SERVER = {
     "min_replicas_to_write": {"min-replicas-to-write": "0"},
     "min_replicas_max_lag": {"min-replicas-max-lag": "10"},
@@ -165,12 +167,12 @@ def _split(line: ConfigNode) -> list[ConfigNode]:
 
 
 def _parse_directives(lines: Iterable[ConfigNode]) -> Directives:
-    split = (_split(line) for line in lines if re.match(r"[A-Za-z-]+\s", line.text))
-    return {
-        _normalise(words[0].text): ConfigEntry(words[0].text.lower(), words[1], SPACED)
-        for words in split
-        if words[1:]
-    }
+    directives = {}
+    for line in lines:
+        if re.match(r"[A-Za-z-]+\s", line.text) and len(words := _split(line)) > 1:
+            name = words[0].text.lower()
+            directives[_normalise(name)] = ConfigEntry(name, words[1], SPACED)
+    return directives
 
 
 def _find_statements(lines: list[ConfigNode]) -> Iterator[list[ConfigNode]]:
@@ -180,14 +182,16 @@ def _find_statements(lines: list[ConfigNode]) -> Iterator[list[ConfigNode]]:
             yield words[1:]
 
 
+def _is_monitor(words: list[ConfigNode]) -> bool:
+    return words[0].text.lower() == "monitor"
+
+
 def _group_by_master(
     statements: list[list[ConfigNode]],
 ) -> tuple[dict[str, list[list[ConfigNode]]], list[ConfigNode]]:
     """Return the directives of each master, and apart from them the names that are surely not monitored."""
-    masters: dict[str, list[list[ConfigNode]]] = {}
-    for words in statements:
-        masters.setdefault(words[1].text, []).append(words)
-    monitored = {words[1].text for words in statements if words[0].text.lower() == "monitor"}
+    masters = group_by(statements, lambda words: words[1].text)
+    monitored = {words[1].text for words in statements if _is_monitor(words)}
     if not monitored or any(is_placeholder(words[1]) for words in statements):
         return masters, []
     strays = [masters.pop(master)[0][1] for master in list(masters) if master not in monitored]
@@ -199,40 +203,52 @@ def _read_masters(
 ) -> Iterator[Draft]:
     statements = list(_find_statements(text))
     directives = _parse_directives(text)
+    include = directives.get("include")
     masters, strays = _group_by_master(statements)
-    knows_masters = "include" not in directives and not any(is_placeholder(words[1]) for words in statements)
-    rejections = [
-        (reason, line.location)
-        for line in text
-        if (reason := _explain_rejection(line, masters if knows_masters else None))
-    ]
+    knows_masters = not include and not any(is_placeholder(words[1]) for words in statements)
+    rejection = _find_rejection(text, masters if knows_masters else None)
     for master, lines in masters.items():
         name = printable(master).strip(".")
         draft = Draft.of("sentinel", document, name, lines[0][0].location)
+        monitors = list(filter(_is_monitor, lines))
         # Sentinels find each other through their master, so one name for two servers is two clusters.
-        address = next((words[2:4] for words in lines if words[0].text.lower() == "monitor"), [])
-        draft.cluster = (master, *(word.text for word in address))
+        draft.cluster = (master, *_get_address(monitors))
         entries = _read_options(draft, lines)
         if strays:
             fix = f"replace {printable(strays[0].text)} with a name that is monitored, such as {name}"
             draft.refuse("invalid", f"{_NO_SUCH_MASTER}; {fix}", strays[0].location)
-        elif sum(words[0].text.lower() == "monitor" for words in lines) > 1:
+        elif len(monitors) > 1:
             draft.refuse("invalid", 'Sentinel rejects a second `sentinel monitor` ("Duplicate master name")')
-        elif rejections:
-            draft.refuse("invalid", *rejections[0])
+        elif rejection:
+            draft.refuse("invalid", *rejection)
         _refuse_repeated_ids(draft, lines)
         _count_known(draft, lines)
         if not draft.voters and "bind" in directives:
-            port = directives["port"].node.text if "port" in directives else "26379"
+            port = directives["port"].node.text if "port" in directives else _DEFAULT_PORT
             draft.voters = [(port, parse_host(directives["bind"].node.text))]
         _read_identities(draft, text, directives)
         _read_sentinel(draft, entries, name or "NAME")
         _read_servers(draft, servers)
-        if include := directives.get("include"):
+        if include:
             # Only `sentinel monitor` sets the quorum, and Sentinel rejects a second one.
             for key in OF_SENTINEL.keys() - {"quorum"}:
                 _require_if_overridden(draft, key, entries.get(key), include)
         yield draft
+
+
+def _get_address(monitors: list[list[ConfigNode]]) -> list[str]:
+    """Return the host and the port in the first `monitor NAME HOST PORT QUORUM`, if there is one."""
+    if not monitors:
+        return []
+    return [word.text for word in monitors[0][2:4]]
+
+
+def _find_rejection(text: list[ConfigNode], masters: Container[str] | None) -> tuple[str, Location] | None:
+    """Return the reason and the place of the first line with which Sentinel does not start."""
+    for line in text:
+        if reason := _explain_rejection(line, masters):
+            return reason, line.location
+    return None
 
 
 def _explain_rejection(line: ConfigNode, masters: Container[str] | None) -> str:
@@ -287,7 +303,7 @@ def _read_identities(draft: Draft, text: list[ConfigNode], directives: Directive
 def _read_announced_address(draft: Draft) -> None:
     """Add the address that a sentinel puts into its hello messages."""
     written = draft.listeners
-    port = "26379"
+    port = _DEFAULT_PORT
     for name in ("tls-port", "port", "announce-port"):  # the last one counts, and 0 turns one off
         if name in written and written[name].text != "0":
             port = written[name].text
@@ -348,8 +364,8 @@ def _read_servers(draft: Draft, servers: list[Directives]) -> None:
         for name, stock in defaults.items():
             _compare_servers(draft, servers, key, name, stock)
     priorities = [found["replica-priority"] for found in servers if "replica-priority" in found]
-    draft.barred = sum(priority.node.text == "0" for priority in priorities)
-    if servers and draft.barred == len(servers):
+    draft.never_promoted = sum(priority.node.text == "0" for priority in priorities)
+    if servers and draft.never_promoted == len(servers):
         reason = "no server with replica-priority 0 is promoted; also pass the file of one that may be"
         draft.refuse("unsupported", reason, priorities[0].location)
     for name, stock in _NOT_SIMULATED.items():

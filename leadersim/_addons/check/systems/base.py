@@ -32,7 +32,7 @@ without a stale leader."""
 
 TIMES = ("failover_time", "graceful_stop")
 """The groups of figures that are percentiles of a failover time."""
-HARMS = ("outage", "lost_writes", "lost_write_period")
+IMPACTS = ("outage", "lost_writes", "lost_write_period")
 """The groups of figures that are the worst run of a fault."""
 LIMITS = ("survives", "no_split_brain")
 """The groups of figures that are the size of a fault. Of these, more is better."""
@@ -83,7 +83,7 @@ class FigureName(NamedTuple):
     """The name of a figure, which users write as `survives.pause` or `failover_time.p99`.
 
     Attributes:
-        group: What is measured. It is one of `TIMES`, `HARMS` or `LIMITS`.
+        group: What is measured. It is one of `TIMES`, `IMPACTS` or `LIMITS`.
         subject: The percentile of a time, or else the fault.
     """
 
@@ -236,7 +236,12 @@ class System(ABC):
 
     @abstractmethod
     def cases(self) -> list[FaultCase]:
-        """Return the faults of fixed size. The first is the failure that `failover_time` is about."""
+        """Return the faults of fixed size. The first is the `main_case`."""
+
+    @property
+    def main_case(self) -> FaultCase:
+        """The failure that `failover_time` is about."""
+        return self.cases()[0]
 
     @abstractmethod
     def runs(self, case: FaultCase) -> int:
@@ -298,20 +303,20 @@ class System(ABC):
 
     def figure_names(self) -> list[FigureName]:
         """Return the figures that requirements and comparisons can name, such as `survives.pause`."""
-        return [
-            *(FigureName("failover_time", name) for name in self.statistics(self.cases()[0])),
-            *(FigureName("graceful_stop", name) for name in self.statistics(FaultCase("graceful_stop"))),
-            *(
-                FigureName("survives", fault)
-                for fault in self.faults
-                if "survives" in self.limit_kinds(fault)
-            ),
-        ]
+        names = [FigureName("failover_time", name) for name in self.statistics(self.main_case)]
+        names += [FigureName("graceful_stop", name) for name in self.statistics(FaultCase("graceful_stop"))]
+        names += [FigureName("survives", fault) for fault in self.survivable_faults]
+        return names
+
+    @property
+    def survivable_faults(self) -> list[str]:
+        """The faults of which the largest size that a leader survives is measured."""
+        return [fault for fault in self.faults if "survives" in self.limit_kinds(fault)]
 
     @property
     def failover_figures(self) -> list[FigureName]:
         """The names of the typical failover time and of a slow one."""
-        return [FigureName("failover_time", name) for name in self.statistics(self.cases()[0])[:2]]
+        return [FigureName("failover_time", name) for name in self.statistics(self.main_case)[:2]]
 
     def inconclusive_reason(self, figure: FigureName) -> str:
         """Return a sentence on why a figure may not be that of the real system, if there is a reason."""

@@ -91,9 +91,8 @@ class CoordinationSystem(System):
         is_drift = case.fault == "clock_drift"
         hold_ns = (4 if is_drift else 2) * self.timeout_ns
         slow_ns = self.fsync if isinstance(self.fsync, int) else 0
-        first_ns, last_ns = (
-            at_ns + 10 * self.rtt_ns + 4 * slow_ns + self.setup_ns for at_ns in self.window_ns
-        )
+        startup_ns = 10 * self.rtt_ns + 4 * slow_ns + self.setup_ns
+        first_ns, last_ns = (at_ns + startup_ns for at_ns in self.window_ns)
         fault = FAULTS[case.fault].sized(case.size)
         values = self.environment()
         if "degrade" in fault:
@@ -184,5 +183,5 @@ class LeaseSystem(CoordinationSystem):
 
     def figure_names(self) -> list[FigureName]:
         """Add the sizes of faults up to which a single leader is guaranteed."""
-        faults = [fault for fault in self.faults if "survives" in self.limit_kinds(fault)]
-        return [*super().figure_names(), *(FigureName("no_split_brain", fault) for fault in faults)]
+        guarantees = [FigureName("no_split_brain", fault) for fault in self.survivable_faults]
+        return super().figure_names() + guarantees

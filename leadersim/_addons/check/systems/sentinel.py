@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import Any
 
 from leadersim._addons.check.systems.base import (
-    HARMS,
+    IMPACTS,
     Alternative,
     FaultCase,
     FaultRow,
@@ -143,7 +143,7 @@ class RedisSentinel(DatabaseSystem):
 
     def switches_behind(self, figure: FigureName) -> list[str]:
         """Return the safeguards in `redis.conf`, for outages and lost writes."""
-        if figure.group not in HARMS:
+        if figure.group not in IMPACTS:
             return []
         keys = ["min_replicas_to_write"]
         if self.values["min_replicas_to_write"]:
