@@ -140,7 +140,7 @@ def check_run(
         # A problem that the user expects no longer fails the run, but the verdict still calls it unsafe.
         is_unsafe = any(default.is_unsafe and _replaces(expectation, default) for default in built_in)
         # Under `stale_writes: 2`, another seed can make up for a run with 0, but not for one with 3.
-        has_too_few = demands_harm(expectation) and (check.observed or 0) <= expectation.value
+        has_too_few = expects_problem(expectation) and (check.observed or 0) <= expectation.value
         checks.append(check._replace(is_unsafe=is_unsafe, one_seed_suffices=has_too_few))
     return checks
 
@@ -325,7 +325,7 @@ def _problem_of(metric: str) -> str:
     return metric if metric.startswith(_VIOLATIONS) else METRICS[metric].harm
 
 
-def demands_harm(expectation: Expectation) -> bool:
+def expects_problem(expectation: Expectation) -> bool:
     """Return whether an expectation asks for a problem or an anomaly, as `stale_writes: ">= 1"` does."""
     is_problem = bool(_problem_of(expectation.metric)) or expectation.metric.startswith(ANOMALY_PREFIX)
     return is_problem and expectation.demands_presence
@@ -344,7 +344,7 @@ def check_condition(metrics: Metrics, expectation: Expectation, kind: Kind = "ex
     name = expectation.metric
     observed = metrics.observe(name)
     is_lower_threshold = expectation.operator in (">", ">=") and expectation.demands_presence
-    wants_more = is_lower_threshold and not demands_harm(expectation)
+    wants_more = is_lower_threshold and not expects_problem(expectation)
     is_minimum = wants_more or name in HIGHER_IS_BETTER
     check = CheckResult(expectation.name, kind, "ok", expectation.text, is_minimum=is_minimum)
     if name in TIMES_OF_REPLACEMENT and expectation.is_limit:

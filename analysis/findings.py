@@ -345,7 +345,7 @@ def _describe_waits(facts: Facts) -> str:
 
 def _find_caveats(facts: Facts) -> Iterator[Finding]:
     """Yield the known limitations of the model, faults that did little, and outages that may go unseen."""
-    yield from map(model_limit, facts.end.deviations)
+    yield from map(report_limitation, facts.end.deviations)
     for note in facts.end.notes:
         yield Finding("fault-effect", {"notice": note})
     if not facts.has_workload and (served_ns := _measure_partitioned_service_ns(facts)):
@@ -375,7 +375,7 @@ def _measure_partitioned_service_ns(facts: Facts) -> int:
     return served_ns
 
 
-def model_limit(deviation: MetLimitation) -> Finding:
+def report_limitation(deviation: MetLimitation) -> Finding:
     """Return the warning of one of `RunEnded.deviations`."""
     fields = {"name": deviation.name, "notice": deviation.warning, "hides": deviation.hides}
     return Finding(MODEL_LIMIT, fields)

@@ -251,7 +251,7 @@ class ScenarioFile(pytest.File):
 
     def collect(self) -> Iterator[pytest.Item]:
         """Yield an item for each seed, or one for all of them if a check depends on them all."""
-        from analysis.checks import demands_harm
+        from analysis.checks import expects_problem
         from sim.errors import UserError
         from sim.trace.expectation import default_runs
         from sim.untrusted.file_kinds import FileKind, detect_file_kind
@@ -266,7 +266,7 @@ class ScenarioFile(pytest.File):
             raise self.CollectError(str(error)) from None
         seeds = _requested_seeds(self.config)
         percentiles = [condition.percentile for condition in scenario.expect if condition.percentile]
-        depends_on_chance = any(map(demands_harm, scenario.expect)) or any(f.rate for f in scenario.faults)
+        depends_on_chance = any(map(expects_problem, scenario.expect)) or any(f.rate for f in scenario.faults)
         if percentiles or (depends_on_chance and len(seeds or ()) > 1):
             seeds = seeds or range(default_runs(percentiles))
             sweep = partial(leadersim.sweep, source, seeds=seeds, jobs=1)

@@ -46,7 +46,7 @@ from analysis.plots.style import (
     tint,
     truncate,
 )
-from analysis.render.lanes import LaneSegment, first_anomalies, outages, parts, roles, strikes
+from analysis.render.lanes import LaneSegment, first_anomalies, list_fault_occurrences, outages, parts, roles
 from analysis.render.lanes.data import Period
 from analysis.tables.per_run import Source, sweeps
 from protocols.api import SECOND
@@ -171,7 +171,9 @@ def _label(noun: str, duration_ns: int, has_ended: bool) -> list[str]:
 
 
 def _build_fault_rows(facts: Facts) -> Iterator[_Row]:
-    by_name = group_by(strikes(facts.run.records), lambda fault: fault.description or fault.noun)
+    by_name = group_by(
+        list_fault_occurrences(facts.run.records), lambda fault: fault.description or fault.noun
+    )
     for name, faults in by_name.items():
         bars = []
         for fault in faults:

@@ -35,8 +35,8 @@ from leadersim._explain.mitigations import (
     Mitigation,
     choose_stretch,
     list_findings_without_allowances,
+    measure_costs,
     mitigations,
-    priced,
 )
 from leadersim._explain.stretching import stretch_faults
 from leadersim._run.loading import from_dict
@@ -548,9 +548,9 @@ def _try_mitigations(
             continue
         end_s += work_s() - start_s  # these long runs must not displace other candidates
         if is_stopgap:
-            stopgaps[priced(mitigation, scenario)] = factor
+            stopgaps[measure_costs(mitigation, scenario)] = factor
         else:
-            effective[priced(mitigation, scenario)] = runs
+            effective[measure_costs(mitigation, scenario)] = runs
     return effective, stopgaps, tuple(tried.values()), tuple(untried)
 
 
@@ -573,7 +573,7 @@ def _find_improvements(
             if counts := reruns.measure_improvement(changed(case, *change.settings), is_advisable, end_s):
                 found[change] = counts
     ranked = sorted(found, key=lambda change: Fraction(*found[change]))
-    return {priced(change, scenario): found[change] for change in ranked}
+    return {measure_costs(change, scenario): found[change] for change in ranked}
 
 
 def _goes_further(

@@ -211,7 +211,7 @@ def _measure_growth(old: Any, new: Any) -> int:
     return growth
 
 
-def priced(mitigation: Mitigation, scenario: Scenario) -> Mitigation:
+def measure_costs(mitigation: Mitigation, scenario: Scenario) -> Mitigation:
     """Return a mitigation with the harm that it leaves in the scenario's run, and with its measured costs."""
     changed = load(scenario, mitigation.settings)
     mitigation = _with_cost_of_timeouts(mitigation, scenario, changed)

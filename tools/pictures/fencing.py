@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import leadersim
-from analysis.render.lanes import strikes
+from analysis.render.lanes import list_fault_occurrences
 from protocols.api import SECOND
 from sim.trace.records import WriteReachedStore
 from tools.pictures.svg import HERE, render
@@ -15,7 +15,7 @@ def draw() -> str:
     if any(check.outcome != "ok" for check in run.verdict.checks if check.kind != "harm"):
         raise RuntimeError(f"the run no longer shows what the captions say:\n{run}")
     old, new = run.leaderships.itertuples()
-    (partition,) = strikes(run.records)
+    (partition,) = list_fault_occurrences(run.records)
     (split,) = run.split_brain.itertuples()
     return render(
         "fencing",

@@ -9,10 +9,10 @@ from analysis.render.lanes.data import (
     LaneSegment,
     build_drawing,
     first_anomalies,
+    list_fault_occurrences,
     outages,
     parts,
     roles,
-    strikes,
 )
 
 __all__ = [
@@ -21,8 +21,8 @@ __all__ = [
     "LaneSegment",
     "build_drawing",
     "first_anomalies",
+    "list_fault_occurrences",
     "outages",
     "parts",
     "roles",
-    "strikes",
 ]

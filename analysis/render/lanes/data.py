@@ -209,7 +209,7 @@ class FaultOccurrence:
     to_ns: int
 
 
-def strikes(records: Sequence[Record]) -> list[FaultOccurrence]:
+def list_fault_occurrences(records: Sequence[Record]) -> list[FaultOccurrence]:
     """Return the occurrences of faults in order. A partition is shown on the nodes that lost most links."""
     lost: dict[int, Counter[str]] = {}
     for record in records:
@@ -337,7 +337,7 @@ def _draw_owners(facts: Facts, places: _Places) -> _Rows:
 
 
 def _draw_faults(records: Sequence[Record], lane: _LaneNumbers) -> _Rows:
-    for fault in strikes(records):
+    for fault in list_fault_occurrences(records):
         lanes = [lane[node] for node in fault.nodes if node in lane]
         yield [fault.number, fault.noun, fault.description, lanes, *_times(fault)]
 

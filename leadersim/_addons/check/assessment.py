@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import Literal
 
 from analysis.checks import would_matter
-from analysis.findings import model_limit
+from analysis.findings import report_limitation
 from analysis.render.finding import MODEL_LIMIT
 from leadersim._addons.check import rules
 from leadersim._addons.check.deployment import Deployment, deployments_of
@@ -241,7 +241,7 @@ def _measure(runner: ExperimentRunner, found: Assessment, deployment: Deployment
     # Each battery meets some limit of the model, which its screen lists. Those behind a verdict are findings.
     decisive = {name: () for name in system.failover_figures if name in wanted} | required
     for deviation in measure(runner, system, decisive).deviations:
-        findings.append(deployment.finding(MODEL_LIMIT, **model_limit(deviation).fields))
+        findings.append(deployment.finding(MODEL_LIMIT, **report_limitation(deviation).fields))
     for requirement in requirements:
         if found.verdicts[requirement]:
             _reopen_if_beyond_model(runner, found, deployment, requirement)

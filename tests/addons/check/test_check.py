@@ -91,7 +91,7 @@ def test_scenarios_of_two_checks_are_never_mixed(run: Run) -> None:
 
     # One replica has no machine-dead.yaml, and each of two elections has a subfolder.
     assert run("kubernetes", "--members", "1", "-o", "a.md", "-o", "out")[0] == 2
-    Path("b.yaml").write_text(deployment("cart"))
+    Path("b.yaml").write_text(timed_deployment("cart"))
     with pytest.raises(UserError, match="earlier check"):
         leadersim.check(["a.yaml", "b.yaml"]).save("out")
     assert (read_folder("out"), Path("a.md").exists()) == (before, False)

@@ -12,7 +12,14 @@ from analysis.examples import split_brain, three_elections
 from analysis.measures.outage_reasons import OutageReason
 from analysis.render.downtime import REASONS
 from analysis.render.finding import Finding
-from analysis.render.lanes import build_drawing, first_anomalies, outages, parts, roles, strikes
+from analysis.render.lanes import (
+    build_drawing,
+    first_anomalies,
+    list_fault_occurrences,
+    outages,
+    parts,
+    roles,
+)
 from analysis.render.lanes.messages import HIDDEN, messages
 from leadersim import run
 from protocols.api import MS
@@ -41,7 +48,7 @@ def test_a_lane_has_the_colour_of_the_leader_that_a_node_knows() -> None:
 
 def test_a_cut_strikes_the_side_that_lost_the_most() -> None:
     """A partition names every node; only n1 lost its links to all others."""
-    (cut,) = strikes(split_brain().records)
+    (cut,) = list_fault_occurrences(split_brain().records)
 
     assert (cut.noun, cut.nodes, cut.from_ns, cut.to_ns) == ("partition", ("n1",), 5000 * MS, 8000 * MS)
 

@@ -11,7 +11,7 @@ import pytest
 
 import leadersim
 from leadersim import explain, run
-from leadersim._explain.mitigations import Mitigation, likely_mitigations, mitigations, priced
+from leadersim._explain.mitigations import Mitigation, likely_mitigations, measure_costs, mitigations
 from leadersim._run.loading import from_dict
 from protocols import registry
 from protocols.api import SECOND, Assumptions, parameter
@@ -186,7 +186,7 @@ def test_a_shorter_timeout_is_priced_by_the_pause_that_deposes_a_leader() -> Non
     """A lease that is renewed after a third of its time survives at least the other two thirds."""
     present = paused_scenario(name="lock-server", ttl="12s", overrides=("duration=2min",))
     halved = next(each for each in mitigations(present) if each.settings == ("protocol.ttl=6s",))
-    after_s, before_s = map(float, re.findall(r"([\d.]+) s", priced(halved, present).cost))
+    after_s, before_s = map(float, re.findall(r"([\d.]+) s", measure_costs(halved, present).cost))
 
     assert 4 <= after_s <= 6
     assert 8 <= before_s <= 12
@@ -197,7 +197,7 @@ def test_the_harm_that_a_mitigation_leaves_is_observed() -> None:
     """The pause of 12 s outlasts a lease of 6 s, so that the leader writes late, but not one of 1 min."""
     work = ("duration=2min", "workload.rate=1/s", "workload.work=990ms")
     present = paused_scenario(name="lock-server", ttl="5s", overrides=work)
-    short, long = (priced(Mitigation((f"protocol.ttl={ttl}",), ""), present) for ttl in ("6s", "1min"))
+    short, long = (measure_costs(Mitigation((f"protocol.ttl={ttl}",), ""), present) for ttl in ("6s", "1min"))
 
     assert short.remaining == ("stale writes",)
     assert long.remaining == ()
@@ -223,7 +223,7 @@ def test_the_cost_has_the_downtime_that_a_mitigation_adds() -> None:
         "faults": [{"at": "5s", "crash": "n2", "for": "10s"}],
     }
     waiting, harmless = (
-        priced(Mitigation((setting,), "?"), from_dict(values))
+        measure_costs(Mitigation((setting,), "?"), from_dict(values))
         for setting in ("protocol.wait_replicas=1", "protocol.parallel_syncs=2")
     )
 
