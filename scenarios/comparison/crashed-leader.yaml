@@ -3,12 +3,11 @@ schema: 3
 name: crashed-leader
 title: The leader crashes
 description: >-
-  The leader crashes, and does not come back. The timeout decides how soon it is replaced. Raft adds a
-  random wait to it, which is a setting, whereas a lease or a session is already partly used up.
+  This is the baseline of the comparison. The leader crashes and does not come back.
 warm_up: auto
-duration: 30s
+duration: 15s
 protocol: {name: raft, nodes: 3, timeout: 4s, pre_vote: true, check_quorum: true}
 network: {latency: 2ms}
-workload: {name: database-primary, rate: 2/s, fenced: true}
+workload: {name: database-primary, clients: 1, arrival: steady, rate: 5/s, work: 100ms, fenced: true}
 faults:
-  - {at: 1s..5s, crash: leader}
+  - {at: 1s, crash: leader}

@@ -1,14 +1,13 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 3
 name: high-latency
-title: The leader crashes on a slow network
+title: The leader crashes, and latency is 100 ms
 description: >-
-  The leader crashes, and every message is slow, as between continents. An election takes a few round
-  trips, which matter only if the timeout is not much longer.
+  The same as crashed-leader, except that every message takes 100 ms instead of 2 ms.
 warm_up: auto
-duration: 30s
+duration: 15s
 protocol: {name: raft, nodes: 3, timeout: 4s, pre_vote: true, check_quorum: true}
 network: {latency: 100ms}
-workload: {name: database-primary, rate: 2/s, fenced: true}
+workload: {name: database-primary, clients: 1, arrival: steady, rate: 5/s, work: 100ms, fenced: true}
 faults:
-  - {at: 1s..5s, crash: leader}
+  - {at: 1s, crash: leader}

@@ -1,14 +1,14 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 3
 name: partitioned-leader
-title: The leader is isolated
+title: The leader is partitioned, but not from its clients or store
 description: >-
-  The leader reaches nobody for 15 s. TCP delivers its last write when the network heals, so a store
-  needs fencing even if the leader steps down in time.
+  The same as crashed-leader, except that the leader keeps running, and loses contact with its peers and the
+  lock service. It can still reach its clients and any external store.
 warm_up: auto
-duration: 30s
+duration: 15s
 protocol: {name: raft, nodes: 3, timeout: 4s, pre_vote: true, check_quorum: true}
 network: {latency: 2ms}
-workload: {name: database-primary, rate: 2/s, work: 450ms, fenced: true}
+workload: {name: database-primary, clients: 1, arrival: steady, rate: 5/s, work: 100ms, fenced: true}
 faults:
-  - {at: 1s..5s, isolate: leader, for: 15s}
+  - {at: 1s, partition: [leader, others]}

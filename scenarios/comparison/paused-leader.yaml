@@ -1,14 +1,14 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 3
 name: paused-leader
-title: The leader is paused
+title: The leader pauses for 12 s
 description: >-
-  The leader is paused for 20 s, usually between checking that it leads and writing. No election can
-  stop that write, so a store needs fencing. Raft's own log refuses it.
+  The same as crashed-leader, except that the leader is only paused, as by a long garbage collection, and
+  resumes after 12 s.
 warm_up: auto
-duration: 30s
+duration: 15s
 protocol: {name: raft, nodes: 3, timeout: 4s, pre_vote: true, check_quorum: true}
 network: {latency: 2ms}
-workload: {name: database-primary, rate: 2/s, work: 450ms, fenced: true}
+workload: {name: database-primary, clients: 1, arrival: steady, rate: 5/s, work: 100ms, fenced: true}
 faults:
-  - {at: 1s..5s, pause: leader, for: 20s}
+  - {at: 1s, pause: leader, for: 12s}

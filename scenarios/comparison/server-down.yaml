@@ -1,14 +1,14 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 3
 name: server-down
-title: The leading server, or the only database, is down
+title: Raft's leader, the lease's only database or 1 of 3 ZooKeeper servers is down for 12 s
 description: >-
-  Raft's leader, the lease's only database or the leader of ZooKeeper's three servers is down for 20 s.
-  A majority carries on, and a single database cannot.
+  The server that decides who leads crashes, and restarts after 12 s. For Raft that is the leader itself.
+  For the lease it is the only database, and for ZooKeeper it is the leader of the three servers.
 warm_up: auto
-duration: 30s
+duration: 15s
 protocol: {name: raft, nodes: 3, timeout: 4s, pre_vote: true, check_quorum: true}
 network: {latency: 2ms}
-workload: {name: database-primary, rate: 2/s, fenced: true}
+workload: {name: database-primary, clients: 1, arrival: steady, rate: 5/s, work: 100ms, fenced: true}
 faults:
-  - {at: 1s..5s, crash: service leader, for: 20s}
+  - {at: 1s, crash: service leader, for: 12s}
