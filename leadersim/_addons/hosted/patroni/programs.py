@@ -144,18 +144,14 @@ class Popen:
 
     def _pg_controldata(self, server: Postgres, arguments: list[str]) -> None:
         database = server.database
-        recovery_offset = 0
-        recovery_timeline = 0
-        if "recovery" in database.state:
-            recovery_offset = database.position.offset
-            recovery_timeline = len(database.position.history)
+        in_recovery = "recovery" in database.state
         fields = {
             "Database system identifier": sql.SYSTEM_ID,
             "Database cluster state": database.state,
             "Latest checkpoint location": lsn(database.checkpoint.offset),
             "Latest checkpoint's TimeLineID": len(database.checkpoint.history),
-            "Minimum recovery ending location": lsn(recovery_offset),
-            "Min recovery ending loc's timeline": recovery_timeline,
+            "Minimum recovery ending location": lsn(database.position.offset if in_recovery else 0),
+            "Min recovery ending loc's timeline": len(database.position.history) if in_recovery else 0,
             "wal_log_hints setting": "on" if database.wal_log_hints else "off",
             "Data page checksum version": int(has_checksums(server.parameters)),
             **{f"max_{name} setting": limit for name, limit in _LIMITS.items()},
