@@ -22,6 +22,7 @@ def parameter(
     minimum: int | float | None = None,
     choices: Sequence[str] = (),
     *,
+    one_of: Sequence[str] = (),
     kind: ParameterKind | None = None,
     mitigation: tuple[str | bool | int, str] | None = None,
     requires: str | None = None,
@@ -37,9 +38,9 @@ def parameter(
             "bytes": `1MiB` or an int. "file": a path or a mapping; see `ProtocolSpec.read_config`.
         doc: The description that `leadersim show` prints.
         minimum: The smallest allowed value, as it is stored.
-        choices: The values that a text may have. A scenario with another value is refused, even with
-            `unsafe: true`. To accept any text, and only give examples, include "" among them. If "true" is
-            one of them, a scenario may write `true` and `false` without quotes.
+        choices: Examples of a text, which `show` lists and the fuzzer tries. Other values are accepted too.
+        one_of: The only values that a text may have. A scenario with another value is refused, even with
+            `unsafe: true`. If "true" is one of them, a scenario may write `true` and `false` without quotes.
         kind: The role of the parameter. `show` lists parameters with a kind first, and `explain` derives
             its mitigations from it. If no parameter of a protocol has a kind, it halves and doubles every
             duration instead, and reports the cost as unknown. A scenario's `timeout` sets the first "lease",
@@ -84,9 +85,10 @@ def parameter(
         raise ValueError(
             "`mitigation` is required for a flag or text with a `kind` or a safeguard, and only allowed there"
         )
-    metadata = {"unit": unit, "doc": doc, "minimum": minimum, "choices": tuple(choices), "internal": internal}
+    metadata = {"unit": unit, "doc": doc, "minimum": minimum, "internal": internal}
+    words = {"choices": tuple(one_of or choices), "one_of": tuple(one_of)}
     tuning = {"kind": kind, "mitigation": mitigation, "requires": requires}
-    return field(default=default, metadata=metadata | tuning)
+    return field(default=default, metadata=metadata | words | tuning)
 
 
 class Invalid(str):
@@ -153,12 +155,6 @@ def has_effect(requires: str | None, value_of: Callable[[str], object]) -> bool:
     value = value_of(name)
     is_met = value == wanted if wanted else bool(value)
     return not is_met if requires.startswith("not ") else is_met
-
-
-def list_allowed_values(declared: Field[Any]) -> tuple[str, ...]:
-    """Return the only values that a text parameter may have, or nothing if it accepts any text."""
-    choices: tuple[str, ...] = declared.metadata["choices"]
-    return () if "" in choices else choices
 
 
 def public_fields(parameters: Any) -> list[Field[Any]]:

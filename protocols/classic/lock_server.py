@@ -77,7 +77,7 @@ class LockServerParameters:
         "text",
         "When the holder starts counting its lease: when it sends the request (send), or when the reply "
         "arrives (reply, unsafe).",
-        choices=VALIDITY,
+        one_of=VALIDITY,
         kind="validity",
         mitigation=("send", "the holder counts on its lease for one round trip less"),
     )
@@ -85,13 +85,13 @@ class LockServerParameters:
         "monotonic",
         "text",
         "The clock on which the holder measures its lease: monotonic, or wall (unsafe).",
-        choices=CLOCKS,
+        one_of=CLOCKS,
     )
     server_clock: str = parameter(
         "monotonic",
         "text",
         "The clock on which the server measures leases: monotonic, or wall (unsafe).",
-        choices=CLOCKS,
+        one_of=CLOCKS,
         internal=True,
     )
     request_timeout: int = parameter(
@@ -113,7 +113,7 @@ class LockServerParameters:
         "text",
         "How waiting contenders learn that the lock is free: by asking every poll_interval (poll), or from "
         "a notification that the server sends to the longest waiter (notify).",
-        choices=("poll", "notify"),
+        one_of=("poll", "notify"),
         kind="poll",
         mitigation=("notify", "the server notifies each waiter"),
     )
@@ -125,7 +125,7 @@ class LockServerParameters:
         "text",
         "What the server persists across a crash: the current grant (table), only the last fencing token "
         "(token), or nothing (unsafe).",
-        choices=("table", "token", "nothing"),
+        one_of=("table", "token", "nothing"),
     )
     restart_wait: bool = parameter(
         True,

@@ -103,7 +103,7 @@ class DatabaseRowParameters:
         "Which time the statements compare with expires_at: the database's at execution (statement, as "
         "clock_timestamp()), the database's at transaction start (transaction, as now()), or the client's "
         "wall clock (client, unsafe).",
-        choices=("statement", "transaction", "client"),
+        one_of=("statement", "transaction", "client"),
         kind="validity",
         mitigation=("statement", "each statement has to read the clock of the database"),
     )
@@ -112,7 +112,7 @@ class DatabaseRowParameters:
         "text",
         "When the holder starts counting its lease: when it sends the request (send), or when the reply "
         "arrives (reply, unsafe).",
-        choices=VALIDITY,
+        one_of=VALIDITY,
         kind="validity",
         mitigation=("send", "the holder counts on its lease for one round trip less"),
     )
@@ -121,7 +121,7 @@ class DatabaseRowParameters:
         "text",
         "How the row is acquired: with one conditional UPDATE (update), or with a SELECT followed by an "
         "unconditional UPDATE (select-then-update, unsafe).",
-        choices=("update", "select-then-update"),
+        one_of=("update", "select-then-update"),
     )
     replicas: int = parameter(
         0,

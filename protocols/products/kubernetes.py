@@ -102,7 +102,7 @@ class KubernetesParameters:
         "How the program derives its request timeout: half of renew_deadline but at least 1 s, as "
         "Kubernetes' components and controller-runtime do (half-renew-deadline), all of it as OpenShift "
         "does (renew-deadline), or not at all, which leaves the API server's limit of 60 s (none).",
-        choices=("half-renew-deadline", "renew-deadline", "none"),
+        one_of=("half-renew-deadline", "renew-deadline", "none"),
         requires="not request_timeout",
         internal=True,
     )
@@ -146,7 +146,7 @@ class KubernetesParameters:
         "text",
         "How the application decides that it is the leader: between OnStartedLeading and OnStoppedLeading "
         "(callbacks), or by calling IsLeader(), which compares identities and ignores expiry (identity).",
-        choices=("callbacks", "identity"),
+        one_of=("callbacks", "identity"),
         kind="validity",
         mitigation=("callbacks", "a component that loses its lease has to restart"),
     )
@@ -154,7 +154,7 @@ class KubernetesParameters:
         "monotonic",
         "text",
         "The clock on which contenders measure the lease: monotonic, or wall (unsafe).",
-        choices=CLOCKS,
+        one_of=CLOCKS,
         internal=True,
     )
     unsafe: bool = unsafe_parameter()

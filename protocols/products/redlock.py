@@ -123,7 +123,7 @@ class RedlockParameters:
         "What a Redis node persists across a restart: nothing (none), a snapshot on SIGTERM only, as stock "
         "Redis does (snapshot), or an append-only file with all but the last second (everysec) or with every "
         "write (always).",
-        choices=("none", "snapshot", "everysec", "always"),
+        one_of=("none", "snapshot", "everysec", "always"),
         kind="safeguard",
         mitigation=("always", "each write waits for the disk"),
     )
@@ -139,7 +139,7 @@ class RedlockParameters:
         "monotonic",
         "text",
         "The clock on which the holder measures the lock's validity: monotonic, or wall (unsafe).",
-        choices=CLOCKS,
+        one_of=CLOCKS,
     )
     hold_for: int = hold_for_parameter()
     release_on_stop: bool = release_on_stop_parameter(False)

@@ -95,7 +95,7 @@ class ShedLockParameters:
         "text",
         "Whose wall clock sets and checks the expiry: that of each node (client), or that of the store "
         "(database), as with usingDbTime() and in Redis.",
-        choices=("client", "database"),
+        one_of=("client", "database"),
         kind="validity",
         mitigation=("database", "the store has to supply the time"),
     )
@@ -103,7 +103,7 @@ class ShedLockParameters:
         "own",
         "text",
         "Which lock a finished job releases: only its own, or any, even that of a later run (a plain DEL).",
-        choices=("own", "any"),
+        one_of=("own", "any"),
         kind="safeguard",
         mitigation=("own", "each release has to check who holds the lock"),
     )

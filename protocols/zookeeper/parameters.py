@@ -146,7 +146,7 @@ class ZooKeeperParameters(EnsembleParameters):
         "The election recipe: the documented one, in which each contender watches its predecessor "
         "(sequential); a variant in which all watch the whole list (herd); Curator's LeaderLatch (curator); "
         "or kazoo's Election, whose leader does not step down when its session is lost (kazoo).",
-        choices=RECIPES,
+        one_of=RECIPES,
     )
     session_timeout: int = parameter(
         10_000 * MS,

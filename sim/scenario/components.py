@@ -14,7 +14,6 @@ from protocols.api import (
     Unit,
     effective_fields,
     find_main_timer,
-    list_allowed_values,
     timer_fields,
 )
 from sim.scenario.common_settings import apply_timeout, derives_timers
@@ -437,7 +436,7 @@ def _read_parameter(field: Field[object], value: object) -> object:
     minimum = field.metadata["minimum"] or 0
     if type(value) is bool and "true" in field.metadata["choices"]:
         value = str(value).lower()
-    allowed = list_allowed_values(field)
+    allowed = field.metadata["one_of"]
     if allowed and value not in allowed:
         raise ValueError(f"found {describe(value)}, expected one of {', '.join(allowed)}")
     if unit == "duration_range" and (quantities.is_duration(value) or value == 0):
@@ -472,12 +471,11 @@ def _build_schema(names: list[str], find: Callable[[str], Spec]) -> dict[str, ob
 
 def _build_parameter_schema(declared: Field[object]) -> dict[str, object]:
     schema = {**_UNITS[declared.metadata["unit"]][1], "description": declared.metadata["doc"]}
-    allowed = list_allowed_values(declared)
-    if "true" in allowed:
+    takes_booleans = "true" in declared.metadata["choices"]
+    if takes_booleans:
         schema["type"] = ["string", "boolean"]
-        schema["enum"] = [*allowed, True, False]
-    elif allowed:
-        schema["enum"] = list(allowed)
+    if allowed := declared.metadata["one_of"]:
+        schema["enum"] = [*allowed, True, False] if takes_booleans else list(allowed)
     if declared.metadata["internal"]:
         schema["doNotSuggest"] = True  # editors accept the key, and leave it out of their completions
     return schema

@@ -61,7 +61,7 @@ class ClientParameters:
         "poisson",
         "text",
         "Distribution of the gaps between commands: poisson (exponential) or steady (constant).",
-        choices=("poisson", "steady"),
+        one_of=("poisson", "steady"),
     )
     loyal: bool = parameter(
         False,

@@ -138,15 +138,15 @@ def check(
 
     with closing(runner), Line(progress, quiet):
         result._simulate(runner)
-    for out in outs:
-        if not is_document(out):
-            result._prepare_files(out)  # a refusal must come before any report is written
     if as_json:
         sys.stdout.write(json_of(result.as_dict()))
     else:
         unseen = [finding for finding in result._shown if finding not in shown]
         sys.stdout.write(formats.lines(unseen, current_look()) + result._after_findings(current_look()))
     sys.stdout.flush()
+    for out in outs:
+        if not is_document(out):
+            result._prepare_files(out)  # a refusal must come before any report is written
     for out in outs:
         _write(result, out)
     return OF_VERDICT.get(result.status, Exit.BAD_INPUT)

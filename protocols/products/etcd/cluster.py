@@ -61,7 +61,7 @@ class ClusterParameters:
         "text",
         "etcd's --initial-cluster-state, which matters after a `wipe`. With new, the member refuses to start "
         "if it reaches a peer. With existing, it rejoins once a leader has been elected since the wipe.",
-        choices=("new", "existing"),
+        one_of=("new", "existing"),
     )
     membership: str = inherit("membership")
     voters: int = inherit("voters")

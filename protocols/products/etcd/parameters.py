@@ -95,7 +95,7 @@ class EtcdParameters(RaftParameters):
         "When etcd's leader confirms that it still leads before it renews or revokes a lease. Set never for "
         "releases before 3.4.31 and 3.5.13, in which a leader whose disk hangs revokes all leases. Current "
         "releases confirm it after three missed heartbeats (when_stalled). No release does so always.",
-        choices=("never", "when_stalled", "always"),
+        one_of=("never", "when_stalled", "always"),
     )
     lease_checkpoint_interval: int = parameter(
         0,
@@ -109,7 +109,7 @@ class EtcdParameters(RaftParameters):
         "election",
         "text",
         "The recipe that contenders use: Election.Campaign (election) or Mutex.Lock (mutex).",
-        choices=("election", "mutex"),
+        one_of=("election", "mutex"),
     )
     ttl: int = parameter(
         60 * SECOND,
@@ -138,7 +138,7 @@ class EtcdParameters(RaftParameters):
         "When the client considers its session expired: one TTL after the last keep-alive reply arrived "
         "(reply, as in etcd), or after that keep-alive was sent (request). Only request, with "
         "ensure_leadership: always, guarantees exclusive leadership.",
-        choices=("reply", "request"),
+        one_of=("reply", "request"),
         internal=True,
     )
     rate_bound: float = parameter(

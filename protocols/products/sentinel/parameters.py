@@ -93,7 +93,7 @@ class SentinelParameters:
         "What a restarted server finds on its disk. rdb: the last snapshot, taken at the default `save` "
         'points and on SIGTERM. none: `save ""`. aof-everysec, aof-always: `appendonly yes` with that '
         "`appendfsync`.",
-        choices=PERSISTENCE,
+        one_of=PERSISTENCE,
         kind="safeguard",
         mitigation=("aof-everysec", "every write also goes to the disk"),
     )

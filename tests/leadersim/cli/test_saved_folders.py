@@ -59,14 +59,22 @@ def test_one_kind_of_result_is_never_saved_over_another(old: str, new: str) -> N
 
 @pytest.mark.slow
 @pytest.mark.parametrize("reader", [leadersim.read, runs])
-@pytest.mark.parametrize("place", ["out", "out/newer"])
-def test_a_folder_with_two_kinds_of_results_is_not_read(place: str, reader: Callable[[str], object]) -> None:
+def test_a_folder_with_two_kinds_of_results_is_not_read(reader: Callable[[str], object]) -> None:
     CALLS["sweep"]()
     leadersim.run("a.yaml").write("run")
-    shutil.copytree("run", place, dirs_exist_ok=True)
+    shutil.copytree("run", "out", dirs_exist_ok=True)
 
     with pytest.raises(UserError, match="unclear which result"):
         reader("out")
+
+
+@pytest.mark.slow
+def test_a_run_can_be_kept_in_a_subfolder_of_a_sweep() -> None:
+    CALLS["sweep"]()
+    leadersim.run("a.yaml").write("out/worst")
+
+    assert len(runs("out")) == 2
+    assert len(runs("out/worst")) == 1
 
 
 @pytest.mark.slow

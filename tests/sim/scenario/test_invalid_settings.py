@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from dataclasses import fields
+from dataclasses import dataclass, fields, replace
 
 import pytest
 
 from leadersim._run.loading import from_dict
+from leadersim.examples import lease
 from protocols import registry as protocols
+from protocols.api import parameter
 from sim.errors import ScenarioError
 from sim.workloads import registry as workloads
 
@@ -15,6 +17,14 @@ FREE_TEXT = {("kubernetes", "identities")}
 """The settings in which any word has a meaning."""
 COMPONENTS = [("protocol", name) for name in protocols.names() if not name.startswith("stub")]
 COMPONENTS += [("workload", name) for name in workloads.names()]
+
+
+@dataclass(frozen=True, slots=True)
+class WithExamples(lease.Parameters):
+    region: str = parameter("eu", "text", "Any region.", choices=("eu", "us"))
+
+
+WITH_EXAMPLES = replace(lease.SPEC, parameters=WithExamples)
 
 
 def load_unsafe(block: str, settings: dict[str, object]) -> None:
@@ -41,6 +51,11 @@ def test_a_wrong_choice_lists_the_right_ones_and_does_not_advise_unsafe() -> Non
         from_dict({"duration": "1s", "protocol": {"name": "patroni", "store": "consul"}})
 
     assert str(refused.value).endswith("protocol.store: found 'consul', expected one of etcd, zookeeper")
+
+
+def test_choices_are_only_examples_unless_they_are_declared_with_one_of() -> None:
+    """Users' protocols rely on that meaning of `choices`."""
+    load_unsafe("protocol", {"name": f"{__name__}:WITH_EXAMPLES", "region": "mars"})
 
 
 @pytest.mark.parametrize(

@@ -52,7 +52,7 @@ class PatroniParameters:
         None, "file", "A member's patroni.yml, or the output of `patronictl show-config`."
     )
     nodes: int = parameter(3, "count", "Number of PostgreSQL servers, each with its Patroni.", 1)
-    store: str = parameter("etcd", "text", "The DCS: etcd or zookeeper.", choices=STORES)
+    store: str = parameter("etcd", "text", "The DCS: etcd or zookeeper.", one_of=STORES)
     servers: int = parameter(3, "count", "Number of servers of the DCS.", 1)
     ttl: int = parameter(30 * SECOND, "duration", "Lifetime of the leader lock.", SECOND, kind="lease")
     loop_wait: int = parameter(
@@ -83,7 +83,7 @@ class PatroniParameters:
         "false",
         "text",
         "Whether a commit waits for a standby: false, true or quorum.",
-        choices=SYNCHRONOUS_MODES,
+        one_of=SYNCHRONOUS_MODES,
         kind="safeguard",
         mitigation=("true", "each commit waits for a standby, and stalls for a while if that fails"),
     )
