@@ -172,6 +172,10 @@ VAULT = 'api_addr = "http://{host}:8200"\n'
 MEMBER = "scope: s\netcd3:\n  host: e\nbootstrap:\n  dcs:\n    ttl: 30\nrestapi:\n  listen: {host}:8008\n"
 IDENTITIES = {
     "sentinel myid": ("s.conf", SENTINEL + "sentinel myid {value}"),
+    "sentinel myid, loopback first": (
+        "s.conf",
+        SENTINEL.replace("bind", "bind 127.0.0.1") + "sentinel myid {value}",
+    ),
     "etcd name": ("e.yml", ETCD + "name: {value}"),
     "etcd address": ("e.yml", ETCD + "initial-advertise-peer-urls: http://{value}:2380"),
     "consul name": ("c.hcl", SERVER + 'node_name = "{value}"'),
@@ -263,6 +267,10 @@ PEER_URLS = "initial-advertise-peer-urls: "
         ("s.conf", ANNOUNCE, ANNOUNCE + "port 5000", False),
         ("s.conf", "bind h", "bind h", True),
         ("s.conf", "bind 127.0.0.1 g", "bind 127.0.0.1 h", False),
+        ("s.conf", "bind 127.0.0.1 -::1 h", "bind h 127.0.0.1", True),
+        ("s.conf", "bind g h", "bind h g", True),
+        ("s.conf", "bind bridge g", "bind bridge h", False),
+        ("s.conf", "bind 0.0.0.0 # all", "bind 0.0.0.0 # all", False),
         ("e.yml", PEER_URLS + "http://g:2380,http://h:2380", PEER_URLS + "http://h:2380", True),
         ("e.yml", PEER_URLS + "http://h:2380", PEER_URLS + "http://h:2381", False),
         ("p.yml", "restapi: {listen: 'h:8008'}", "restapi: {connect_address: 'h:8008'}", True),
@@ -331,19 +339,50 @@ def test_a_number_that_zookeeper_gives_to_two_servers_is_reported() -> None:
     assert (finding.code, finding.as_dict()["line"]) == ("setting-without-effect", 3)
 
 
+@pytest.mark.parametrize(("last", "names"), [("d:1", ["c"]), ("c:2", [])])
+def test_a_name_that_etcd_gives_to_two_hosts_is_reported(last: str, names: list[str]) -> None:
+    result = check({"e.yml": f"initial-cluster: a=http://a:1,c=http://c:1,b=http://b:1,c=http://{last}"})
+    assert result.status == "pass"
+    assert [each.fields["name"] for each in result.findings if each.code == "repeated-member-name"] == names
+
+
+def check_replicas(replicas: int, flag: str, variables: str = "") -> leadersim.Check:
+    container = f"{{name: c, image: web, args: [--leader-elect, '{flag}'], env: [{variables}]}}"
+    spec = f"{{replicas: {replicas}, template: {{spec: {{containers: [{container}]}}}}}}"
+    files = {"d.yaml": f"kind: Deployment\nmetadata: {{name: web}}\nspec: {spec}"}
+    return check(files, "lease_duration=15s", "renew_deadline=10s", "retry_period=2s")
+
+
 @pytest.mark.parametrize(
     ("replicas", "flag", "is_shared"),
     [
         (2, "--leader-election-identity=web", True),
         (2, "--leader-election-identity=POD_NAME", True),
         (1, "--leader-election-identity=web", False),
-        (2, "--leader-election-identity=$(POD_NAME)", False),
+        (2, "--leader-election-identity=$(POD_NAME)", True),  # Kubernetes leaves an undefined one as it is
         (2, "--leader-election-id=web", False),
     ],
 )
 def test_replicas_must_not_share_a_fixed_identity(replicas: int, flag: str, is_shared: bool) -> None:
-    container = f"{{name: c, image: web, args: [--leader-elect, '{flag}']}}"
-    spec = f"{{replicas: {replicas}, template: {{spec: {{containers: [{container}]}}}}}}"
-    files = {"d.yaml": f"kind: Deployment\nmetadata: {{name: web}}\nspec: {spec}"}
-    result = check(files, "lease_duration=15s", "renew_deadline=10s", "retry_period=2s")
+    assert check_replicas(replicas, flag).status == ("inconclusive" if is_shared else "pass")
+
+
+@pytest.mark.parametrize(
+    ("source", "is_shared"),
+    [
+        ("value: web", True),
+        ("value: 'web-$(POD)'", False),
+        ("valueFrom: {fieldRef: {fieldPath: metadata.name}}", False),
+        ("valueFrom: {fieldRef: {fieldPath: metadata.namespace}}", True),
+        ("valueFrom: {configMapKeyRef: {name: web, key: id}}", True),
+    ],
+)
+@pytest.mark.parametrize(
+    ("flag", "name"), [("--leader-election-identity=$(ID)", "ID"), ("--debug", "LEADER_ELECTION_IDENTITY")]
+)
+def test_a_variable_differs_between_replicas_only_if_it_comes_from_the_pod(
+    flag: str, name: str, source: str, is_shared: bool
+) -> None:
+    pod = "{name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}"
+    result = check_replicas(2, flag, f"{pod}, {{name: {name}, {source}}}")
     assert result.status == ("inconclusive" if is_shared else "pass")

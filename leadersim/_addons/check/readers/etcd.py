@@ -6,6 +6,7 @@ import re
 from bisect import bisect_left
 from collections.abc import Iterator
 
+from analysis.grouping import group_by
 from leadersim._addons.check.election import EtcdMetrics, FileSetting, Location, Unit
 from leadersim._addons.check.readers.documents import (
     KEYED,
@@ -13,6 +14,7 @@ from leadersim._addons.check.readers.documents import (
     ConfigEntry,
     ConfigNode,
     Unreadable,
+    printable,
 )
 from leadersim._addons.check.readers.draft import Draft, parse_host, value_of
 from protocols.products.etcd.cluster import SPEC, ClusterParameters
@@ -73,12 +75,21 @@ def _count_members(draft: Draft, listed: ConfigNode, state: ConfigNode) -> None:
     draft.count("members", "members", len(draft.voters) if is_literal else None, listed.location)
     if is_literal:
         draft.refuse_repeated([listed.with_text(part.partition("=")[2]) for part in parts])
+        _report_repeated_names(draft, parts, listed.location)
     if draft.document.root and not listed:  # a member with data takes its peers from there
         draft.notes.append("the file lists no peers, so a member without data runs alone")
     if state.text == "existing":
         draft.require(
             ["members"], "initial-cluster shows the cluster only as this member joined it", state.location
         )
+
+
+def _report_repeated_names(draft: Draft, parts: list[str], location: Location) -> None:
+    """Report each name that has several hosts. etcd allows that, but it may be a typing mistake."""
+    for name, urls in group_by(parts, lambda part: part.partition("=")[0]).items():
+        hosts = set(map(parse_host, urls))
+        if len(hosts) > 1:
+            draft.report("repeated-member-name", location, name=printable(name))
 
 
 def metrics(text: str, file: str) -> EtcdMetrics | None:

@@ -145,6 +145,10 @@ def _read_container(workload: Resource, container: Container) -> Draft | None:
     if not is_shown and (workload.is_job or not is_known):
         return None
     draft = _read_entries(_start_draft(workload, container.name, container.node), program, entries)
+    for name, identity in draft.identities.items():
+        is_flag = name not in container.expanded
+        text = container.expand(identity.text) if is_flag else container.expanded[name]
+        draft.identities[name] = identity.with_text(text)
     reason = _explain_unknown_defaults(container, program)
     if reason:
         _require_unwritten(draft, reason)

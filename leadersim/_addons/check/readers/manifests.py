@@ -1,7 +1,7 @@
 """The workloads of Kubernetes manifests, with the flags and variables of their containers as written.
 
-No variable is expanded, no script is interpreted, and no ConfigMap is mounted. What such parts mention only
-shows that there is an election which was not read.
+No script is interpreted, no ConfigMap is mounted, and variables are expanded only in an identity. What such
+parts mention only shows that there is an election which was not read.
 """
 
 from __future__ import annotations
@@ -31,6 +31,10 @@ _LEASE_SETTING = re.compile(
     r"|\blease.?duration|renew.?deadline|(?-i:LEADER_ELECT)|kube-(scheduler|controller-manager) --"
 )
 _WITHOUT_SETTINGS = ("metadata", "status", "rules", "roleRef", "subjects")
+_REFERENCE = re.compile(r"\$\(([\w.-]+)\)")
+_SHARED_FIELDS = ("metadata.namespace", "spec.serviceAccountName")
+_EXPANDED_MAX = 300
+"""Variables that refer to each other could otherwise grow exponentially."""
 
 
 @dataclass
@@ -44,6 +48,7 @@ class Container:
         subcommand: The first argument that is neither a flag nor the value of one.
         flags: Its flags, in their order.
         variables: Its environment by name, without what `envFrom` adds.
+        expanded: The values of `variables` after `expand`.
         is_literal: Whether the program gets exactly these flags. A script or a variable can add others.
     """
 
@@ -53,6 +58,7 @@ class Container:
     subcommand: str = ""
     flags: list[ConfigEntry] = field(default_factory=list)
     variables: dict[str, ConfigEntry] = field(default_factory=dict)
+    expanded: dict[str, str] = field(default_factory=dict)
     is_literal: bool = True
 
     @property
@@ -66,6 +72,14 @@ class Container:
         if tag := re.search(r":v?(\d{1,4})\.(\d{1,4})", self.image.rpartition("/")[2]):
             return int(tag[1]), int(tag[2])
         return (0, 0) if re.search("[@$]", self.image.rpartition("/")[2]) else None
+
+    def expand(self, text: str) -> str:
+        """Replace each `$(NAME)`, so that the text contains UNKNOWN if it can differ between the pods.
+
+        A name stands for a value that is not known but is the same in all pods. That includes a variable
+        that `env` lacks, because Kubernetes takes it from `envFrom` or leaves the reference as it is.
+        """
+        return _REFERENCE.sub(lambda match: self.expanded.get(match[1], match[1]), text[:_EXPANDED_MAX])
 
 
 @dataclass(eq=False)
@@ -131,8 +145,19 @@ class Resource:
                 if value:
                     name = variable["name"].text
                     container.variables[name] = ConfigEntry(name, value, VARIABLE)
+                    container.expanded[name] = _expand_variable(variable, container)
             _read_command(container)
             yield container
+
+
+def _expand_variable(variable: ConfigNode, container: Container) -> str:
+    """Return the value of an entry of `env`, in the form of `Container.expand`."""
+    pod_field = variable["valueFrom"]["fieldRef"]["fieldPath"].text
+    if pod_field and pod_field not in _SHARED_FIELDS:
+        return UNKNOWN
+    if variable["valueFrom"]:
+        return variable["name"].text[:_EXPANDED_MAX]
+    return container.expand(variable["value"].text)[:_EXPANDED_MAX]
 
 
 def _read_command(container: Container) -> None:

@@ -171,8 +171,27 @@ def _parse_directives(lines: Iterable[ConfigNode]) -> Directives:
     for line in lines:
         if re.match(r"[A-Za-z-]+\s", line.text) and len(words := _split(line)) > 1:
             name = words[0].text.lower()
-            directives[_normalise(name)] = ConfigEntry(name, words[1], SPACED)
+            value = _join_addresses(words[1:]) if name == "bind" else words[1]
+            directives[_normalise(name)] = ConfigEntry(name, value, SPACED)
     return directives
+
+
+def _join_addresses(words: list[ConfigNode]) -> ConfigNode:
+    """Return the addresses of `bind` as one value, in which neither their order nor loopback matters."""
+    addresses = set()
+    of_machine = set()
+    for word in words:
+        if word.text.startswith("#"):
+            break
+        address = word.text.removeprefix("-")  # this marks an address that may be unavailable
+        addresses.add(address)
+        if is_variable(word) or not NO_MACHINE.fullmatch(parse_host(address)):
+            of_machine.add(address)
+    return words[0].with_text(" ".join(sorted(of_machine or addresses)))
+
+
+def _parse_bound_host(bind: ConfigNode) -> str:
+    return parse_host(bind.text.partition(" ")[0])
 
 
 def _find_statements(lines: list[ConfigNode]) -> Iterator[list[ConfigNode]]:
@@ -225,7 +244,7 @@ def _read_masters(
         _count_known(draft, lines)
         if not draft.voters and "bind" in directives:
             port = directives["port"].node.text if "port" in directives else _DEFAULT_PORT
-            draft.voters = [(port, parse_host(directives["bind"].node.text))]
+            draft.voters = [(port, _parse_bound_host(directives["bind"].node))]
         _read_identities(draft, text, directives)
         _read_sentinel(draft, entries, name or "NAME")
         _read_servers(draft, servers)
@@ -309,8 +328,7 @@ def _read_announced_address(draft: Draft) -> None:
             port = written[name].text
     if "announce-ip" in written:
         draft.advertise(ConfigEntry("sentinel announce-ip and port", written["announce-ip"]), port)
-    # A loopback address says nothing, because `bind` usually lists another after it.
-    elif "bind" in written and not NO_MACHINE.fullmatch(parse_host(written["bind"].text)):
+    elif "bind" in written and not NO_MACHINE.fullmatch(_parse_bound_host(written["bind"])):
         draft.advertise(ConfigEntry("bind address and port", written["bind"]), port)
 
 
