@@ -13,7 +13,7 @@ import leadersim
 from analysis.measures.columns import TABLES, column_name
 from analysis.summary.varied import setting_column
 from analysis.sweep import STORED, Sweep, gather
-from analysis.tables import runs
+from analysis.tables import distributions, failover_phases, runs
 from sim.errors import ScenarioError, UserError
 from sim.scenario.common_settings import FULL_PATHS
 from tests.support.paths import ROOT
@@ -105,6 +105,26 @@ def test_a_row_of_another_sweep_is_refused(name: str) -> None:
     assert ours.result(getattr(ours, name).iloc[0]).seed == 4
     with pytest.raises(UserError, match="not from this sweep"):
         ours.result(getattr(theirs, name).iloc[0])
+
+
+@pytest.mark.parametrize(
+    ("name", "column"), [("runs", "election_time"), ("runs", "measured"), ("leader_changes", "elected_at")]
+)
+def test_a_part_of_a_row_is_recognised_despite_columns_of_the_user(name: str, column: str) -> None:
+    measure = {"measured": lambda result: result.metrics["failover_time"]}
+    ours = leadersim.sweep(CRASH, seeds=[4], measure=measure, jobs=1)
+    theirs = leadersim.sweep(CRASH, seeds=[4], measure=measure, overrides={"timeout": "2s"}, jobs=1)
+
+    assert ours.result(ours.table(name)[["seed", column]].assign(score=1).iloc[0]).seed == 4
+    assert ours.result(ours.table(name).assign(count=9).iloc[0]).seed == 4  # `violations` has a count too
+    with pytest.raises(UserError, match="seed="):
+        ours.result(theirs.table(name)[["seed", column]].assign(score=1).iloc[0])
+
+
+def test_a_row_of_a_derived_table_is_accepted() -> None:
+    sweep = leadersim.sweep(CRASH, seeds=[4], jobs=1)
+    for row in [*distributions(sweep).itertuples(), *failover_phases(sweep).itertuples()]:
+        assert sweep.result(row).seed == 4
 
 
 @pytest.mark.slow
