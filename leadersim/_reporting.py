@@ -92,4 +92,6 @@ def report(source: Source, *, trusted: Trusted = False) -> str:
     from analysis.tables.per_run import items
 
     saved = partial(read, leave_out=("noted",), trusted=trusted)
-    return page([saved(item) if isinstance(item, Path) else item for item in items(source)])
+    listed = list(items(source))
+    is_saved = any(isinstance(item, Path) for item in listed)
+    return page([saved(item) if isinstance(item, Path) else item for item in listed], is_saved=is_saved)

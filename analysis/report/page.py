@@ -48,22 +48,35 @@ MAX_CURVES = 12
 MAX_EVENTS = 30
 
 
-def report(source: Source, comparison_svg: bytes | None = None) -> str:
+def report(source: Source, comparison_svg: bytes | None = None, is_saved: bool = False) -> str:
     """Return the page that `leadersim.report` describes.
 
     If the source is one comparison whose plot is already drawn, `comparison_svg` saves drawing it again.
+    `is_saved` says that the results were read from files.
     """
     answers: list[Answer] = []
     for sweep in sweeps(source):
         if isinstance(sweep.summary, Comparison):
-            answers.append(_comparison(sweep, sweep.summary, comparison_svg))
+            answer = _comparison(sweep, sweep.summary, comparison_svg)
         elif incident := of_only_run(sweep):
-            answers.append(incident)
+            answer = incident
         else:
-            answers.append(_configuration(sweep, sweep.summary, sweep._answer()))
+            answer = _configuration(sweep, sweep.summary, sweep._answer())
+        answers.append(note_saved(answer, sweep) if is_saved else answer)
     if not answers:
         raise UserError("there are no runs to report on")
     return html.page(answers)
+
+
+def note_saved(answer: Answer, sweep: Sweep) -> Answer:
+    """Add a note that a replay may differ from saved results. A report does not read the scenario file."""
+    if not any(summary._command for summary in sweep.summaries):
+        return answer
+    text = (
+        "This report shows saved results. A replay command runs the scenario file as it is now, "
+        "so its result can differ if the file has changed."
+    )
+    return replace(answer, steps=[*answer.steps, NextStep("note", text)])
 
 
 def of_only_run(sweep: Sweep, analysis: IncidentAnalysis | None = None) -> Answer | None:

@@ -48,18 +48,24 @@ def check_out(out: Path) -> None:
         raise UserError(message)
 
 
-def write_document(out: Path, sources: Sequence[Result | Sweep], comparison_svg: bytes | None = None) -> None:
+def write_document(
+    out: Path, sources: Sequence[Result | Sweep], comparison_svg: bytes | None = None, is_saved: bool = False
+) -> None:
     """Write the report on some results as a page or as Markdown. Of many runs, that has only the screen."""
     import_matplotlib()
-    from analysis.report.page import of_only_run, report
+    from analysis.report.page import note_saved, of_only_run, report
     from analysis.tables.per_run import sweeps
 
     if out.suffix.lower() == ".html":
-        write_text(out, report(sources, comparison_svg))
-    elif len(sources) == 1 and (incident := of_only_run(sweeps(sources)[0])):
-        write_answers(out, [incident])
-    else:
-        write_answers(out, [source._answer() for source in sources])
+        write_text(out, report(sources, comparison_svg, is_saved))
+        return
+    answers = []
+    for source in sources:
+        (sweep,) = sweeps(source)
+        incident = of_only_run(sweep) if len(sources) == 1 else None
+        answer = incident or source._answer()
+        answers.append(note_saved(answer, sweep) if is_saved else answer)
+    write_answers(out, answers)
 
 
 def write_plot(out: Path, kind: str, source: Any, **options: Any) -> bytes:

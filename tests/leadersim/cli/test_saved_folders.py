@@ -123,3 +123,28 @@ def test_a_folder_that_is_named_like_the_home_directory_does_not_lead_there() ->
     assert result.protocol == leadersim.run("./~/c.yaml").protocol == "bully"
     assert result.replay == "leadersim run './~/c.yaml' --seed 0"
     assert status(["run", "~/c.yaml"]) == 2  # as a shell would expand */*.yaml
+
+
+@pytest.mark.slow
+def test_a_sweep_that_cannot_be_written_does_not_claim_saved_runs(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    with monkeypatch.context() as patch:
+        patch.setattr("analysis.sweep_files.write", Mock(side_effect=UserError("the disk is full")))
+        assert status(COMMANDS["sweep"].split()) == 2
+    printed = capsys.readouterr().err
+    assert "no runs were saved" in printed
+    assert "out/runs" not in printed
+
+    status([*COMMANDS["sweep"].split(), "--resume"])
+    assert "out/runs" in capsys.readouterr().err
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("kind", "name"), [("run", "r.md"), ("sweep", "r.md"), ("sweep", "r.html")])
+def test_only_a_report_on_saved_results_says_that_a_replay_may_differ(kind: str, name: str) -> None:
+    status([*COMMANDS[kind].split(), "-o", "fresh.md"])
+    status(["report", "out", "-o", name])
+
+    assert "as it is now" in Path(name).read_text("utf-8")
+    assert "as it is now" not in Path("fresh.md").read_text("utf-8")
