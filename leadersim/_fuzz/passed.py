@@ -1,4 +1,4 @@
-"""The line with which a search passes: what held, what was tried, and what was left out."""
+"""What a search reports when it passes: what held, what was tried, and what was left out."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from collections.abc import Iterator, Set
 
 from analysis.formatting import format_duration
 from leadersim._fuzz.evidence import RECOVERY, Evidence
-from leadersim._fuzz.search import WORK, FuzzStats, FuzzTarget
+from leadersim._fuzz.search import FuzzStats, FuzzTarget
 from leadersim._fuzz.service_results import Coverage
 from protocols.api import SECOND, Assumptions, ProtocolSpec
 from sim.monitors.assumptions import PPB_PER_PPM, ratio, strictest_assumptions
@@ -15,62 +15,83 @@ from sim.trace.wording import join_words
 _FAULTS = {
     "crash": "crashes",
     "partition": "partitions",
-    "degrade": "bad links",
+    "degrade": "degraded links",
     "pause": "pauses",
     "disk": "disk faults",
     "clock": "clock faults",
 }
 _TOLERATED = {"reset": "resets", "partition": "partitions", "pause": "pauses", "restart": "server restarts"}
-_TERMS_HOLD = {"synced": "", "unsynced": " unless a machine loses power", "none": " unless a copy restarts"}
+_TERMS_HOLD = {
+    "synced": "",
+    "unsynced": ", unless a machine lost power",
+    "none": ", unless a copy of the service restarted",
+}
 
 
-def describe_pass(target: FuzzTarget, stats: FuzzStats, coverage: Coverage | None) -> str:
-    """Return the evidence of a search without a counterexample. `coverage` is that of a service."""
-    spec = target.spec
+def describe_pass(
+    target: FuzzTarget, stats: FuzzStats, coverage: Coverage | None
+) -> tuple[tuple[str, str], ...]:
+    """Return what a search without a counterexample has shown, as rows of a label and its sentences.
+
+    `coverage` is given only for a service.
+    """
     evidence = stats.evidence
     checked = stats.checked - set(target.ignore)
+    parts = {}
+    if guarantees := list(_list_guarantees(target.spec, checked, coverage)):
+        parts["Held"] = " ".join(guarantees)
+    if evidence.slowest_recovery_ns and checked & RECOVERY:
+        slowest = format_duration(evidence.slowest_recovery_ns)
+        parts["Recovery"] = (
+            f"With the default settings, the longest wait for a leader after a long fault was {slowest}."
+        )
+    parts["Tried"] = " ".join(_list_tried(evidence))
+    if assumed := _describe_assumed(target.spec, evidence, coverage):
+        parts["Assumed"] = assumed
+    if allowed := _describe_allowed(evidence, checked, coverage):
+        parts["Allowed"] = allowed
+    if target.ignore:
+        parts["Ignored"] = f"Violations of {join_words(target.ignore)} were ignored."
+    if target.keep:
+        parts["Not varied"] = f"The search did not vary {join_words(target.keep)}."
+    return tuple(parts.items())
+
+
+def _list_tried(evidence: Evidence) -> Iterator[str]:
+    faults = [words for category, words in _FAULTS.items() if category in evidence.faults]
+    if evidence.has_lost_state:
+        faults.append("lost state")
+    if faults:
+        yield f"The test cases included {join_words(faults)}."
+    if evidence.longest_outage_ns:
+        outage = _format_outage(evidence.longest_outage_ns)
+        yield f"The longest fault from which the cluster recovered lasted {outage}."
+    yield f"A single leader stayed in place for up to {format_duration(evidence.longest_leadership_ns)}."
+
+
+def _describe_assumed(spec: ProtocolSpec, evidence: Evidence, coverage: Coverage | None) -> str:
+    """Return the conditions outside which a pass says nothing, or "" if there are none."""
     assumed = [] if coverage else list(_list_limits(strictest_assumptions(spec, spec.parameters())))
     if not evidence.has_lost_state:
-        assumed.append("no wiped disk")
-    slowest = []
-    if evidence.slowest_recovery_ns and checked & RECOVERY:
-        slowest.append(f"{format_duration(evidence.slowest_recovery_ns)} with the default settings")
-    parts = {
-        "Held": list(_list_guarantees(spec, checked, coverage)),
-        "Slowest recovery": slowest,
-        "Tried": _list_tried(evidence),
-        "Assumed with the default settings" if callable(spec.assumptions) else "Assumed": assumed,
-        "Allowed": _list_allowed(evidence, checked, coverage),
-        "Ignored": target.ignore,
-        "Not varied": target.keep,
-    }
-    size = f"No counterexample in {stats}"
-    if stats.work < WORK:
-        size += f", only {max(1, 100 * stats.work // WORK)}% of the default search"
-    sentences = [f"{size}."]
-    for name, items in parts.items():
-        if items:
-            sentences.append(f"{name}: {', '.join(items)}.")
-    return " ".join(sentences)
+        assumed.append("no wiped disks")
+    if not assumed:
+        return ""
+    subject = "With the default settings, the search" if callable(spec.assumptions) else "The search"
+    return f"{subject} assumed {join_words(assumed)}. The guarantees may not hold otherwise."
 
 
-def _list_tried(evidence: Evidence) -> list[str]:
-    tried = [words for category, words in _FAULTS.items() if category in evidence.faults]
-    if evidence.has_lost_state:
-        tried.append("lost state")
-    if evidence.longest_outage_ns:
-        tried.append(f"an outage of {_format_outage(evidence.longest_outage_ns)}")
-    tried.append(f"one leader for {format_duration(evidence.longest_leadership_ns)}")
-    return tried
-
-
-def _list_allowed(evidence: Evidence, checked: Set[str], coverage: Coverage | None) -> list[str]:
+def _describe_allowed(evidence: Evidence, checked: Set[str], coverage: Coverage | None) -> str:
     """Return when two leaders would not have failed the search, since a reader may assume that they would."""
     if "exclusive_leadership" not in checked:
-        return ["two leaders at once, which happened" if evidence.has_overlap else "two leaders at once"]
+        if evidence.has_overlap:
+            return "Some test cases had two leaders at the same time, which did not count as a violation."
+        return "Having two leaders at the same time would not have counted as a violation."
     if coverage and any(violated == "exclusive_leadership" for violated, _ in coverage.unguaranteed):
-        return ["two leaders at once under other faults, which happened"]
-    return []
+        return (
+            "Some test cases had two leaders at the same time, but only under faults that the service does "
+            "not claim to tolerate."
+        )
+    return ""
 
 
 def _format_outage(outage_ns: int) -> str:
@@ -79,24 +100,29 @@ def _format_outage(outage_ns: int) -> str:
 
 
 def _list_guarantees(spec: ProtocolSpec, checked: Set[str], coverage: Coverage | None) -> Iterator[str]:
-    """Yield the main guarantees that were checked, each with its condition."""
+    """Yield a sentence for each main guarantee that was checked, with its condition."""
     if "election_safety" in checked and spec.ordered_terms:  # random values never repeat anyway
         if coverage is None:
-            yield "one leader per term"
+            yield "No term had more than one leader."
         elif coverage.peers and coverage.has_terms:
-            yield f"one leader per term{_TERMS_HOLD[coverage.peers.storage]}"
+            yield f"No term had more than one leader{_TERMS_HOLD[coverage.peers.storage]}."
     if "exclusive_leadership" in checked:
         if coverage is not None:
-            faults = join_words(["crashes of a copy", *(_TOLERATED[kind] for kind in coverage.tolerated)])
-            yield f"one leader at a time (only under {faults})"
+            faults = join_words(
+                ["crashes of the service", *(_TOLERATED[kind] for kind in coverage.tolerated)]
+            )
+            yield f"There was at most one leader at a time, but this was checked only under {faults}."
         elif "exclusive_leadership" in spec.guarantees_for(spec.parameters()):
-            yield "one leader at a time"
+            yield "There was at most one leader at a time."
         else:
-            yield "one leader at a time (but not with the default settings)"
+            yield (
+                "There was at most one leader at a time with settings that guarantee this. "
+                "The default settings do not guarantee it."
+            )
     if "committed_immutable" in checked:
-        yield "no lost commit"
+        yield "No committed entry was lost."
     if checked & RECOVERY:
-        yield "recovery"
+        yield "The cluster recovered after the faults had ended."
 
 
 def _list_limits(assumed: Assumptions) -> Iterator[str]:

@@ -26,7 +26,7 @@ from analysis.render import (
     Table,
 )
 from analysis.verdict import HasVerdict, decide
-from leadersim._fuzz.search import CASES_MIN, Counterexample, FuzzStats, FuzzTarget
+from leadersim._fuzz.search import CASES_MIN, WORK, Counterexample, FuzzStats, FuzzTarget
 from leadersim._fuzz.service_results import Coverage, Failure
 from leadersim._run.current_test import current_test
 from leadersim._steps.replay import Replay
@@ -101,7 +101,8 @@ class FuzzResult(HasVerdict, Displayable):
     _needs_trust: bool = False  # whether `scenarios` use code or data of their own
     _outs: tuple[Path, ...] = ()  # the files that were named for a counterexample, even if none was found
     _timeline: Sequence[Block] = ()  # of a counterexample that is a scenario
-    _pass_text: str = ""  # written by the process that searched, since the caller may have another spec
+    # Written by the process that searched, since the caller may have another spec.
+    _pass_details: tuple[tuple[str, str], ...] = ()
     _notes: tuple[Finding, ...] = ()  # on which code was searched
 
     if not TYPE_CHECKING:  # a type checker would accept any attribute
@@ -240,7 +241,8 @@ class FuzzResult(HasVerdict, Displayable):
             steps = self._next_steps()
         title = f"Fuzzing {self.protocol}"
         findings = [*self._findings, *self._notes]
-        return Answer(title, list(self._scope()), (), blocks, findings, conclusion, steps)
+        details = [Table([Column(), Column()], self._pass_details)] if self.ok else []
+        return Answer(title, list(self._scope()), details, blocks, findings, conclusion, steps)
 
     def _steps_to_continue(self) -> list[NextStep]:
         if self.stats.cases >= CASES_MIN and not self.stats.evidence.has_rivals:
@@ -258,7 +260,9 @@ class FuzzResult(HasVerdict, Displayable):
         if self.target.ignore and not self.ok:
             yield Paragraph(f"Ignored: {join_words(self.target.ignore)}.", minor=True)
         if EXCEPTION in self.target.ignore:
-            yield Paragraph("An exception still ends its test case.", minor=True)
+            yield Paragraph(
+                "Exceptions are ignored, but a test case still stops when one is raised.", minor=True
+            )
 
     def _describe_search(self) -> Iterator[Paragraph]:
         if not self.ok:  # a pass has all of this in its last line
@@ -267,12 +271,17 @@ class FuzzResult(HasVerdict, Displayable):
     def _nothing_found(self) -> Conclusion:
         if not self.ok:
             return Conclusion(self.status, LABELS[self.status], "", self._inconclusive_reason)
-        return Conclusion("pass", LABELS["pass"], self._pass_text)
+        text = f"No counterexample was found in {self.stats}."
+        if self.stats.work < WORK:
+            percent = max(1, 100 * self.stats.work // WORK)
+            text += f" This search did only {percent}% as much work as a default search."
+        return Conclusion("pass", LABELS["pass"], text)
 
     def _summarize(self) -> str:
         """Return the line for pytest's summary. That of a failure is cut, so the property comes first."""
         if self.counterexample is None:
-            sentences = " ".join([self._nothing_found().sentences, *map(str, self._notes)])
+            details = [text for _, text in self._pass_details] if self.ok else []
+            sentences = " ".join([self._nothing_found().sentences, *details, *map(str, self._notes)])
             return sentences if self.ok else f"inconclusive: {sentences}"
         found = self.counterexample.finding
         evidence = self.findings[0].fields.get("evidence", found.evidence)  # of the shrunk one, if possible
@@ -294,7 +303,9 @@ class FuzzResult(HasVerdict, Displayable):
                 f"A counterexample of {format_count(count, 'step')}", [*answer.subject, *answer.blocks]
             )
         else:
-            yield Paragraph(f"The counterexample has {format_count(count, 'step')}. Its replay draws them.")
+            yield Paragraph(
+                f"The counterexample has {format_count(count, 'step')}. Replay it to see them as a diagram."
+            )
         if self.file is None:
             yield Section("The step file", [Code(to_yaml(self.scenario))])
 
@@ -311,9 +322,12 @@ class FuzzResult(HasVerdict, Displayable):
         command = self._command_for_file("run")
         advice = ""
         if not command:
-            advice = 'For a command that replays it, define the spec in a module, and pass "module:SPEC".'
+            advice = (
+                "To get a command that replays the counterexample, define the spec in a module and pass "
+                '"module:SPEC".'
+            )
         elif not self.file:
-            advice = "Copy the YAML above into a FILE."
+            advice = "Save the YAML above in a file, and use its name in place of FILE."
         steps = [NextStep("replay", advice, command, f"leadersim.{function}({source})")]
         if not is_step_file:
             command = self._command_for_file("explain")
@@ -338,7 +352,7 @@ class FuzzResult(HasVerdict, Displayable):
         blocks: list[Block] = [Table([Column()], [[line] for line in self.skipped[:LINES]])]
         if len(self.skipped) > LINES:
             whole = "--json" if is_command_line() else "`skipped`"
-            text = f"These are the first {LINES} of {len(self.skipped):,}. {whole} lists all."
+            text = f"These are the first {LINES} of {len(self.skipped):,}. {whole} lists all of them."
             blocks.append(Paragraph(text, minor=True))
         yield Section("Skipped", blocks)
 

@@ -46,20 +46,21 @@ def test_evidence_is_what_a_run_recorded(
 
 def test_an_ignored_guarantee_is_not_said_to_have_held() -> None:
     stats = FuzzStats(checked={"exclusive_leadership", "convergence"})
-    held = describe_pass(FuzzTarget(LEASE), stats, None)
-    ignored = describe_pass(FuzzTarget(LEASE, ignore=("exclusive_leadership", "convergence")), stats, None)
+    ignoring = FuzzTarget(LEASE, ignore=("exclusive_leadership", "convergence"))
+    held = dict(describe_pass(FuzzTarget(LEASE), stats, None))
+    ignored = dict(describe_pass(ignoring, stats, None))
 
-    assert "one leader at a time" in held
-    assert "two leaders" not in held
+    assert "one leader at a time" in held["Held"]
+    assert "Allowed" not in held
     assert "Held" not in ignored
-    assert "two leaders" in ignored
+    assert "two leaders" in ignored["Allowed"]
 
 
 def test_a_pass_states_its_slowest_recovery() -> None:
     evidence = Evidence(slowest_recovery_ns=42 * SECOND) | Evidence(slowest_recovery_ns=SECOND)
     stats = FuzzStats(checked={"progress"}, evidence=evidence)
 
-    assert "42.0 s" in describe_pass(FuzzTarget(LEASE), stats, None)
+    assert "42.0 s" in dict(describe_pass(FuzzTarget(LEASE), stats, None))["Recovery"]
 
 
 def draw(mutant: str, *steps: dict[str, Any]) -> str:

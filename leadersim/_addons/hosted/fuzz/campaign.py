@@ -55,6 +55,6 @@ class ServiceCampaign(FuzzCampaign):
             file=file,
             failures=tuple(search.failures),
             coverage=search.coverage,
-            _pass_text=describe_pass(self.target, self.stats, search.coverage),
+            _pass_details=describe_pass(self.target, self.stats, search.coverage),
             _needs_trust=bool(self.corpus.used),
         )
