@@ -78,10 +78,13 @@ class KnownLimitation:
     def __str__(self) -> str:
         """Return the paragraph that `leadersim show` prints."""
         if self.when is None:
-            return f"{self.text} No warning: {self.no_warning}"
-        paragraph = f"{self.text} Warning, if a run meets it: {self.warning}"
+            return f"{self.text} Runs do not warn about this. {self.no_warning}"
+        paragraph = f"{self.text} An affected run shows this warning: {self.warning}"
         if self.hides:
-            return f"{paragraph} It can hide {self.hides}; `accept: [{self.name}]` accepts that."
+            return (
+                f"{paragraph} This limitation can hide {self.hides}. To accept that risk, add `accept: "
+                f"[{self.name}]` to the scenario."
+            )
         return paragraph
 
 

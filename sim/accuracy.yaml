@@ -10,7 +10,7 @@
 #
 #   name     identifies it in findings and in a scenario's `accept:`; of several with one name, a run reports the first
 #            that it meets
-#   warning  which figure is off, in which direction, and by how much if that is known
+#   warning  which result is off, in which direction, and by how much if that is known
 #   when     the condition under which a run gets that warning
 #   hides    the harm that the real system could do and the model omits; left out if a figure is only too pessimistic.
 #            A run that would pass is then inconclusive, unless its scenario accepts the deviation. For "any harm",
@@ -34,21 +34,21 @@
 # A slow disk is idle if none of the servers that the fault hit had anything to write while it lasted.
 
 general:
-  - text: Hosted programs use the simulated TCP too, which has neither fast retransmission nor congestion control.
+  - text: Your own services also use the simulated TCP, which has neither fast retransmission nor congestion control.
     name: packet-loss
     when: {fault: [heavy loss], run: [hosted]}
     hides: outages
-    warning: Under heavy packet loss these figures may be too optimistic. The simulated TCP has no congestion control,
-      and at 20% loss it gave etcd only a third to a half of its real elections.
-  - text: A `crash` loses the unsynced writes of a model, which a real page cache keeps.
-    no_warning: A protocol that syncs before it answers loses nothing by it. Those that do not have a warning of their
-      own.
+    warning: Under heavy packet loss these results may be too optimistic. The simulated TCP has no congestion control,
+      and at 20% loss the simulated etcd held only a third to a half as many elections as the real one.
+  - text: In a model, a `crash` loses the writes that were not yet synced. A real page cache would keep them.
+    no_warning: This does not affect a protocol that syncs before it answers. The other protocols have their own
+      warning.
   - text: Memory pressure, Byzantine faults, and disks that reorder writes across a barrier are not modelled.
-    no_warning: No scenario can ask for these.
-  - text: In a hosted program, computing takes no time, threads switch only when they block, and TLS costs no round
+    no_warning: A scenario cannot use these features.
+  - text: In a service under test, computing takes no time, threads switch only when they block, and TLS costs no round
       trips.
     no_warning: A run cannot tell where that matters. Use `pause` for long computations.
-  - text: The time after a hosted program has released its lock on purpose counts as an outage.
+  - text: The time after a service under test has released its lock on purpose counts as an outage.
     no_warning: A run cannot tell a release from a loss.
 
 protocols:
@@ -62,9 +62,9 @@ protocols:
           trials on a direct connection, but in none of 6 when it acknowledged at once on a link without latency.
         name: late-renewal
         when: {fault: [partition], of: leader, election: [after]}
-        warning: The failover after the short partition may be too long, by up to a lease_duration. The simulated API
-          server executes renewals that the leader had already cancelled, which a real one behind a load balancer may
-          not.
+        warning: The failover after the short partition may be up to one lease_duration longer than in reality. The
+          simulated API server executes renewals that the leader has already cancelled. A real server behind a load
+          balancer may drop them.
       - text: There is no TLS handshake, and a read is not retried within the same attempt after a connection reset.
         name: connection-reset
         when: {fault: [reset_connections], election: [during, after]}
@@ -75,23 +75,23 @@ protocols:
         name: instant-stop
         when: {fault: [stop], of: leader, settings: {release_on_cancel: [true]}}
         hides: a slow handover
-        warning: The handover time is too short by the time that your controller takes to finish its work. The
-          simulated one releases the Lease at once.
+        warning: A real handover takes longer, because your controller first finishes its work. The simulated controller
+          releases the Lease at once.
       - text: Coordinated leader election is not modelled, nor is the recovery mode of client-go 0.38.
-        no_warning: No scenario can ask for these.
+        no_warning: A scenario cannot use these features.
       - text: By default a replaced leader can release its successor's Lease, as in client-go 0.34 to 0.37;
           `release_checks_holder` gives the fix of 0.38. Releases before 0.34 do not have that bug, but their release
           fails after SIGTERM during a renewal, and those before 0.37 do not retry it after a conflict. The model has
           neither of these two delays.
-        no_warning: The figures are those of client-go 0.37, which is the release that was compared.
+        no_warning: The results are those of client-go 0.37, which is the release that was compared.
       - &tcp
         text: The simulated TCP has neither fast retransmission nor congestion control, so results under heavy packet
           loss may be too optimistic.
         name: packet-loss
         when: {fault: [heavy loss]}
         hides: outages
-        warning: Under heavy packet loss these figures may be too optimistic. The simulated TCP has no congestion
-          control, and at 20% loss it gave etcd only a third to a half of its real elections.
+        warning: Under heavy packet loss these results may be too optimistic. The simulated TCP has no congestion
+          control, and at 20% loss the simulated etcd held only a third to a half as many elections as the real one.
     presets:
       controller-runtime kube-controller-manager kube-scheduler:
         compared_with: [real code]
@@ -124,51 +124,52 @@ protocols:
         name: wiped-pair
         when: {fault: [wipe], of: server, run: [no quorum], settings: {initial_cluster_state: [existing]}}
         hides: a lasting outage
-        warning: The outage may never end. Two empty members of etcd that start together can wait for each other without
-          limit. If a member with the data is left, start them one by one.
+        warning: In a real cluster, the outage may never end. Two etcd members that start together with empty disks can
+          wait for each other forever. If another member still has the data, start the empty members one at a time.
       - text: A starting member does not advance its election ticks, so the first election is up to one timeout late.
         name: late-first-election
         when: {fault: [crash, power_off, stop], election: [after]}
-        warning: The election after the restart may be up to one election timeout too late. A real member shortens its
-          first timeout when it starts.
+        warning: The election after the restart may come up to one election timeout later than in reality. A real member
+          shortens its first timeout when it starts.
       - text: On SIGTERM, etcd first drains its client connections, which can take 5 s and two election timeouts. The
           model transfers its leadership at once.
         name: instant-stop
         when: {fault: [stop], of: leader}
         hides: a slow handover
-        warning: The handover time is too short if clients are connected. Real etcd first drains their connections,
-          which can take 5 s and two election timeouts.
+        warning: A real handover takes longer if clients are connected. Real etcd first drains their connections, which
+          can take 5 s and two election timeouts.
       - &idle-cluster
         text: Without a workload that writes to the log, the servers use their disks only for elections. Real ones
           nearly always have something to write.
         name: idle-disk
         when: {fault: [idle slow disk], of: server, run: [no clients]}
         hides: any harm
-        warning: The slow disk held up no write, and so tested nothing. Use the workload database-primary.
+        warning: Nothing was written while the disk was slow, so the fault tested nothing. To add writes, use the
+          workload database-primary.
       - text: Only the fsync of the write-ahead log takes time. The backend's commit, compaction and defragmentation do
           not, whereas a real member applies no entry while its backend waits for the disk.
         name: slow-disk
         when: {fault: [slow disk], of: server, run: [clients]}
         hides: outages
-        warning: While the disk is slow, the latency of writes is too low. A real etcd member also waits for the fsyncs
-          of its backend before it applies an entry.
+        warning: While the disk is slow, real writes take longer than the simulated ones. A real etcd member also waits
+          for the fsyncs of its backend before it applies an entry.
       - text: The workload's clients repeat a write until it is acknowledged. etcd's Go client does not, and a write
           that was forwarded to a dead leader can wait for 5 s and two election timeouts, so more real requests may
           fail.
-        no_warning: The workload defines the clients, and the figures hold for clients that retry as these do.
+        no_warning: The workload defines the clients, and the results hold for clients that retry as these do.
       - text: One AppendEntries is in flight for each follower, instead of up to 512.
         name: no-pipelining
         when: {fault: [long latency], of: server, run: [clients]}
-        warning: The latency of writes is too high, by up to one round trip between the members. The simulated leader
-          sends one batch at a time, whereas etcd's sends up to 512.
+        warning: Simulated writes take longer than real ones, by up to one round trip between the members. The simulated
+          leader sends one batch at a time, whereas etcd's sends up to 512.
       - text: A membership change takes effect when it is appended, and not when it is applied.
-        no_warning: That is one round trip earlier.
+        no_warning: The difference is only one round trip.
     presets:
       etcd-3.4:
         compared_with: [real processes, real code]
         agreement: Median failover times are within 14 % of etcd 3.4.23, when its leader is killed, paused or stopped.
           The time for which a returning member with a stale log prevents an election agrees with 30 trials. So does
-          whether a slow or hanging disk costs the leader, in the experiments described for `etcd`.
+          whether a slow or hanging disk deposes the leader, in the experiments described for `etcd`.
       etcd-3.5 etcd-3.6:
         compared_with: [real processes, real code]
         agreement: etcd's Raft library was run with these settings. The servers of 3.5.37 and 3.6.18 were measured only
@@ -177,14 +178,14 @@ protocols:
   etcd:
     compared_with: [real processes]
     agreement: With the mutex recipe, the median failover time after a kill is within 3 % of etcd 3.4.23, and the
-      mean overlap of a holder that is cut off with its successor is within 0.05 s, except in a new session. After
-      a deleted key, the same clients lead as with `etcdctl lock` and `elect`, within half a second, and the holder does
+      mean overlap between a partitioned holder and its successor is within 0.05 s, except in a new session. After a
+      deleted key, the same clients lead as with `etcdctl lock` and `elect`, within half a second, and the holder does
       not notice. A waiting `etcdctl lock` whose key is gone exits, whereas the model tries again. In six experiments
       with a slow or hanging disk and a client at each member, etcd elects a new leader and revokes a lease in the same
       cases as the model, in 50 of 51 trials. Other faults were not measured.
     deviations:
       - &etcd-members
-        text: The members of etcd have the deviations of `etcd-cluster`, and always exchange datagrams among
+        text: The members of etcd have the known limitations of `etcd-cluster`, and always exchange datagrams among
           themselves. Under heavy packet loss they keep their leader more often than real ones.
         name: packet-loss
         when: {fault: [heavy loss], of: server}
@@ -197,31 +198,31 @@ protocols:
         name: idle-disk
         when: {fault: [idle slow disk], of: server, settings: {write_interval: [0]}}
         hides: any harm
-        warning: "The slow disk held up no write, and so tested nothing. If other clients write to your etcd, add
-          `write_interval: 1s` to the protocol."
+        warning: "Nothing was written while the disk was slow, so the fault tested nothing. If other clients write to
+          your etcd, add `write_interval: 1s` to the protocol."
       - text: A run ends after its duration, even if a disk still hangs.
         name: unfinished-stall
         when: {run: [stalled at the end], settings: {ensure_leadership: [never]}}
         hides: any harm
-        warning: A disk still hung when the run ended. In this release of etcd, a deposed leader revokes all leases when
-          its disk returns, so let the run go on until after the stall.
+        warning: A disk was still stalled when the run ended. In this release of etcd, a deposed leader revokes all
+          leases when its disk recovers. To see that, make the run last longer than the stall.
       - &etcd-renewals
-        text: A member passes on renewals whatever its disk does. In 1 of 12 trials, a real follower whose disk hung
-          (3.6.18) passed on no more, and its client lost its lease. The reason is not known, and it did not recur in
-          six more trials of that release.
+        text: A simulated member forwards renewals even if its disk is stalled. In 1 of 12 trials, a real follower whose
+          disk hung (3.6.18) stopped forwarding them, and its client lost its lease. The reason is not known, and it did
+          not recur in six more trials of that release.
         name: slow-disk
         when: {fault: [slow disk], of: server, longer_than: election_timeout}
         hides: outages
-        warning: A leader may lose its lease more often than here. A real etcd member whose disk is slow can fail
-          renewals that the simulated one answers, and it applies entries later.
+        warning: A real leader may lose its lease more often than in this simulation. A real etcd member whose disk is
+          slow can fail renewals that the simulated one answers, and it applies entries later.
       - &etcd-backend
         text: Only the fsync of the write-ahead log takes time, whereas a real member applies no entry while its backend
           waits for the disk. A real leader first applies what is committed, and fails a renewal if that takes a second.
         name: slow-disk
         when: {fault: [slow disk], of: server, election: [during]}
         hides: outages
-        warning: An election while the disk is slow may be too short. A real etcd member also waits for the fsyncs of
-          its backend before it applies an entry.
+        warning: While the disk is slow, a real election may take longer. A real etcd member also waits for the fsyncs
+          of its backend before it applies an entry.
       - *etcd-wiped-pair
       - *tcp
       - &half-open
@@ -229,25 +230,26 @@ protocols:
           half-open connection.
         name: half-open-connection
         when: {fault: [power_off], of: server, run: [no leader], settings: {keep_alive_time: [0]}}
-        warning: The outage may be too long. A simulated client can wait for ever on a server that lost power, whereas
+        warning: A real outage may be shorter. A simulated client can wait for ever on a server that lost power, whereas
           a real kernel closes the connection in the end. Set keep_alive_time.
       - &half-open-leader
-        text: A leader can lose its lease for the same reason.
+        text: Because TCP keepalive is not simulated, a leader without `keep_alive_time` can also lose its lease.
         name: half-open-connection
         when: {fault: [power_off], of: server, run: [stepped down], settings: {keep_alive_time: [0]}}
-        warning: There may be too many outages. A simulated client keeps using a server that lost power, whereas a
-          real kernel closes the connection in the end. Set keep_alive_time.
+        warning: A real cluster may have fewer outages. A simulated client keeps using a server that lost power, whereas
+          a real kernel closes the connection in the end. Set keep_alive_time.
       - text: The client checks its deadline at a random phase, as a real one does after a quarter of an hour. In a
-          session of 5 to 30 s, a real holder that was cut off overlapped with its successor for 0.37 s on average,
-          and the simulated one for 0.24 s.
-        no_warning: The longest overlap is the same, and a short run stands for a leader that has long been in office.
+          session of 5 to 30 s, a real holder that was partitioned from etcd overlapped with its successor for 0.37 s on
+          average, and the simulated one for 0.24 s.
+        no_warning: The longest overlap is the same, and a short run is meant to represent a leader that was elected
+          long ago.
       - text: Requests time out after `request_timeout`, as in etcdctl. clientv3 has no timeout unless its caller sets
           one.
         no_warning: It is a setting of the scenario.
       - text: On SIGTERM a contender revokes its lease. For a program without a signal handler, use the `crash` fault.
         no_warning: The scenario chooses between the two faults.
       - text: A contender whose session ends competes again in the same process, whereas etcdctl exits.
-        no_warning: The figures are those of a program that competes again, or that a supervisor restarts at once.
+        no_warning: The results are those of a program that competes again, or that a supervisor restarts at once.
     presets:
       etcd-3.4:
         compared_with: [real processes]
@@ -286,7 +288,8 @@ protocols:
         when: {fault: [heavy loss], of: server}
         hides: outages
         warning: Under heavy packet loss the number of elections, and the downtime from them, are probably too
-          optimistic. At 20% loss, the same simulated TCP gave etcd only a third to a half of its real elections.
+          optimistic. At 20% loss, etcd on the same simulated TCP held only a third to a half as many elections as real
+          etcd.
       - &hashicorp-back-off
         text: The servers use TCP only in scenarios with packet loss, resets, freezes, or partitions that heal or are
           one-way. Otherwise they exchange datagrams, and the leader does not back off after failed calls, so a
@@ -294,8 +297,8 @@ protocols:
         name: no-back-off
         when: {fault: [crash, power_off, stop], of: follower, followed_within: 10s, run: [clients, datagrams]}
         hides: outages
-        warning: The downtime may be up to 10 s too short. A fault struck soon after a follower had restarted, and a
-          real leader can take that long to send it the log again.
+        warning: The real downtime may be up to 10 s longer. A fault was injected soon after a follower had restarted,
+          and a real leader can wait 10 s before it sends the log to that follower again.
       - text: Every call times out after 10 s, whereas the library allows more for a large snapshot.
         no_warning: Simulated snapshots are small.
       - &hashicorp-disk
@@ -304,8 +307,8 @@ protocols:
         name: slow-disk
         when: {fault: [slow disk], of: server}
         hides: outages
-        warning: What a slow disk costs may be too optimistic. A real leader writes its log before its followers do,
-          and its main loop waits for the disk.
+        warning: A slow disk may have a larger effect on a real cluster. A real leader writes its log before its
+          followers do, and its main loop waits for the disk.
 
   consul-cluster:
     compared_with: [real processes, real code]
@@ -340,11 +343,11 @@ protocols:
         name: idle-disk
         when: {fault: [idle slow disk], of: server}
         hides: any harm
-        warning: "The slow disk held up no write, and so tested nothing. A standby writes when it starts, so add
-          `crash: a follower` with `for: 100ms` early in that time."
-      - text: The servers have the deviations of `hashicorp-raft`, and always exchange datagrams among themselves.
-          Under heavy packet loss they keep their leader more often than real ones. Their first election takes no
-          time.
+        warning: "Nothing was written while the disk was slow, so the fault tested nothing. A standby writes when it
+          starts, so add `crash: a follower` with `for: 100ms` soon after the disk becomes slow."
+      - text: The servers have the known limitations of `hashicorp-raft`, and always exchange datagrams among
+          themselves. Under heavy packet loss they keep their leader more often than real ones. Their first election
+          takes no time.
         name: packet-loss
         when: {fault: [heavy loss], of: server}
         hides: outages
@@ -355,7 +358,7 @@ protocols:
       - text: Gossip is reduced to the leader's probes of each agent, with the other servers as relays. An agent
           counts as failed after a fixed time, and as healthy as soon as it is reachable. A new leader starts counting
           anew.
-        no_warning: The failover times that rest on this agree with the measured ones.
+        no_warning: The failover times that depend on this agree with the measured ones.
       - text: Each contender has an agent on its machine, which no fault hits alone. The agent's connections end with
           the contender's process.
         no_warning: No scenario can hit an agent alone.
@@ -368,32 +371,32 @@ protocols:
           run: [stepped down]}
         warning: The holder may have lost its lock too easily. When the servers fail, a real one keeps trying for
           about a third longer, and with agents after Consul 1.7 for longer still.
-      - text: A holder that learns of its loss works on for `grace_period`. The default is the 5 s after which
-          `consul lock` kills its child. The measured child ended at once.
+      - text: A holder that learns that it has lost the lock keeps working for `grace_period`. The default is the 5 s
+          after which `consul lock` kills its child. The measured child ended at once.
         no_warning: It is a setting of the scenario, and its default is the worst case.
-      - text: Vault finishes the requests that are in flight when it learns of its loss, and cancels them only after
-          90 s. Its preset stops at once, unless `grace_period` is set.
+      - text: Vault finishes the requests that are in flight when it learns that it has lost the lock, and cancels them
+          only after 90 s. Its preset stops at once, unless `grace_period` is set.
         name: vault-drain
         when: {fault: [pause, freeze, partition], of: leader, election: [during, after],
           settings: {preset: [vault]}, unstated: [grace_period]}
         hides: split brain
-        warning: The simulated Vault stops as soon as it learns of its loss, whereas a real one finishes its requests,
-          for up to 90 s. Set grace_period to the time that yours take.
+        warning: The simulated Vault stops as soon as it learns that it has lost the lock, whereas a real one spends up
+          to 90 s finishing its requests. Set grace_period to the time that your requests take.
       - text: On SIGTERM the holder releases the lock at once. `consul lock` first waits up to 5 s for its child, and
           Vault for its requests.
         name: instant-stop
         when: {fault: [stop], of: leader, settings: {release_on_stop: [true]}}
         hides: a slow handover
-        warning: The handover time is too short by the time that your holder takes to finish its work. The simulated
-          one releases the lock at once.
+        warning: A real handover takes longer, because your lock holder first finishes its work. The simulated holder
+          releases the lock at once.
       - text: Vault's setup as the active node takes no time, and its storage is not modelled. With integrated storage,
           that setup took 0.1 s when Vault was empty, and over 1 s with 1,000 mounts.
         name: vault-setup
         when: {fault: [crash, power_off, stop, pause, freeze, partition], of: leader, election: [during, after],
           settings: {preset: [vault]}}
         hides: outages
-        warning: The failover time is too short by the time that Vault takes to become the active node, which can be
-          several seconds.
+        warning: A real failover takes longer, because Vault can need several seconds to become the active node. The
+          model does not include that time.
     presets:
       consul-lock:
         compared_with: [real processes]
@@ -410,19 +413,19 @@ protocols:
           saves a snapshot on SIGTERM, and so keeps it then.
         name: no-snapshot
         when: {fault: [stop], of: server, run: [two leaders], settings: {durable: [false]}}
-        warning: The overlap of the jobs may be too pessimistic. The simulated store loses the lock in a graceful
-          restart too, whereas Redis saves it unless snapshots are turned off.
+        warning: With real Redis, the jobs might not overlap. The simulated store loses the lock in a graceful restart
+          too, whereas Redis saves it unless snapshots are turned off.
       - text: The store has no replicas.
         no_warning: A failover that loses the lock is a restart with `durable` set to false.
       - text: Runs are due at fixed wall-clock times. `fixedDelay`, `KeepAliveLockProvider` and extending a lock are
           not modelled; for a lock that is renewed, use `lease` or `redlock`.
-        no_warning: No scenario can ask for these.
+        no_warning: A scenario cannot use these features.
       - text: Each run has a number that can serve as a fencing token. The real lock has none.
         name: no-fencing-token
         when: {run: [fenced, two leaders]}
         hides: stale writes
-        warning: &no-token The protection by fencing is too optimistic. The real lock has no fencing token, so your job
-          must get one elsewhere.
+        warning: &no-token This run relied on a fencing token, but the real lock does not provide one. Your job must get
+          its token elsewhere.
       - text: That number also keeps out a delayed write of a run that has ended.
         name: no-fencing-token
         when: {run: [fenced, rejected writes]}
@@ -488,22 +491,22 @@ protocols:
         name: packet-loss
         when: {fault: [heavy loss], of: server, settings: {preset: [pysyncobj-0.3]}}
         hides: outages
-        warning: Under heavy packet loss these figures are too optimistic. The simulated servers exchange datagrams, and
+        warning: Under heavy packet loss these results are too optimistic. The simulated servers exchange datagrams, and
           lose their leader less often than PySyncObj does over TCP.
       - text: Servers exchange datagrams, as in the paper. The real programs use TCP, and lose their leader more often
           under heavy packet loss. Lost entries are sent again about as soon as TCP would, but a lost vote can cost
           another election timeout. For etcd, use `etcd-cluster`; for the Go library, `hashicorp-raft`.
         name: packet-loss
         when: {fault: [heavy loss], of: server}
-        warning: Under heavy packet loss these figures may not hold for a real program. The servers exchange
-          datagrams, as in the paper, so a lost heartbeat delays no other, and a lost vote is not sent again.
+        warning: Under heavy packet loss these results may not hold for a real program. The servers exchange datagrams,
+          as in the paper, so a lost heartbeat delays no other, and a lost vote is not sent again.
       - text: PySyncObj polls its timers, and its preset only adds the mean delay. If the range of election timeouts
           has only a few polls, the failover time can be off by a factor of two.
         name: polled-timers
         when: {settings: {preset: [pysyncobj-0.3]}, narrower_than: {election_timeout: 200ms}}
         hides: outages
-        warning: The failover time can be off by a factor of two. PySyncObj polls its timers, and this range of
-          election timeouts has only a few polls.
+        warning: The failover time can be off by a factor of two. PySyncObj checks its timers at fixed intervals, and
+          this range of election timeouts spans only a few of those intervals.
     presets:
       pysyncobj-0.3:
         compared_with: [real processes]
@@ -519,33 +522,33 @@ protocols:
         text: A server has one thread, so a stalled disk also delays its pings.
         name: slow-disk
         when: {fault: [slow disk], of: server}
-        warning: What a slow disk costs may be too pessimistic. It delays the pings of a simulated ZooKeeper server,
-          whereas a real one sends them from another thread.
+        warning: A slow disk may have a smaller effect on a real ensemble. It delays the pings of a simulated ZooKeeper
+          server, whereas a real one sends them from another thread.
       - text: The workload's reads go through the leader's log, and are linearizable. A real server answers reads from
           its own copy, which can be stale.
         name: linearizable-reads
         when: {run: [reads]}
         hides: stale reads
-        warning: Stale reads are missing, and reads are too slow. The simulated ones go through the leader's log,
-          whereas a real server answers from its own copy.
+        warning: This model cannot show stale reads, and its reads are slower than real ones. Simulated reads go through
+          the leader's log, whereas a real server answers from its own copy.
       - text: There are no observers, no reconfiguration and no local sessions.
-        no_warning: No scenario can ask for these.
+        no_warning: A scenario cannot use these features.
       - text: Loading a snapshot takes no time.
-        no_warning: The figures are those of a small data set. Add your own time to load it.
+        no_warning: The results are those of a small data set. Add your own time to load it.
       - *tcp
 
   zookeeper:
     compared_with: [real processes]
     agreement: With the kazoo recipe, the median failover time after a kill is within 2 % of kazoo 2.11.0. With the
-      default recipe, the mean overlap of a leader that is cut off with its successor is within 0.1 s of ZooKeeper
-      3.8.0 and its Java client, with a clock that is true or up to 50 % slow. After a deleted znode, the same clients
-      lead as with kazoo and Curator 5.9.0, within half a second, and the holder does not notice. After a wipe, a crash or
-      a pause of its only server, the median time until Curator leads again is within 1 s of Curator 5.9.0 with ZooKeeper 3.9.3.
-      Other recipes and faults were not measured.
+      default recipe, the mean overlap between a partitioned leader and its successor is within 0.1 s of ZooKeeper 3.8.0
+      and its Java client, with a clock that is accurate or up to 50 % slow. After a deleted znode, the same clients
+      lead as with kazoo and Curator 5.9.0, within half a second, and the holder does not notice. After a wipe, a crash
+      or a pause of its only server, the median time until Curator leads again is within 1 s of Curator 5.9.0 with
+      ZooKeeper 3.9.3. Other recipes and faults were not measured.
     deviations:
       - *idle-service
       - &zookeeper-servers
-        text: The servers have the deviations of `zookeeper-ensemble`.
+        text: The servers have the known limitations of `zookeeper-ensemble`.
         no_warning: Those that can affect a client are repeated here.
       - *zookeeper-disk
       - *tcp
@@ -554,17 +557,17 @@ protocols:
           kazoo client got a new session once the writes of other clients had raised the zxid, and the model has no others.
         name: zxid-ahead
         when: {fault: [wipe], of: server, run: [refused at the end]}
-        warning: The wiped servers still refused clients when the run ended, because those had seen newer transactions.
-          A refused client cannot take over, and one that still leads holds no lock. Real clients may get back in sooner,
-          when they are restarted or when other clients have written enough.
+        warning: The wiped servers still refused clients when the run ended, because the clients had seen newer
+          transactions than the servers. A refused client cannot take over, and one that still leads holds no lock. Real
+          clients may get back in sooner, when they are restarted or when other clients have written enough.
       - text: With the recipes `sequential` and `herd`, a disconnected client waits until a server tells it that its
           session has expired. ZooKeeper's client since 3.9.3 gives the session up by itself.
         name: session-given-up
         when: {fault: [crash, power_off, stop, pause, freeze, partition], of: server, longer_than: session_timeout,
           run: [no quorum], settings: {recipe: [sequential, herd]}}
         hides: outages
-        warning: The outage may be too short, by up to a session_timeout. The simulated clients keep their sessions
-          while the servers are away, whereas recent clients give them up.
+        warning: A real outage may be up to one session_timeout longer. The simulated clients keep their sessions while
+          the servers are unavailable, whereas recent ZooKeeper clients give them up.
       - text: If no server answers even TCP's handshake, Curator gives its session up after 5/3 of the session timeout. With
           ZooKeeper's client since 3.9.3 it does so after 4/3.
         no_warning: The leader has stepped down by then, and each latch replaces its old znode once it is connected again.
@@ -614,13 +617,13 @@ protocols:
         name: no-data
         when: {fault: [wipe], of: leader, run: [no clients]}
         hides: any harm
-        warning: No client wrote, so the run cannot show which writes are lost with the primary's disk. Use the workload
-          database-primary.
+        warning: No client wrote any data, so the run cannot show which writes are lost when the primary's disk is
+          wiped. To add writes, use the workload database-primary.
       - text: Every process has its own machine, unless `machines` lists a sentinel with a Redis server.
         no_warning: Only the scenario can say which processes share a machine.
       - text: The sentinels know all replicas and each other from the start, and monitor one master. Addresses never
           change. There is no DNS, no script, and no manual `SENTINEL FAILOVER`.
-        no_warning: No scenario can ask for these.
+        no_warning: A scenario cannot use these features.
       - text: Forking and transferring a snapshot take no time, and buffers are unlimited. Only `load_time` stands for
           the size of the data set.
         no_warning: A failover needs only a partial resynchronisation. For a full one, add these times to `load_time`.
@@ -628,17 +631,17 @@ protocols:
           background, so it tolerates a slow disk better.
         name: slow-disk
         when: {fault: [slow disk], of: contender}
-        warning: What a slow disk costs is too pessimistic. A simulated Redis server waits for its disk, whereas a
+        warning: A slow disk has a smaller effect on real Redis. A simulated Redis server waits for its disk, whereas a
           real one writes in the background.
       - text: A crash loses the unsynced part of the append-only file, as a power failure does.
         name: page-cache
         when: {fault: [crash], of: leader, election: [after], settings: {persistence: [aof-everysec]}}
-        warning: Up to a second of the lost writes would have survived. When only the process dies, its unsynced
-          writes are still in the page cache, which is not simulated.
+        warning: Real Redis would have kept up to one second of the lost writes. When only the process dies, its
+          unsynced writes are still in the page cache, which is not simulated.
       - *tcp
       - text: The clients' requests are datagrams, which they retry. TCP retries a connection as Linux 6.5 and later
           do.
-        no_warning: The workload defines the clients, and the figures hold for clients that retry as these do.
+        no_warning: The workload defines the clients, and the results hold for clients that retry as these do.
 
   patroni:
     compared_with: [real processes]
@@ -651,40 +654,40 @@ protocols:
         no_warning: The difference is smaller than that between real databases; set `shutdown_time` to yours.
       - text: If only Patroni hangs or dies, WAL keeps arriving, and two standbys can each find the other ahead and
           wait for another cycle. At ten writes a second, they did so in 10 of 30 real trials and in a third of the
-          simulated ones. That share depends on the rate of writes and on `status_time`, whose default comes from a
+          simulated ones. That fraction depends on the rate of writes and on `status_time`, whose default comes from a
           busy machine.
         no_warning: The model agrees with the real cluster.
       - text: PostgreSQL is a model of version 15. Its bandwidth is unlimited and it never recycles WAL. Its lag, and
           the times to promote, stop, recover and rewind, are settings.
-        no_warning: The scenario sets these times, and the figures hold for them.
+        no_warning: The scenario sets these times, and the results hold for them.
       - *no-data
       - text: Faults of PostgreSQL's disk have no effect.
         name: postgres-disk
         when: {fault: [disk, slow disk], of: contender}
         hides: any harm
-        warning: The figures are too optimistic, because a faulty disk has no effect on the simulated PostgreSQL. To
-          let a member hang, use `pause` or `freeze`.
+        warning: The results are too optimistic, because a faulty disk has no effect on the simulated PostgreSQL. To
+          make a member hang, use `pause` or `freeze`.
       - text: The DCS runs with default settings and without TLS. Patroni on ZooKeeper was not measured.
         no_warning: No scenario can ask for other settings.
       - text: A watchdog resets only its member, even if `machines` lists a server of the DCS with it.
         name: watchdog-shared-machine
         when: {run: [shared machine reset]}
         hides: outages
-        warning: The outage may be too short. A real watchdog also resets the server of the DCS on its machine, which
-          can cost the DCS its leader or its quorum.
-      - text: Consul as the DCS is refused, unless `store` puts another in its place. `check` uses etcd.
+        warning: A real outage may be longer. A real watchdog also resets the DCS server on the same machine, which can
+          cost the DCS its leader or its quorum.
+      - text: Consul as the DCS is refused, unless `store` names a substitute. `check` uses etcd.
         name: other-dcs
         when: {settings: {configured_store: [consul]}}
         hides: any harm
         warning: Patroni on Consul is not simulated, so your settings ran on another DCS. Failover times, outages and
           the writes lost in a partition may differ in either direction.
-      - text: The Kubernetes API as the DCS is refused in the same way.
+      - text: The Kubernetes API as the DCS is also refused, unless `store` names a substitute.
         name: other-dcs
         when: {settings: {configured_store: [kubernetes]}}
         hides: any harm
         warning: Patroni on the Kubernetes API is not simulated, so your settings ran on another DCS. Failover times,
           outages and the writes lost in a partition may differ in either direction.
-      - text: Patroni's own Raft and Exhibitor are refused in the same way.
+      - text: Patroni's own Raft and Exhibitor are also refused, unless `store` names a substitute.
         name: other-dcs
         when: {settings: {configured_store: [raft, exhibitor]}}
         hides: any harm
@@ -708,16 +711,16 @@ protocols:
     deviations:
       - text: It is the documented algorithm, and not one library. It asks the servers in turn, whereas most libraries
           ask them in parallel, and it retries without limit.
-        no_warning: Asking in turn adds a round trip, or at most `node_timeout`, for each server, which is little
-          beside the TTL.
+        no_warning: Asking in turn adds a round trip, or at most `node_timeout`, for each server, which is small
+          compared with the TTL.
       - text: Redis takes no periodic snapshots, and loads its data in no time.
         no_warning: A periodic snapshot is usually older than the lock. Add the time to load to a fault's
           `for`.
       - text: A crash loses the unsynced part of the append-only file, as a power failure does.
         name: page-cache
         when: {fault: [crash], of: server, run: [two leaders], settings: {persistence: [everysec]}}
-        warning: Split brain may be too pessimistic. When only a Redis process dies, its unsynced writes are still in
-          the page cache, which is not simulated.
+        warning: With real Redis, this split brain might not occur. When only a Redis process dies, its unsynced writes
+          are still in the page cache, which is not simulated.
       - *tcp
 
   bully ring:
@@ -728,7 +731,7 @@ protocols:
       - text: Messages are datagrams, so packet loss is harsher than for an implementation over TCP.
         name: packet-loss
         when: {fault: [heavy loss], of: server}
-        warning: Under heavy packet loss these figures may be too pessimistic for a program that uses TCP, because the
+        warning: Under heavy packet loss these results may be too pessimistic for a program that uses TCP, because the
           simulated nodes exchange datagrams.
 
   lock-server:

@@ -57,8 +57,11 @@ def test_the_claimed_agreement_is_the_one_that_is_tested(library: Library) -> No
     [
         ("redlock", "Accuracy Compared with nothing."),
         ("etcd-cluster", "Accuracy Compared with real processes and real code."),
-        ("redlock -v", "Known deviations - It is the documented algorithm"),
-        ("zookeeper-ensemble -v", "It can hide stale reads; `accept: [linearizable-reads]`"),
+        ("redlock -v", "Known limitations of the model - It is the documented algorithm"),
+        (
+            "zookeeper-ensemble -v",
+            "hide stale reads. To accept that risk, add `accept: [linearizable-reads]`",
+        ),
         ("raft -v", "within 7 % of PySyncObj"),
         ("pysyncobj-0.3", "Compared with real processes."),
     ],

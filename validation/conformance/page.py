@@ -52,7 +52,7 @@ def models() -> Iterator[str]:
                 yield f"| {_code(preset.names)} | {preset.evidence} | {preset.agreement} |"
             yield ""
         own = [item for item in map(_item, each.deviations) if len(owners[item]) == 1]
-        yield "Known deviations:\n"
+        yield "Known limitations of the model:\n"
         yield from own
         if len(own) < len(each.deviations):
             yield "- Those that it [shares with other models](#shared-deviations)."

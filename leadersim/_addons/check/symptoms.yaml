@@ -14,11 +14,11 @@ Kubernetes:
       narrows down the cause, so look that up too. Some programs also log this message when they shut down.
     causes:
       - &slow-api The API server or etcd was slow. Did other controllers restart at the same time? Search etcd's log for "slow fdatasync".
-      - The API server was down, or the network did not reach it. Was only one node affected?
+      - The API server was down, or unreachable. Was only one node affected?
       - &starved The pod was paused, or throttled by its CPU limit. See container_cpu_cfs_throttled_periods_total.
     remedy: &longer-timers >-
-      Longer timers hide a short stall of the API server, but slow down every failover. These figures are for two replicas. The command
-      below prints the timers to set in your manifest; give it the length of your longest stall. If the server refused connections, require
+      Longer timers hide a short stall of the API server, but slow down every failover. The table is for two replicas. The command below
+      prints the timers to set in your manifest; give it the length of your longest stall. If the server refused connections, require
       coordinator_outage instead.
     table: &timers
       - ["lease, deadline, retry", survives a stall under, failover (p99)]
@@ -48,8 +48,8 @@ Kubernetes:
       - kube-node-lease  # this and the next: the heartbeats of kubelets and API servers, which elect nobody
       - " controller.go:"
     meaning: >-
-      A request for the Lease had no reply in time. If the line names the client's rate limiter, the deadline may have passed before
-      the request began, so that is no evidence of a rate limit.
+      A request for the Lease had no reply in time. The line may mention the client's rate limiter even if nothing was throttled, because
+      the deadline may have passed before the request began.
     causes:
       - *slow-api
       - The network dropped packets to the API server. Was only one node affected?
@@ -141,7 +141,7 @@ Kubernetes:
     messages: [attempting to acquire leader lease]
     meaning: >-
       Every replica logs this when it starts, and is a standby until it logs "successfully acquired lease". If errors follow, look those
-      up. A wait without errors has these causes.
+      up. If there are no errors, see the causes below.
     causes:
       - The previous leader did not release the Lease, so its successor waits for at least leaseDuration. See ReleaseOnCancel.
       - Another replica leads, which is normal. "kubectl get lease" shows the holder.
@@ -197,7 +197,7 @@ etcd:
     messages: [is starting a new election]
     meaning: >-
       This member campaigns, which is normal at the start and after the loss of a leader. If the line repeats without "elected leader",
-      the member gets no majority.
+      the member cannot win a majority.
     causes:
       - A majority is down. Members that are gone count until they are removed. Run "etcdctl endpoint status" for each member.
       - The peer addresses, certificates or cluster IDs do not match. Search the logs for "rejected connection" and "mismatch".
@@ -216,8 +216,8 @@ Patroni:
       - The primary was partitioned from the DCS. Was another member promoted?
       - Patroni was short of CPU or memory. See the machine's load and swapping.
     remedy: >-
-      With failsafe_mode, the primary outlasts an outage of the DCS while it reaches all other members. A longer retry_timeout needs a
-      longer ttl, which slows down a failover.
+      With failsafe_mode, the primary keeps its role during an outage of the DCS, as long as it can reach all other members. A longer
+      retry_timeout needs a longer ttl, which slows down a failover.
     example: patroni-partition
 
   patroni-lock-lost:
@@ -247,7 +247,7 @@ Patroni:
     causes:
       - The lines before it may give the reason. Look for "replication lag", "timeline", "is ahead of", "still alive" and "Watchdog".
       - If there is no such line and synchronous_mode is on, this member is probably not the synchronous standby. See "patronictl list".
-      - With failsafe_mode, a member that is missing from the failsafe key in the DCS also stands back without giving a reason.
+      - With failsafe_mode, a member that is missing from the failsafe key in the DCS also declines promotion without logging a reason.
 
   patroni-promotion-off:
     summary: a setting forbids automatic promotion
@@ -265,7 +265,7 @@ Redis Sentinel:
     messages: [+sdown master]
     meaning: >-
       This sentinel had no valid reply from the master for down-after-milliseconds. A failover begins only when a quorum agrees. If no
-      sentinel logs "+odown", too few agreed, which has these causes.
+      sentinel logs "+odown", too few of them agreed. The causes below explain why.
     causes:
       - >-
         The sentinels do not reach each other, because of bind, a password, an announced address or a copied myid. Run SENTINEL SENTINELS
@@ -305,8 +305,8 @@ Redis Sentinel:
     summary: this sentinel stalled, or its clock jumped
     messages: [+tilt, tilt mode entered]
     meaning: >-
-      The sentinel's timer did not run for over 2 s, or its clock jumped. It starts no failover for 30 s, and each repetition begins
-      that period again.
+      The sentinel's timer did not run for over 2 s, or its clock jumped. It starts no failover for 30 s, and that period restarts each time
+      the message repeats.
     causes:
       - A DNS look-up blocked it. Look for "Failed to resolve hostname".
       - It was short of CPU, or its machine was paused. See its CPU limit and the machine's steal time.
@@ -348,11 +348,11 @@ Consul, Vault and Nomad:
     remedy: A larger raft_multiplier (in Vault, performance_multiplier) hides short stalls, but slows down every failover.
 
   raft-leader-missed:
-    summary: a follower missed the leader, and campaigned
+    summary: a follower timed out and started an election
     messages: ["reached, starting election", "has newer term, stopping replication", since we have a leader]
     meaning: >-
-      A follower heard from no leader within its heartbeat timeout, and campaigned. That is normal when a cluster starts. With "starting
-      election", it is the server that wrote the line.
+      A follower heard from no leader within its heartbeat timeout, and campaigned. That is normal when a cluster starts. If the line says
+      "starting election", that follower is the server that logged it.
     causes:
       - The leader was down or short of CPU. Did several followers log a heartbeat timeout at once?
       - That follower was partitioned or short of CPU. Do the others reject it "since we have a leader"?
@@ -362,8 +362,8 @@ Consul, Vault and Nomad:
     summary: a candidate is missing votes
     messages: [Election timeout reached, failed to make requestVote]
     meaning: >-
-      A candidate did not reach a voter, or did not win in time. If this repeats and no leader is elected, it gets no majority of the
-      configured voters.
+      A candidate did not reach a voter, or did not win in time. If this repeats and no leader is elected, the candidate cannot win a
+      majority of the configured voters.
     causes:
       - Servers that are gone, or have new addresses, still count. In Consul, run "consul operator raft list-peers -stale".
       - A majority is down or, in Vault, sealed. The "requestVote" lines name the servers that did not answer.
@@ -376,7 +376,8 @@ Consul, Vault and Nomad:
     meaning: This server is not a voter, and will not campaign. That is normal until it has joined a cluster.
     causes:
       - It left gracefully, and was removed from the voters. See leave_on_terminate.
-      - Fewer servers than bootstrap_expect have joined, or their values of it differ. Compare their files, including retry_join.
+      - Fewer servers than bootstrap_expect have joined, or the servers have different values for bootstrap_expect. Compare their files,
+        including retry_join.
       - Its data was wiped. Is its data directory on a persistent volume?
 
   raft-no-leader:
@@ -410,9 +411,9 @@ ZooKeeper:
       ephemeral znodes are gone or soon will be, so it no longer leads, and another client may have taken over before this line.
     causes:
       - The client paused for longer than the session timeout. See its garbage collection log, and the machine's swapping.
-      - The client reached no server for so long. Look for "have not heard from server" just before.
-      - The servers had no quorum for so long. Did other clients lose their sessions at the same time?
-    remedy: A longer session timeout hides longer stalls, but slows down every failover. Only fencing stops a late write.
+      - The client could not reach any server for longer than the session timeout. Look for "have not heard from server" just before.
+      - The servers had no quorum for longer than the session timeout. Did other clients lose their sessions at the same time?
+    remedy: A longer session timeout hides longer stalls, but slows down every failover. Only fencing stops a write from a former leader.
     see: [zookeeper-silence]
 
   zookeeper-slow-fsync:
@@ -426,8 +427,8 @@ ZooKeeper:
     summary: this server does not hear from other voters
     messages: [Cannot open channel to, Notification time out]
     meaning: >-
-      This server cannot reach the voter that the line names, or has waited for votes in vain. The ensemble still works if a majority
-      of its voters reach each other.
+      This server cannot reach the voter that the line names, or has timed out while waiting for votes. The ensemble still works if a
+      majority of its voters reach each other.
     causes:
       - The other servers are down, or have not started yet. Run "zkServer.sh status" on each.
       - An address in a server.N line is wrong, or does not resolve. See the exception after this line.
