@@ -60,7 +60,9 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     """Add `--leadersim-seeds` and the ini values `leadersim_seeds` and `leadersim_scenarios`."""
     text = "seeds for scenario files and for tests with the seeds marker: a count, or a range A..B"
     parser.getgroup(*_GROUP).addoption("--leadersim-seeds", help=text, **_OPTION)
-    parser.addini("leadersim_seeds", "seeds of every scenario, like --seeds (default: the scenario's own)")
+    parser.addini(
+        "leadersim_seeds", "seeds to run each scenario with, like --seeds (default: the scenario's own)"
+    )
     text = "scenario files, folders or glob patterns, from the rootdir (default: recognise them by content)"
     parser.addini("leadersim_scenarios", text, type="args")
 
@@ -183,8 +185,8 @@ class _Collector:
         """Say how many listed scenarios the command line has left out."""
         if left_out := [file for file in self._listed - self._reached if not _is_selected(file, config)]:
             terminalreporter.write_line(
-                f"leadersim: the given paths leave out {len(left_out)} of {len(self._listed)} files "
-                "in leadersim_scenarios",
+                f"leadersim: {len(left_out)} of the {len(self._listed)} files in leadersim_scenarios are "
+                "outside the paths given to pytest",
                 yellow=True,
             )
 
@@ -447,7 +449,7 @@ def simulate(
         request.node.add_report_section("call", "leadersim", f"{outcome}\nreplay: {result.replay}\n")
         if check and not result.verdict.ok:
             report = _leadersim_reporters[request.function, result.name, result.protocol].failure(result)
-            pytest.fail(f"{outcome} (if that is expected: check=False)\n{report}")
+            pytest.fail(f"{outcome} (if you expect this, pass check=False)\n{report}")
         return result
 
     return simulate

@@ -23,7 +23,7 @@ from sim.shell import quoted
 if TYPE_CHECKING:
     from analysis.render import Answer
 
-FORGOTTEN = "This test ignores a search that did not pass. Write `assert leadersim.fuzz(...)`."
+FORGOTTEN = "This test ignores the result of a search that did not pass. Write `assert leadersim.fuzz(...)`."
 EVIDENCE = "leadersim_evidence"
 """The name of the property in which a report carries the line of a passed search, also to a JUnit file."""
 WARNING = "leadersim_warning"

@@ -241,8 +241,8 @@ class QuorumRules:
         if self.is_quorum(view, node, reached - ahead):
             return ""
         return (
-            f"Each {self._CANDIDATE} lacks entries, and so cannot get the vote of one that may not "
-            f"({self.setting}: {', '.join(self.never_elected)})."
+            f"Each {self._CANDIDATE} is missing log entries, so it cannot get the vote of a server that has "
+            f"them. That server is not eligible to lead ({self.setting}: {', '.join(self.never_elected)})."
         )
 
     def must_recover(self, view: ClusterView) -> bool:

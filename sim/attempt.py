@@ -142,9 +142,10 @@ def _count_events(cluster: Cluster, listen: Iterable[str]) -> Counter[tuple[str,
 def not_deterministic(protocol: str, seed: int) -> UserError:
     """Return the error for a run that a replay did not reproduce."""
     return UserError(
-        f"{protocol} is not deterministic: the same seed ({seed}) gave different runs, so a "
-        "failure cannot be replayed; look for the modules `random` and `time` (use `host.random` and "
-        "`host.now()`), for iteration over a set, and for state in a module or class that outlives a run"
+        f"{protocol} is not deterministic: the same seed ({seed}) gave different runs, so a failure cannot "
+        "be replayed. The usual causes are the modules `random` and `time` (use `host.random` and "
+        "`host.now()` instead), iteration over a set, and module or class state that survives from one run "
+        "to the next"
     )
 
 

@@ -196,13 +196,13 @@ def _stale_write(traffic: Traffic, write: WriteReachedStore) -> Iterator[ChainSt
     if arrived := traffic.last_write(write):
         sent_ns = traffic.first_sent_ns(arrived)
         resent_ns = arrived.sent_at_ns
-        sentence = "{node} sent a write that it had decided on as leader"
+        sentence = "{node} sent a write that it had prepared while it was leader"
         yield chain_step(sent_ns, "chain-write-sent", sentence, **fields)
         if sent_ns < resent_ns:
             delay = (resent_ns - sent_ns) / SECOND
             sentence = "the kernel of {node} retransmitted that write {delay:seconds} after it was first sent"
             yield chain_step(resent_ns, "chain-write-retransmitted", sentence, delay=delay, **fields)
-    sentence = "{store} accepted a write from {node}, although it had already served a later leader"
+    sentence = "{store} accepted a write from {node}, although it had already served a newer leader"
     yield chain_step(
         write.at_ns, "chain-stale-write", sentence, store=write.resource, highest=write.highest, **fields
     )
@@ -211,7 +211,7 @@ def _stale_write(traffic: Traffic, write: WriteReachedStore) -> Iterator[ChainSt
 def _lost_by_primary(lost: AnomalyDetected) -> list[ChainStep]:
     """Return when the first lost write was confirmed, and the end of the run, at which they are counted."""
     confirmed = "{node} confirmed the first of the writes that were later lost"
-    lacked = "the run ended, and the primary lacked {count:confirmed write|confirmed writes}"
+    lacked = "the run ended, and the primary was missing {count:confirmed write|confirmed writes}"
     return [
         chain_step(lost.since_ns, "chain-confirmed-then-lost", confirmed, node=lost.node),
         chain_step(lost.at_ns, "chain-primary-lacks", lacked, count=lost.amount),

@@ -51,7 +51,8 @@ def fault_steps(
             first = earlier[0].start
             name = first.description or first.noun
             sentence = (
-                "a recurring fault first struck ({name}); {count:occurrence is|occurrences are} left out"
+                "a recurring fault was first injected ({name}); {count:occurrence is|occurrences are} not "
+                "shown"
             )
             yield chain_step(first.at_ns, "chain-fault-recurred", sentence, name=name, count=len(earlier))
         for span in shown:
@@ -131,7 +132,7 @@ def _tell_setting(facts: Facts, cause: InjectedFault, readings: Iterable[ClockRe
     elif cause.setting in ("clocks.offset", "clocks.ntp"):
         yield from (_tell_offset(reading) for reading in readings if reading.error_ns)
     elif cause.setting:
-        sentence = "the whole run was subject to {name}"
+        sentence = "{name} applied throughout the run"
         yield chain_step(start.at_ns, "chain-environment", sentence, name=cause.name, setting=cause.setting)
 
 

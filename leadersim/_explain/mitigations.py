@@ -118,8 +118,8 @@ _SHORTER = (HALF, 0.7)
 _FAR_SHORTER = (0.25, HALF, 0.7)
 """The factors by which timers are shortened together, in a moderate and then in a drastic attempt."""
 _UNKNOWN = "not known"
-_GIVES_UP_SOONER = "a shorter loss of contact makes a healthy leader give up"
-_SHORTER_LEASE = "the holder counts on its lease for a shorter time"
+_GIVES_UP_SOONER = "a healthy leader steps down after a shorter loss of contact"
+_SHORTER_LEASE = "the holder treats its lease as valid for a shorter time"
 _INTERVALS = ("renewal", "heartbeat", "poll")
 """The kinds of the parameters that say how often a message is sent."""
 STEPS: tuple[tuple[ParameterKind, float, str], ...] = (
@@ -243,7 +243,7 @@ def _with_cost_of_timeouts(mitigation: Mitigation, scenario: Scenario, changed: 
         after_ns = deposing_ns(changed, {"pause": "leader"})
         if before_ns is not None and after_ns is not None and after_ns < before_ns:
             times = f"{format_duration(after_ns)} instead of {format_duration(before_ns)}"
-            return replace(mitigation, cost=f"a leader loses its role in a pause of about {times}")
+            return replace(mitigation, cost=f"a pause of about {times} is enough to depose a leader")
     return mitigation
 
 
@@ -306,7 +306,9 @@ def _fixes(scenario: Scenario) -> Iterator[Mitigation]:
 def _more_patience(scenario: Scenario) -> Iterator[Mitigation]:
     """Yield longer limits for requests, if the latency alone exceeds them."""
     for finding in find_impatient_clients(scenario):
-        yield Mitigation(tuple(finding.fields["set"]), "clients have to wait that long", is_likely=True)
+        yield Mitigation(
+            tuple(finding.fields["set"]), "clients wait longer before they give up", is_likely=True
+        )
 
 
 def _delaying(settings: tuple[str, ...], is_likely: bool) -> Mitigation:

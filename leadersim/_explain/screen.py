@@ -42,18 +42,18 @@ from sim.trace.wording import join_words
 CHECKING_SEEDS = 300
 """With how many seeds the user is advised to try a mitigation."""
 _BLAMES = {
-    Blame.BUG: "All assumptions of {protocol} held, so this is a bug in {protocol}.",
+    Blame.BUG: "The run met all the assumptions of {protocol}, so this is a bug in {protocol}.",
     Blame.ASSUMPTION: "The run broke an assumption of {protocol}, so this is not a bug in the protocol.",
     Blame.EXTENSION: (
         "Your own fault or workload may have raised the exception. `leadersim run` shows the traceback."
     ),
     Blame.UNSAFE_SETTINGS: (
-        "The settings break a rule of {protocol}, which only `unsafe: true` allows, so this does not show a "
-        "bug in the protocol."
+        "The scenario uses `unsafe: true` to allow settings that break a rule of {protocol}, so this does "
+        "not show a bug in the protocol."
     ),
     Blame.DEADLINE: (
-        "The deadline in `liveness.within` is too short for these settings. The same run meets a longer one, "
-        "so this does not show a bug in {protocol}."
+        "The deadline in `liveness.within` is too short for these settings. The same run recovers with a "
+        "longer deadline, so this does not show a bug in {protocol}."
     ),
     Blame.SETTINGS_OR_BUG: (
         "A longer deadline does not help. Either the timeouts do not suit the network and the disks, or "
@@ -205,17 +205,17 @@ def _remedies(incident: Result, explained: Explained) -> Iterator[Block]:
     if explained.is_outage:
         goal = f"keeps the longest outage below {explained.threshold}"
     else:
-        goal = f"prevents the main harm ({explained.finding.title})"
-    yield Paragraph(f"The incident was simulated again with other settings, in search of one that {goal}.")
+        goal = f"prevents the main problem ({explained.finding.title})"
+    yield Paragraph(f"The incident was simulated again with other settings, to find one that {goal}.")
     if explained.blame is Blame.BUG:
-        yield Paragraph("No setting fixes a bug. A setting can at most hide it.")
+        yield Paragraph("Changing a setting can hide a bug, but cannot fix it.")
     for section in _prevention(incident, explained):
         yield from section.blocks
     if advice := _advice(explained):
         assert incident.scenario is not None  # `explain` has loaded it
         yield from _meanings(incident.scenario, advice)
         if advice.remaining:
-            yield Paragraph(f"It does not prevent the following: {join_words(advice.remaining)}.")
+            yield Paragraph(f"This setting does not prevent {join_words(advice.remaining)}.")
 
 
 def _meanings(scenario: Scenario, advice: Mitigation) -> Iterator[Paragraph]:
@@ -234,7 +234,7 @@ def _what_happened(incident: Result, explained: Explained, verbose: bool) -> Ite
     story = explained.story
     sentences = [finding.text]
     if incident.verdict.ok and finding.severity in (Severity.UNSAFE, Severity.ERROR):
-        sentences.append("The scenario allows for this, so the run does not fail.")
+        sentences.append("The scenario allows this, so the run does not fail.")
     violated = explained.diagnosis.signature.name
     if explained.blame is Blame.BUG and violated in PROPERTIES:
         sentences.append(f"That property is defined as follows: {PROPERTIES[violated]}")
@@ -295,15 +295,16 @@ def _reruns(explained: Explained) -> Paragraph:
     runs = _of_runs(diagnosis.failures, diagnosis.runs)
     if explained.is_outage:
         text = (
-            f"With the whole scenario, this outage lasts {explained.threshold} or more in {runs}, "
-            "each with another seed."
+            f"The scenario was rerun with different seeds. The outage lasted {explained.threshold} or more "
+            f"in {runs}."
         )
     else:
-        text = f"With the whole scenario, this happens in {runs}, each with another seed."
+        text = f"The scenario was rerun with different seeds. The same problem occurred in {runs}."
     if diagnosis.shift_ns:
         shift = format_duration(diagnosis.shift_ns)
         text += (
-            f" In all but the first, the faults strike up to {shift} later, so that luck in timing evens out."
+            f" In all runs but the first, the faults were injected up to {shift} later, so that the result "
+            "does not depend on their exact timing."
         )
     return Paragraph(text)
 
@@ -326,9 +327,9 @@ def _role(diagnosis: Diagnosis, ablation: Ablation) -> str:
     if ablation.necessary and not diagnosis.significant:
         return "may be needed"
     if ablation.necessary:
-        return "needed" if len(ablation.faults) == 1 else "one is needed"
+        return "needed" if len(ablation.faults) == 1 else "at least one needed"
     if any(ablation.faults[0] in group.faults for group in diagnosis.necessary):
-        return "one of a group"
+        return "part of a group"
     return "not needed" if ablation.irrelevant else "may contribute"
 
 
@@ -342,15 +343,18 @@ def _conditions(diagnosis: Diagnosis) -> Iterator[Section]:
     elif diagnosis.other_classes:
         blocks.append(
             Paragraph(
-                f"It does not depend on any single one of these: {join_words(diagnosis.other_classes)}."
+                "The problem still occurs when any one of these is ruled out: "
+                f"{join_words(diagnosis.other_classes)}."
             )
         )
     if diagnosis.untested_classes and len(diagnosis.fault_classes) < 2:
         names = join_words(diagnosis.untested_classes)
         if diagnosis.significant:
-            blocks.append(Paragraph(f"There was no time to test these conditions: {names}."))
+            blocks.append(Paragraph(f"There was no time to test whether the problem depends on {names}."))
         else:
-            blocks.append(Paragraph(f"It happened in too few runs to test these conditions: {names}."))
+            blocks.append(
+                Paragraph(f"The problem occurred in too few runs to test whether it depends on {names}.")
+            )
     if blocks:
         yield Section("What else is needed", blocks)
 
@@ -378,15 +382,19 @@ def _tabulate_mitigations(explained: Explained) -> list[Block]:
     rows = [[_short(each), format_seconds(each.outage_s), each.cost] for each in mitigations]
     table = Table([Column("setting"), Column("longest\noutage", "number"), Column("cost")], rows)
     runs = format_count(min(mitigations.values()), "run")
-    note = f"The table has the outage of this run. In all of {runs}, it stayed below {explained.threshold}."
+    note = (
+        "The table shows the longest outage with this run's seed. With each setting, the outage stayed "
+        f"below {explained.threshold} in all {runs}."
+    )
     return [table, Paragraph(note, minor=True)]
 
 
 def _describe_stopgaps(diagnosis: Diagnosis) -> Iterator[Paragraph]:
     for stopgap, factor in diagnosis.stopgaps.items():
         yield Paragraph(
-            f"Setting {_short(stopgap)} only outlasts these faults: it happened again when they were "
-            f"{factor} times as long or as large, and less may do. The cost: {stopgap.cost}."
+            f"Setting {_short(stopgap)} helps only against faults of this size. The problem returned when "
+            f"they were {factor} times as long or as large, and a smaller increase may be enough. Cost: "
+            f"{stopgap.cost}."
         )
 
 
@@ -403,11 +411,12 @@ def _describe_improvements(diagnosis: Diagnosis, is_outage: bool) -> Iterator[Bl
     """Yield the changes that helped without being a cure."""
     for change, (failures, runs) in diagnosis.improvements.items():
         text = (
-            f"Setting {_short(change)} helps, but this or other harm remains in {_of_runs(failures, runs)}."
+            f"Setting {_short(change)} helps, but {_of_runs(failures, runs)} still had this problem or "
+            "another one."
         )
         if is_outage and not change.remaining:
             text += f" The longest outage of this run is then {format_seconds(change.outage_s)}."
-        yield Paragraph(f"{text} The cost: {change.cost}.")
+        yield Paragraph(f"{text} Cost: {change.cost}.")
 
 
 def _list_failed_attempts(diagnosis: Diagnosis) -> Iterator[Paragraph]:
@@ -418,7 +427,7 @@ def _list_failed_attempts(diagnosis: Diagnosis) -> Iterator[Paragraph]:
     if diagnosis.mitigations:
         failed = [change for change in failed if change.delays_failover]
     if listed := "; ".join(map(_short, failed)):
-        yield Paragraph(f"These changes were not enough, or did other harm: {listed}.")
+        yield Paragraph(f"These changes were not enough, or caused another problem: {listed}.")
 
 
 def _prevention(incident: Result, explained: Explained) -> Iterator[Section]:
@@ -431,21 +440,21 @@ def _prevention(incident: Result, explained: Explained) -> Iterator[Section]:
     blocks: list[Block] = []
     assert incident.scenario is not None  # `explain` has loaded it
     for rule in incident.scenario.protocol.broken_rules:
-        blocks.append(Paragraph(f"The present settings break this rule: {rule.rstrip('.')}."))
+        blocks.append(Paragraph(f"The current settings break this rule: {rule.rstrip('.')}."))
     if diagnosis.mitigations:
         blocks += _tabulate_mitigations(explained)
     elif diagnosis.tried:
         blocks += _describe_improvements(diagnosis, explained.is_outage)
     else:
-        blocks.append(Paragraph("No change of a setting was tested."))
+        blocks.append(Paragraph("No other settings were tested."))
     blocks += _describe_stopgaps(diagnosis)
     blocks += _list_failed_attempts(diagnosis)
     remarks = dict.fromkeys(change.remark for change in diagnosis.tried if change.remark)
     blocks += map(Paragraph, remarks)
     if diagnosis.signature.needs_unfenced and not incident.summary.checks_writes:
         text = (
-            "Fencing protects the data during an overlap, but no workload writes here. To try it, add "
-            "`workload: {name: external-store, fenced: true}`."
+            "Fencing protects the data while two leaders overlap, but nothing writes data in this "
+            "scenario. To try fencing, add `workload: {name: external-store, fenced: true}`."
         )
         blocks.append(Paragraph(text))
     blocks += _list_untried(diagnosis)
@@ -490,12 +499,12 @@ def _recommend(explained: Explained) -> Iterator[str]:
         if explained.is_outage:
             yield f"This setting keeps the outage below {explained.threshold}: {setting}."
         elif diagnosis.signature.needs_unfenced and advice.settings == FENCING:
-            yield f"This setting protects the data, but does not prevent the overlap: {setting}."
+            yield f"This setting protects the data, but two leaders still overlap: {setting}."
         else:
             runs = format_count(diagnosis.mitigations[advice], "run")
-            yield f"With this setting it happened in none of {runs}: {setting}."
+            yield f"This setting prevented the problem in all {runs}: {setting}."
         if advice.remaining:
-            yield f"The run then still fails, because of {join_words(advice.remaining)}."
+            yield f"With that setting, the run still fails because of {join_words(advice.remaining)}."
     elif diagnosis.improvements:
         best = next(iter(diagnosis.improvements))
         yield f"This setting helps, but not in every run: {_describe(best)}."
@@ -505,7 +514,8 @@ def _recommend(explained: Explained) -> Iterator[str]:
 
 def _too_few(diagnosis: Diagnosis) -> str:
     return (
-        f"It happened in {_of_runs(diagnosis.failures, diagnosis.runs)}, which is too few to rule out chance."
+        f"The problem occurred in only {_of_runs(diagnosis.failures, diagnosis.runs)}, which is too few to "
+        "be sure of its cause."
     )
 
 
@@ -515,7 +525,7 @@ def _causes(explained: Explained, named: Sequence[str]) -> Iterator[str]:
     necessary = diagnosis.necessary
     if not necessary:
         if fault := explained.finding.fields.get("fault"):
-            yield f"In this run it began with: {fault}."
+            yield f"In this run, the problem began with this fault: {fault}."
         yield _without_cause(diagnosis)
         return
     singles = [named[each.faults[0]] for each in necessary if len(each.faults) == 1]
@@ -525,28 +535,28 @@ def _causes(explained: Explained, named: Sequence[str]) -> Iterator[str]:
     if len(singles) == 1 and is_complete:
         yield f"The cause was: {singles[0]}."
     elif len(singles) == 1:
-        yield f"This needs the following fault: {singles[0]}."
+        yield f"The problem occurs only with this fault: {singles[0]}."
     elif singles and is_complete:
-        yield f"It took these faults together: {join_words(singles)}."
+        yield f"These faults caused it together: {join_words(singles)}."
     elif singles:
-        yield f"This needs all of these faults: {join_words(singles)}."
+        yield f"The problem occurs only with all of these faults: {join_words(singles)}."
     for index, group in enumerate(groups):
         names = [named[fault] for fault in group.faults]
         if group.any_is_enough:
-            yield f"Each of these faults can cause this by itself: {join_words(names)}."
+            yield f"Any one of these faults is enough to cause the problem: {join_words(names)}."
         elif singles or index:
-            yield f"It also needs at least one of these: {join_words(names, 'or')}."
+            yield f"At least one of these faults is also needed: {join_words(names, 'or')}."
         else:
-            yield f"This needs at least one of these faults: {join_words(names, 'or')}."
+            yield f"The problem occurs only with at least one of these faults: {join_words(names, 'or')}."
 
 
 def _without_cause(diagnosis: Diagnosis) -> str:
     if not diagnosis.faults:
-        return "This happens although the scenario has no faults."
+        return "The problem occurs even though the scenario has no faults."
     for ablation in diagnosis.ablations:
         if len(ablation.faults) == len(diagnosis.faults):
             runs = _of_runs(ablation.failures_without, diagnosis.runs)
-            return f"This also happens without any of the faults, in {runs}."
+            return f"Even without any of the faults, the problem occurred in {runs}."
     return "No fault could be singled out as the cause."
 
 

@@ -125,7 +125,7 @@ class Corpus:
         """Note the files that were neither `run` nor skipped when the search reached its limit."""
         if left := [path for path in self._paths() if path not in run and path not in self._skipped_files]:
             files = str(left[0]) if len(left) == 1 else f"{left[0]} and {len(left) - 1:,} more"
-            self.skip(files, f"the search reached its limit first; raise {Argument.SECONDS}")
+            self.skip(files, f"the search ended before it got this far; raise {Argument.SECONDS}")
 
     def own(self) -> Iterator[Trial]:
         """Yield past counterexamples, then the user's scenarios, then the rest of the folder."""
@@ -179,7 +179,7 @@ class Corpus:
         # The module of another protocol is not imported, so only the names of the settings have to match.
         is_custom = path in self.scenarios and isinstance(name, str) and ":" in name
         if name != self.protocol and not is_custom and name not in self._relatives():
-            raise UserError(f"it is not a scenario of {self.protocol}; to use it, change `protocol` in it")
+            raise UserError(f"it is not a scenario of {self.protocol}; to use it, change its `protocol`")
         values = {key: value for key, value in document.values.items() if key not in _NOT_FOR_TEST_CASES}
         if isinstance(required := document.values.get("must_tolerate"), Mapping) and "lost_state" in required:
             values["must_tolerate"] = {"lost_state": required["lost_state"]}
@@ -195,14 +195,22 @@ class Corpus:
             del values["workload"]
             scenario = self._validate(values, path)
             if is_users:
-                self.skip(path, "only its workload, whose anomalies need not be the fault of the protocol")
+                self.skip(
+                    path,
+                    "only its workload was skipped, because the workload's anomalies may not be the "
+                    "protocol's fault",
+                )
         is_steady = scenario.liveness is not None and scenario.liveness.steady_ns is not None
         if is_steady and not (name == self.protocol and _is_quiescent(scenario)):
             liveness = scenario.written["liveness"]
             values["liveness"] = {key: value for key, value in liveness.items() if key != "steady"}
             scenario = self._validate(values, path)
             if is_users:
-                self.skip(path, "only `liveness.steady`, as a correct protocol may change its leader here")
+                self.skip(
+                    path,
+                    "only `liveness.steady` was skipped, because a correct protocol may change its leader "
+                    "in this scenario",
+                )
         self._check_settings(scenario.protocol)
         case = {"schema": VERSION, "name": scenario.name, "seed": scenario.seed, **scenario.as_dict()}
         return case | {"faults": case.get("faults", [])}
@@ -231,7 +239,7 @@ class Corpus:
         parameters = protocol.parameters
         defaults = protocol.spec.parameters()
         if changed := [name for name in self.keep if getattr(parameters, name) != getattr(defaults, name)]:
-            raise UserError(f"it changes {changed[0]}, which is to be kept")
+            raise UserError(f"it changes {changed[0]}, which this search must keep at its default")
 
     def save(self, counterexample: Case) -> Path | None:
         """Write a counterexample to the folder, if there is one, and return its file."""

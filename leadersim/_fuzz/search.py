@@ -361,10 +361,12 @@ def _run(target: FuzzTarget, trial: Trial, is_long: bool = False) -> CaseOutcome
     if trial.source and (unchecked := _unchecked(trial, attempt)):
         return CaseOutcome(trial, finding, elections, unchecked, is_incomplete=True)
     if trial.source and (missed := _list_missed_faults(attempt)):
-        reason = f"this fault hit no node: {missed[0]}"
+        reason = f"this fault found no node to apply to: {missed[0]}"
         return CaseOutcome(trial, finding, elections, reason, is_incomplete=True, may_be_fixed=True)
     if false_alarm:
-        return CaseOutcome(trial, finding, elections, f"only its liveness check, which {false_alarm}")
+        return CaseOutcome(
+            trial, finding, elections, f"only its liveness check was skipped, because it {false_alarm}"
+        )
     end = attempt.run.records[-1]
     if not (elections and isinstance(end, RunEnded)):
         return CaseOutcome(trial, finding, elections)
@@ -387,10 +389,13 @@ def _unchecked(trial: Trial, attempt: Attempt) -> str:
     if ended_ns + 1 >= min(get_start(attempt.run.records).duration_ns, liveness_end_ns(trial.case) or inf):
         return ""
     if attempt.error:
-        return f"all that follows {format_duration(ended_ns)}, where it raised {attempt.error}"
+        return (
+            f"everything after {format_duration(ended_ns)} was skipped, because the run raised "
+            f"{attempt.error}"
+        )
     return (
-        f"all that follows {format_duration(ended_ns)}, where it reached the limit of a test case; "
-        "`leadersim run` runs all of it"
+        f"everything after {format_duration(ended_ns)} was skipped, because the run reached the size limit "
+        "of a test case; use `leadersim run` to run all of it"
     )
 
 
@@ -524,8 +529,8 @@ class FuzzSearch:
             if outcome.finding is not None:
                 stats.unconfirmed = True
                 reason = (
-                    f"It failed ({outcome.finding.evidence}), but the time ran out before a longer deadline "
-                    "was tried in full."
+                    f"It failed ({outcome.finding.evidence}), but the time ran out before the search could "
+                    "tell whether it only needs a longer deadline."
                 )
             self.corpus.skip(trial.source or f"test case {number}", reason)
             return None
@@ -541,7 +546,7 @@ class FuzzSearch:
             self._unobserved.update(outcome.end.unobserved)
         if outcome.may_be_stuck:
             stats.unchecked["convergence"] = (
-                "shorter timers: a cluster had no leader for as long as it was run"
+                "shorter timers, because one cluster had no leader for the whole of its test case"
             )
         if outcome.finding is None:
             return None

@@ -397,12 +397,12 @@ def _store_note(topology: Topology) -> str:
     store = topology.names.in_text(topology.group.resources[0])
     if topology.start_record.needs_quorum_to_serve:
         return (
-            f"The store {store} is outside the replicated log: any node that believes that it leads "
+            f"The store {store} is outside the replicated log, so any node that considers itself leader "
             "writes to it directly. A write to the log would need a majority."
         )
     return (
-        f"The store {store} takes no part in the election: any node that believes that it leads "
-        "writes to it directly."
+        f"The store {store} takes no part in the election, so any node that considers itself leader writes "
+        "to it directly."
     )
 
 
@@ -456,7 +456,9 @@ def shipped(name: str) -> Playground:
         return Playground(next(iter(lessons())))
     files = [path for path in library() if path.stem == name]
     if not files:
-        raise UserError(f"this link is about {name}, which is no example: ask its sender for the YAML")
+        raise UserError(
+            f"this link refers to {name}, which is not a built-in example; ask the sender for the YAML file"
+        )
     _check_playable(files[0].parent.name)  # by its folder, because a browser cannot even load the protocol
     return Playground(files[0])
 

@@ -33,7 +33,7 @@ def finding_of(rule: BrokenRule, parameters: Any, spelled: Sequence[str] | None 
     for field in fields(parameters):
         if field.name in fix and field.metadata["unit"] == "duration":
             fix[field.name] /= SECOND  # the fields of a finding are in seconds
-    remedy = f"Set {join_words(spelled)}." if spelled else "No setting can mend this."
+    remedy = f"Set {join_words(spelled)}." if spelled else "No setting can fix this."
     values = {"parameters": list(rule.parameters), "fix": fix, "set": list(settings), "source": rule.source}
     return Finding(rule.code, {**rule.fields, **values, "remedy": remedy})
 

@@ -184,8 +184,8 @@ class Dispatch:
         self._breaks += 1
         if self._breaks > BREAKS_MAX:
             raise UserError(
-                f"worker processes keep dying and get nothing done: {error} (a script whose own protocol is"
-                ' swept must begin the sweep below `if __name__ == "__main__":`)'
+                f"worker processes keep dying before they finish a run: {error} (a script that sweeps its "
+                'own protocol must start the sweep under `if __name__ == "__main__":`)'
             ) from error
         self._pool.rebuild()
 

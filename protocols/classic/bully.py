@@ -161,13 +161,14 @@ class Bully(Member):
 
     def _on_no_answer(self) -> None:
         self.host.narrate(
-            "had no answer from a higher rank within {wait_ns}", wait_ns=self.parameters.answer_timeout
+            "had no answer from a higher-ranked member within {wait_ns}",
+            wait_ns=self.parameters.answer_timeout,
         )
         self.become_coordinator()
 
     def _on_no_coordinator(self) -> None:
         self.host.narrate(
-            "waited {wait_ns} in vain for a higher rank to take over",
+            "waited {wait_ns} for a higher-ranked member to take over, but none did",
             wait_ns=self.parameters.coordinator_timeout,
         )
         self.campaign()

@@ -188,7 +188,7 @@ def check(parameters: RedlockParameters) -> Iterator[str]:
     if 2 * needed <= count:
         yield f"quorum: {needed} of {count} is not a majority, so two clients can each have a quorum"
     if needed > count:
-        yield f"quorum: {needed} can never agree, because there are only {count} servers"
+        yield f"quorum: {needed} servers can never agree, because there are only {count}"
     if parameters.renew_interval >= left:
         yield (
             f"renew_fraction: the lock is valid for at most {seconds(left)}, so it expires before it is "
@@ -456,7 +456,7 @@ class RedlockContender(TcpContender):
             self.hold(value, self._valid_until(start))
         else:
             self.host.narrate(
-                "locked {locked} of {nodes} nodes, which was no majority",
+                "locked {locked} of {nodes} nodes, which was not a majority",
                 locked=locked,
                 nodes=len(self.servers),
             )

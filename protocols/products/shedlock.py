@@ -164,8 +164,8 @@ def notices(parameters: ShedLockParameters) -> Iterator[str]:
         )
     elif parameters.job_duration and held < 5 * SECOND:
         yield (
-            f"the lock is free again after {seconds(held)}, so a node whose clock is further behind repeats "
-            "the run; a longer lock_at_least_for prevents it"
+            f"the lock is free again after {seconds(held)}, so a node whose clock is behind by more than "
+            "that runs the job again; raise lock_at_least_for to prevent this"
         )
 
 

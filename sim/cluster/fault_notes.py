@@ -39,19 +39,22 @@ def find_notes(
                     yield f"the leader was stopped without a handover, because {name} is false"
         case Slow() if nodes.service_time == Constant(0):
             yield (
-                f"the slowdown gave {write_duration(round(fault.factor * SLOW_BASE_NS))} per message, from "
-                f"an assumed {write_duration(SLOW_BASE_NS)}, because nodes.service_time is not set. For a "
-                "server that answers slowly, use a `latency` fault"
+                f"the slow node took {write_duration(round(fault.factor * SLOW_BASE_NS))} per message. "
+                "Because nodes.service_time is not set, its normal time was assumed to be "
+                f"{write_duration(SLOW_BASE_NS)}. To simulate a server that answers slowly, use a `latency` "
+                "fault"
             )
         case Crash(for_=None) if is_supervised and Restart not in map(type, scenario.faults):
             yield (
-                "a killed process stayed down, because nodes.restart applies only to one that exits by "
-                "itself. A real supervisor restarts it, so give the crash a `for`"
+                "a killed process stayed down, because nodes.restart applies only to processes that exit "
+                "by themselves. A real supervisor would restart it. To simulate that, add `for:` to the "
+                "crash"
             )
         case Isolate(direction="both") if "leader" in targets and start.replication and start.clients:
             yield (
-                "the isolated primary was cut off from its clients too, so it confirmed no writes that could "
-                "be lost. `partition: [[leader, c1], [others, c2]]` leaves it a client"
+                "the isolated primary was also partitioned from its clients, so it confirmed no writes "
+                "that could be lost. To let one client reach it, use `partition: [[leader, c1], [others, "
+                "c2]]`"
             )
         case DiskFault() if fault.disk.delays_writes and "contender" in targets:
             yield from _idle_disks(scenario.protocol.spec, start, targets)
@@ -63,8 +66,9 @@ def _late_writes(fault: Fault, targets: Set[str]) -> Iterator[str]:
     match fault:
         case Isolate(mode="drop", for_=int(for_ns)) if "leader" in targets and for_ns > limit_ns:
             yield (
-                "the leader was isolated for longer than the 50 s for which Linux retransmits the writes of "
-                "a closed connection. A shorter isolation can cause stale writes"
+                "the leader was isolated for more than 50 s, after which Linux stops retransmitting the "
+                "writes of a closed connection. With a shorter isolation, those writes can still arrive "
+                "and be stale"
             )
         case Freeze() if "store" in targets:
             yield (
@@ -80,6 +84,6 @@ def _idle_disks(spec: ProtocolSpec, start: RunStarted, targets: Set[str]) -> Ite
         return
     if keeps_log(spec) and (start.resources or not start.clients):
         yield (
-            "no client wrote to the log, so the slow disk delayed only elections and changes of "
-            "membership. The workload database-primary writes to it"
+            "no client wrote to the log, so the slow disk delayed only elections and membership changes. "
+            "To write to the log, use the workload database-primary"
         )

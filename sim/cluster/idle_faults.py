@@ -37,11 +37,16 @@ def _explain_idleness(world: World, fault: Fault, occurrences: Sequence[FaultSta
     hits = [record for record in occurrences if not record.missed]
     times_ns = {hit.at_ns for hit in hits}
     if isinstance(fault, Restart) and _has_started_nobody(world, fault, times_ns):
-        return "It selected no node that was down; give the crash a `for` instead."
+        return (
+            "None of the selected nodes was down. To restart a crashed node, add `for:` to the crash instead."
+        )
     if not hits:
         words = {part for selector in fault.selectors for part in selector.parts}
         if len(world.servers) < 3 and words & _EMPTY_WITH_FEW_SERVERS:
-            return "Fewer than three servers have no minority; select `a follower` or `a server`."
+            return (
+                "A cluster of fewer than three servers has no minority. Select `a follower` or `a server` "
+                "instead."
+            )
         return ""
     return _explain_idle_hits(world, fault, hits)
 
@@ -53,19 +58,27 @@ def _explain_idle_hits(world: World, fault: Fault, hits: Sequence[FaultStarted])
     targets = {node for hit in hits for node in hit.targets}
     match fault:
         case DeleteLock() if not any(type(r) is LockDeleted and r.fault == hits[0].fault for r in records):
-            return "It deleted nothing: its targets owned no lock then, or the store could not be changed."
+            return (
+                "No lock was deleted. Either the selected nodes held no lock at that time, or the store "
+                "could not be changed."
+            )
         case Drift() if fault.node and all(set(world.roles) <= set(hit.targets) for hit in hits):
-            return "Clocks that all drift alike still agree; leave out `node` to get the worst case."
+            return (
+                "If all clocks drift by the same amount, they still agree with each other. Leave out "
+                "`node` to get the worst case."
+            )
         case DiskFault() if _never_write(world, targets):
             return f"These nodes of {world.protocol.name} never write to their disks."
         case Ring() | Bridge() if not _is_any_link_cut(records, times_ns):
             return "There are too few servers for a partition of this shape."
         case Partition() | Cut() | Flap() if not _is_any_link_cut(records, times_ns):
-            return "Its sides are the same nodes here; use `others` for one of them."
+            return "Both sides select the same nodes in this run. Use `others` for one of the sides."
         case Ring() | Bridge() if not world.machines and _are_unconnected(world, set(world.servers)):
-            return "It divides the servers, which never talk to each other."
+            return "It separates the servers from each other, but they never exchange messages."
         case Partition() | Cut() | Flap() | LinkFault() if _are_unconnected(world, targets):
-            return "These nodes never talk to each other; `others` includes both contenders and servers."
+            return (
+                "These nodes never talk to each other. To select both contenders and servers, use `others`."
+            )
     return ""
 
 

@@ -253,7 +253,10 @@ class Drift(Fault):
     @model_validator(mode="after")
     def _check_bound(self) -> Self:
         if self.node is None and not 0 <= self.drift <= -rate_error.minimum:
-            problem = "without `node`, a drift is a bound in both directions, from 0% to 99%"
+            problem = (
+                "without `node`, the drift slows the leader's clock and speeds up the others, so it must "
+                "be from 0% to 99%"
+            )
             raise suggest_value(problem, self._as_written(), self._as_written() | {"node": "leader"})
         return self
 

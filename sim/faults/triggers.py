@@ -163,11 +163,17 @@ class Trigger(Model):
         if self.event not in EVENTS:
             errors.append((("event",), f"unknown event '{self.event}'{nearest(self.event, EVENTS)}"))
         if self.record is not None and self.event not in _WITH_RECORD:
-            errors.append((("record",), f"only {' and '.join(_WITH_RECORD)} have a record, not {self.event}"))
+            errors.append(
+                (("record",), f"`record` applies only to {' and '.join(_WITH_RECORD)}, not to {self.event}")
+            )
         if self.message is not None and self.event != "received":
-            errors.append((("message",), f"only received has a message, not {self.event}"))
+            errors.append(
+                (("message",), f"`message` applies only to the event received, not to {self.event}")
+            )
         if self.request is not None and self.event != REQUEST_SENT:
-            errors.append((("request",), f"only {REQUEST_SENT} has a request, not {self.event}"))
+            errors.append(
+                (("request",), f"`request` applies only to the event {REQUEST_SENT}, not to {self.event}")
+            )
         if self.term is not None and self.event in _WITHOUT_TERM:
             errors.append((("term",), f"the event {self.event} has no term"))
         if self.lasting is not None and self.event not in _MAY_LAST:

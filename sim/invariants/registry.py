@@ -53,9 +53,11 @@ CHECKED_ELSEWHERE = {
     "left_behind": "Every member has all committed entries long after all faults are healed.",
     "unfinished_change": "No membership change is still in progress long after all faults are healed.",
     "step_down": "An isolated leader steps down (`liveness: isolate`), if the protocol guarantees that.",
-    "stability": "The leader does not change while the cluster is quiescent (`liveness: steady`).",
+    "stability": "The leader does not change while there are no faults (`liveness: steady`).",
     "exclusive_work": "The functions in a service's `writes` run on one node at a time, or are fenced.",
-    "leader_writes": "Only the latest leader of a service sends writes, except to set the store up.",
+    "leader_writes": (
+        "Only the latest leader of a service sends writes, apart from those that set up the store."
+    ),
     "linearizability": (
         "The client history is linearizable: each operation appears to take effect at one instant between "
         "its call and its return (Herlihy and Wing, 1990). `fuzz` checks it where it is guaranteed. A run "

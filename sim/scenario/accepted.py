@@ -28,7 +28,9 @@ def _read_accepted(written: object, context: Context) -> tuple[str, ...]:
         for index, name in enumerate(written):
             with at(index):
                 if name not in own:
-                    raise ValueError(f"{protocol} has no deviation '{name}'{nearest(name, own)}")
+                    raise ValueError(
+                        f"{protocol} has no known limitation called '{name}'{nearest(name, own)}"
+                    )
     return written
 
 

@@ -237,7 +237,7 @@ def _reject_timeout_range(parameters: object, timeout: object) -> None:
 
 
 def _mention_unsafe(rule: str) -> str:
-    return f"{rule.rstrip('.')}; `unsafe: true` in this block allows it"
+    return f"{rule.rstrip('.')}; to run it anyway, add `unsafe: true` to this block"
 
 
 def _list_broken_rules(spec: Spec, parameters: Any) -> tuple[str, ...]:
@@ -278,7 +278,7 @@ def _suggest_timeout(
         return
     if getattr(scaled, name) == getattr(parameters, name) and not any(spec.check(scaled)):
         meant = {"timeout" if key == name else key: value for key, value in written.items()}
-        advice = f"`timeout` in place of {name} also scales the other timers"
+        advice = f"if you set `timeout` instead of {name}, the other timers are scaled to match"
         raise WrongValue(f"{_mention_unsafe(rule)}; {advice}", written, meant)
 
 
@@ -291,7 +291,10 @@ def _read_config(written: object, trust: Trust) -> str | Mapping[str, object] | 
 
 def _check_modelled(spec: ProtocolSpec, unknown: list[str]) -> None:
     """Reject the unknown keys for which a suggestion of another key would mislead."""
-    fencing = "the store checks the tokens; write `workload: {name: external-store, fenced: true}`"
+    fencing = (
+        "fencing is a setting of the store, not of the protocol; write `workload: {name: external-store, "
+        "fenced: true}`"
+    )
     reasons = {"fencing": fencing, "fenced": fencing, **dict(spec.not_modelled)}
     if any(role.name == "server" for role in spec.roles):
         reasons.setdefault("servers", f"`leadersim show {spec.name}` lists its settings")

@@ -89,7 +89,10 @@ def _read_preconditions(written: object, context: Context) -> tuple[Expectation,
                     text, context.metrics, context.document.line(("preconditions", index))
                 )
                 if parsed[-1].percentile:
-                    raise ValueError("a precondition applies to each run; state a percentile under `expect:`")
+                    raise ValueError(
+                        "a precondition is checked in each run, so it cannot use a percentile; put "
+                        "percentiles under `expect:`"
+                    )
                 _check_watched(parsed[-1], context)
     return tuple(parsed)
 
@@ -197,7 +200,7 @@ def read_figure(name: str, metrics: Mapping[str, MetricInfo]) -> tuple[str, str]
         return metric, percentile
     base, _, suffix = name.rpartition(".")
     if base in metrics and suffix in PERCENTILES:
-        raise ValueError(f"'{base}' is a detail, and only the main metrics have percentiles")
+        raise ValueError(f"'{base}' is a detailed metric, and only the main metrics have percentiles")
     if base in metrics and re.fullmatch(r"p\d+|median|mean", suffix):
         raise ValueError(f"unknown percentile '{suffix}'; choose from {', '.join(PERCENTILES)}")
     if name in PROPERTIES:

@@ -86,12 +86,12 @@ def _read_drift(written: object, context: Context) -> Drift:
         return Drift(by_node=_list_by_node(rate, context))
     if rate.value < 0:
         raise ValueError(
-            f"found {written}, but one number is a bound in both directions; write "
-            f"`drift: {str(written).replace('-', '', 1)}`, which slows the leader's clock"
+            f"found {written}, but a single number cannot be negative, because it slows the leader's clock "
+            f"and speeds up the others; write `drift: {str(written).replace('-', '', 1)}`"
         )
     if -rate.value < quantities.rate_error.minimum:
         raise ValueError(
-            f"found {written}, expected at most 99%, since the leader's clock is slow by this much"
+            f"found {written}, expected at most 99%, because the leader's clock is slowed by this amount"
         )
     return Drift(bound_ppb=rate.value)
 
@@ -177,8 +177,9 @@ class Clocks(Model):
     def _check_drift_model(self) -> Self:
         if self.drift.bound_ppb and (self.drift_model.random_walk or self.drift_model.piecewise):
             text = (
-                "one number sets the rates for the whole run, and so does drift_model; remove drift_model, "
-                f"or give it a rate to start from with `drift: {{all: {self._as_written()['drift']}}}`"
+                "a single number for `drift` fixes the clock rates for the whole run, which conflicts with "
+                "drift_model; remove drift_model, or give it a starting rate with `drift: "
+                f"{{all: {self._as_written()['drift']}}}`"
             )
             raise validation_error([(("drift",), text)])
         return self

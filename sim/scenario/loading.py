@@ -222,7 +222,10 @@ def _check_top_level(values: Mapping[str, object], known: Collection[str]) -> No
                         "`leadersim compare FILE --protocol raft,lease`"
                     )
                 if nested := _find_nested_key(key, values):
-                    raise WrongKey(f"this belongs in a block; did you mean '{nested}'?", *nested.split("."))
+                    raise WrongKey(
+                        f"this key does not belong at the top level; did you mean '{nested}'?",
+                        *nested.split("."),
+                    )
 
 
 def _find_nested_key(key: str, values: Mapping[str, object]) -> str:
@@ -267,7 +270,9 @@ def _drop_expect_of_example(context: Context, own_protocol: object, changed: Col
             for key, value in expect.items()
             if shipped.get(key) != value or ("expect", key) in changed
         }
-        context.notices.append(f"this example's `expect:` applies only to {own_protocol}, and is left out")
+        context.notices.append(
+            f"this example's `expect:` applies only to {own_protocol}, so it is not checked"
+        )
 
 
 def _is_example(path: FilePath) -> bool:
@@ -538,7 +543,7 @@ def _find_built_in(path: FilePath) -> list[FilePath]:
         return [built_in[matches[0]]]
     in_folder = [file for name, file in built_in.items() if name.startswith(f"{wanted}/")]
     if not in_folder:
-        raise ValueError(f"is neither a file nor a shipped scenario{_suggest_scenario(path, built_in)}")
+        raise ValueError(f"is neither a file nor a built-in example{_suggest_scenario(path, built_in)}")
     return in_folder
 
 

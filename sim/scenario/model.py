@@ -76,9 +76,8 @@ class Liveness(Model):
     @model_validator(mode="after")
     def _check_one_aim(self) -> Self:
         if self.each_must_lead and self.steady_ns is not None:
-            raise validation_error(
-                [(("steady",), "no leader stays with each_must_lead; leave one of them out")]
-            )
+            text = "`steady` expects a stable leader, but `each_must_lead` kills every leader; use only one"
+            raise validation_error([(("steady",), text)])
         return self
 
 
@@ -277,7 +276,9 @@ class Scenario(Model):
     @classmethod
     def _check_name(cls, value: object, info: ValidationInfo[Context]) -> object:
         if isinstance(value, str) and " " in value and "title" not in info.context.document.values:
-            raise WrongKey("a name is words in lower case, joined by hyphens; did you mean 'title'?", "title")
+            raise WrongKey(
+                "a name must consist of lower-case words joined by hyphens; did you mean 'title'?", "title"
+            )
         return value
 
     @field_validator("title")

@@ -29,9 +29,12 @@ def has_packet_loss(network: Network, faults: tuple[Fault, ...]) -> bool:
 def list_network_notices(network: Network, faults: tuple[Fault, ...]) -> Iterator[str]:
     """Yield the links that `latency` leaves unchanged, and those that `isolate` cuts within a region."""
     if network.latency is not None and network.regions:
-        yield "`latency` does not change the links within and between regions, which the matrix sets"
+        yield (
+            "`latency` does not apply within or between regions, because the matrix in `network.regions` "
+            "sets those latencies"
+        )
     if network.latency is not None and any(link.latency is not None for link in network.links):
-        yield "`latency` does not change the links that have their own in `network.links`"
+        yield "`latency` does not apply to links that have their own latency in `network.links`"
     if not network.regions:
         return
     placed = [REGION + region for region in network.regions.place.values()]
@@ -41,8 +44,8 @@ def list_network_notices(network: Network, faults: tuple[Fault, ...]) -> Iterato
         for part in fault.isolate.parts:
             if placed.count(part) > 1:
                 yield (
-                    f"`isolate` also cuts the nodes of {part} off from each other; to keep them connected, "
-                    f"write `partition: [{part}, others]`"
+                    f"`isolate` also partitions the nodes of {part} from each other; to keep them "
+                    f"connected, write `partition: [{part}, others]`"
                 )
 
 
@@ -69,8 +72,9 @@ def list_timer_notices(protocol: ProtocolBlock, written: Mapping[str, object]) -
         ]
         if stated := [name for name in of_servers if name in written]:
             yield (
-                f"the leader here is a client with {shown[main.name]}, and only the servers have "
-                f"{join_words(stated)}; to simulate the servers' own election, write `name: {cluster}`"
+                f"the leader in this scenario is a client with {shown[main.name]}, while the settings for "
+                f"{join_words(stated)} apply only to the servers; to simulate the servers' own election, "
+                f"write `name: {cluster}`"
             )
 
 
@@ -84,11 +88,15 @@ def list_workload_notices(protocol: ProtocolBlock, workload: WorkloadBlock | Non
         yield from workload.spec.notices(workload.parameters, spec, protocol.parameters)
         has_store = workload.spec.resources(workload.parameters, spec)
         if has_store and keeps_log(spec) and not getattr(protocol.parameters, "check_quorum", True):
-            yield "with check_quorum off, a leader that is cut off from its peers keeps writing to the store"
+            yield (
+                "with check_quorum off, a leader that is partitioned from its peers keeps writing to the "
+                "store"
+            )
         if is_fenced and has_store:
-            yield Remark(f"the store does its fencing {choose_fence(True, spec.ordered_terms).meaning}")
+            yield Remark(f"the store fences writes {choose_fence(True, spec.ordered_terms).meaning}")
     elif is_fenced and spec.workload.resources(None, spec) != (RESOURCE,):
         yield (
-            "workload.fenced: a server of your own is assumed to reject outdated tokens, which is not "
-            "checked; with one of leadersim's, your request must compare the token, as in a WHERE clause"
+            "workload.fenced: if you wrote the store yourself, leadersim assumes that it rejects outdated "
+            "tokens, and does not check this. If the store is a built-in server, your request must compare "
+            "the token, for example in a WHERE clause"
         )

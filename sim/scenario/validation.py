@@ -45,9 +45,10 @@ def check_workload(workload: WorkloadBlock, protocol: ProtocolBlock) -> None:
     _, job_ns = schedule(protocol.parameters)
     if job_ns:
         raise ValueError(
-            f"{workload.name} needs a leader at all times, but {protocol.name} has none between two runs of "
-            "its job; use external-store for the job's writes, or no workload (missed jobs are counted "
-            "either way), or leave out protocol.job_duration for a job that runs until the next one"
+            f"{workload.name} needs a leader at all times, but {protocol.name} has no leader between two "
+            "runs of its job. Use the workload external-store to simulate the job's writes, or use no "
+            "workload (missed jobs are counted either way). Or leave out protocol.job_duration, so that "
+            "each job runs until the next one"
         )
 
 
@@ -213,7 +214,8 @@ def check_requests(faults: tuple[Fault, ...], protocol: ProtocolBlock) -> None:
     for index, fault in enumerate(faults):
         if fault.when is not None and fault.when.event == REQUEST_SENT and not protocol.spec.is_hosted:
             text = (
-                f"only a hosted program has this event; for the messages of {protocol.name}, use `received`"
+                "this event exists only when you test your own service; for the messages of "
+                f"{protocol.name}, use `received`"
             )
             raise validation_error([((index, "when", "event"), text)])
 

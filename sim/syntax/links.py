@@ -229,12 +229,14 @@ def _complete_placement(place: dict[str, str], names: Names, notices: list[str])
                 added[server] = place[neighbours[0]]
     if added:
         where = join_words([f"{names.given.get(node, node)} in {region}" for node, region in added.items()])
-        notices.append(f"no server is placed in a region, so the servers follow the contenders: {where}")
+        notices.append(
+            f"no server is placed in a region, so the servers are placed in the contenders' regions: {where}"
+        )
     place = place | added
     if unplaced := [names.given.get(node, node) for node in names.nodes if node not in place]:
         notices.append(
-            f"no region contains {join_words(unplaced)}, so neither the matrix nor the fault of a region "
-            "applies there; add to `network.regions.place`"
+            f"no region contains {join_words(unplaced)}, so the latency matrix and faults on regions do not "
+            "apply there; assign a region in `network.regions.place`"
         )
     return place
 

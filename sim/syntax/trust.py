@@ -66,7 +66,8 @@ class Trust:
         name = target.partition(":")[0].strip()
         if name not in find_modules(self._listed):
             self._require_trust(
-                f"'{target}' is code in a module, and a scenario runs code only if you trust it"
+                f"'{target}' refers to Python code, and a scenario may run code only if you trust the "
+                "scenario"
             )
 
     def file(self, name: str) -> Path:
@@ -84,7 +85,7 @@ class Trust:
         else:
             if name not in self._listed and not (self.folder and is_below(real, resolve(self.folder))):
                 self._require_trust(
-                    f"'{name}' is not in the folder of the scenario, which may read it only if you trust it"
+                    f"'{name}' is outside the scenario's folder, so it is read only if you trust the scenario"
                 )
         self.files[name] = real
         # Messages name the file as the user did, unless links on the way had to be followed here.

@@ -85,7 +85,7 @@ def check(parameters: Parameters) -> Iterable[str]:
     if parameters.work >= parameters.deadline:
         yield "work must be shorter than deadline, or no write can succeed"
     if parameters.loyal and parameters.health_check:
-        yield Invalid("a loyal client never changes its server, so it cannot follow a health_check")
+        yield Invalid("with `loyal`, a client never changes its server, so health_check cannot be used")
 
 
 def list_notices(parameters: Parameters, protocol: ProtocolSpec, settings: object) -> Iterable[str]:

@@ -87,8 +87,8 @@ def list_notices(parameters: Parameters, protocol: ProtocolSpec, settings: objec
     interval_ns, job_ns = protocol.schedule(settings)
     if parameters.hold[1] >= (job_ns or interval_ns):
         yield (
-            f"workload.hold: the job of {protocol.name} can end before the critical section does, which is "
-            "then left without a write; set protocol.job_duration above hold"
+            f"workload.hold: the job of {protocol.name} can end before the critical section does, and the "
+            "holder then leaves without writing; set protocol.job_duration above hold"
         )
 
 

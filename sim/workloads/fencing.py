@@ -68,7 +68,7 @@ class OrderedTokenFence(Fence):
     """Fencing with ordered tokens. The token is the request's claim if it has one, and otherwise its term."""
 
     fenced = True
-    meaning = "by the order of tokens"
+    meaning = "by rejecting any token lower than the highest it has seen"
 
     def token(self, term: int, claim: int | None) -> int:
         """Return the request's fencing token."""
@@ -83,7 +83,7 @@ class CompareAndSetFence(Fence):
     """Fencing by compare-and-set. The claim is the token of the owner that the sender expects to succeed."""
 
     fenced = True
-    meaning = "by compare-and-set on the owner: tokens have no order"
+    meaning = "by compare-and-set on the owner, because this protocol's tokens are not ordered"
     reports_owner = True
 
     def token(self, term: int, claim: int | None) -> int:

@@ -20,7 +20,7 @@ RESOURCE = "r1"
 """The node name of the external resource that the leader writes to."""
 
 STALE_WRITES = {
-    "stale_writes": "writes that a store accepted from an old leader after a newer one wrote or read"
+    "stale_writes": "writes that a store accepted from an old leader after it had served a newer leader"
 }
 UPDATES_LOST = {"updates_lost": "acknowledged updates that were lost"}
 LOST_WRITE_PERIOD = "lost_write_period.max"
@@ -34,7 +34,7 @@ BUILT_IN: dict[str, dict[str, str]] = {
     },
     "job-scheduler": {
         "jobs_run_twice": "duplicate starts of a job that another leader had already started",
-        "jobs_missed": "jobs that never ran, or without job-scheduler, the runs that shedlock skipped",
+        "jobs_missed": "jobs that never ran; without the job-scheduler workload, runs that shedlock skipped",
         "late_starts": "jobs that started more than late_after behind schedule, not counting their work",
         "late_start.max": "the longest time by which a job started behind schedule, not counting its work",
         "early_starts": "jobs that started more than late_after ahead of schedule",
@@ -54,8 +54,12 @@ BUILT_IN: dict[str, dict[str, str]] = {
         "staleness.max": "the longest wait of a subscriber for a newer configuration, beyond the interval",
     },
     "rate-limiter": {
-        "admitted_over_limit": "requests served that no single limiter with a true clock could have admitted",
-        "refused_below_limit": "requests refused although no window of true time can have been full",
+        "admitted_over_limit": (
+            "requests served beyond what a single limiter with an accurate clock could have admitted"
+        ),
+        "refused_below_limit": (
+            "requests refused even though the limit cannot have been reached in any window"
+        ),
     },
 }
 """The built-in workloads, each with the descriptions of its metrics `anomalies.<name>`.

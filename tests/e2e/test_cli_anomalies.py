@@ -63,7 +63,7 @@ def test_workloads_are_listed_with_what_they_measure() -> None:
     ("scenario", "fence"),
     [
         ("redlock-paused-fenced", "by compare-and-set on the owner"),
-        ("pause-two-leases-fenced", "by the order of tokens"),
+        ("pause-two-leases-fenced", "by rejecting any token lower"),
     ],
 )
 def test_run_names_the_method_of_fencing(scenario: str, fence: str) -> None:

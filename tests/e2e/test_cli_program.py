@@ -168,7 +168,7 @@ def test_missing_file_empty_directory_and_unknown_protocol(toy: Path, tmp_path: 
     empty = tmp_path / "empty"
     empty.mkdir()
     cases: list[tuple[list[str | Path], str]] = [
-        (["run", tmp_path / "no.yaml"], "neither a file nor a shipped scenario"),
+        (["run", tmp_path / "no.yaml"], "neither a file nor a built-in example"),
         (["run", empty], "a directory without scenarios"),
         (["run", toy, "--protocol", "rafft"], "did you mean 'raft'?"),
         (["run", "--dry-run", empty], "a directory without scenarios"),

@@ -243,9 +243,21 @@ def test_ini_says_exactly_which_files_are_scenarios(folder: Path, pattern: str) 
         (".", ".", "1 failed, 2 passed"),
         ("tests", "", "1 failed, 2 passed"),
         (".", "-k good", "1 passed, 2 deselected"),
-        (".", "tests/test_it.py", "leave out 2 of 2 files in leadersim_scenarios\n1 passed"),
-        (".", "all/good.yaml::seed4", "leave out 1 of 2 files in leadersim_scenarios\n1 passed"),
-        (".", "--ignore .ci", "leave out 1 of 2 files in leadersim_scenarios\n2 passed"),
+        (
+            ".",
+            "tests/test_it.py",
+            "2 of the 2 files in leadersim_scenarios are outside the paths given to pytest\n1 passed",
+        ),
+        (
+            ".",
+            "all/good.yaml::seed4",
+            "1 of the 2 files in leadersim_scenarios are outside the paths given to pytest\n1 passed",
+        ),
+        (
+            ".",
+            "--ignore .ci",
+            "1 of the 2 files in leadersim_scenarios are outside the paths given to pytest\n2 passed",
+        ),
     ],
 )
 def test_a_listed_scenario_runs_or_is_reported(

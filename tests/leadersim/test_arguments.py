@@ -86,7 +86,7 @@ def test_no_key_of_a_constructor_raises_a_foreign_error() -> None:
         ("load('duration: 1s\\nprotocol: raft')", "use leadersim.loads"),
         ("sweep('x', protocols='raft')", "expected a list such as ['raft', 'bully']"),
         ("sweep('x', vary={'network.loss': '5%'})", "expected a list of values for network.loss"),
-        ("sweep('leader-crash', resume=True)", "resume needs out"),
+        ("sweep('leader-crash', resume=True)", "also pass `out`"),
         ("service(re.purge, writes=[re.purge])", "service(): writes: found"),
         ("service(re.purge, isolate=[re])", "service(): isolate: found"),
         ("Scenario('leader-crash')", "leadersim.load reads a file"),

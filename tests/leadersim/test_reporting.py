@@ -113,7 +113,7 @@ def test_a_saved_scenario_runs_no_code_unless_trusted(
     monkeypatch.syspath_prepend(tmp_path)
     edit(saved, protocol={"name": "planted:SPEC"})
 
-    assert "only if you trust it" in leadersim.report(saved)
+    assert "only if you trust the scenario" in leadersim.report(saved)
     assert not (tmp_path / "ran").exists()
     leadersim.report(saved, trusted=True)
     assert (tmp_path / "ran").exists()

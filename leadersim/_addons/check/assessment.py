@@ -117,7 +117,7 @@ def _refuse_unused(files: ParsedFiles, given: Options) -> None:
     for name in given.accepted:
         if name not in (known := accuracy.list_names(*accuracy.load_protocols())):
             origin = Argument.SETTINGS.given(ACCEPT + name)
-            raise UserError(f"{origin}: no model has this deviation{nearest(name, known)}")
+            raise UserError(f"{origin}: no model has a known limitation with this name{nearest(name, known)}")
     systems = {election.system for election in files.elections}
     if files.metrics and "etcd" not in systems and not files.findings:
         raise UserError(f"{files.metrics[0].location}: these are metrics of etcd; pass its configuration too")
@@ -171,9 +171,12 @@ def _why_not_simulated(deployment: Deployment, requirement: Requirement) -> File
         return deployment.finding("requirement-not-checked", requirements=[text])
     reason = system.inconclusive_reason(requirement.figure)
     if not reason and requirement.figure not in system.figure_names():
-        reason = f"This system has too few runs for that percentile; require {requirement.figure.group}.max."
+        reason = (
+            "This system is simulated too few times to estimate that percentile. Require "
+            f"{requirement.figure.group}.max instead."
+        )
     if any(finding.code == "members-differ" for finding in deployment.election.findings):
-        reason = "The members have different settings, and only those of one are simulated."
+        reason = "The members have different settings, but only one member's settings are simulated."
     assumed = deployment.assumed_behind(requirement.figure)
     if assumed and not reason:
         reason = f"It depends on {join_words(assumed)}, which the files do not show."
@@ -277,7 +280,10 @@ def _advise(found: Assessment, deployment: Deployment, requirement: Requirement)
         fix = "None of the settings that were tried meets all requirements."
     elif isinstance(best, LeaseSystem) and best.margin_ns is None:
         why = best.explanation(FigureName("no_split_brain", "partition"))
-        fix = f"Set {join_words(found.recommended)}. With that, a partition can leave a stale leader. {why}"
+        fix = (
+            f"Set {join_words(found.recommended)}. With these settings, a partition can leave a stale "
+            f"leader. {why}"
+        )
     else:
         fix = f"Set {join_words(found.recommended)}."
     return f"{fix.strip()} {system.explanation(requirement.figure)}".strip()

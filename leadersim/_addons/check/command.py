@@ -41,26 +41,33 @@ def _duration(text: str) -> int:
 @click.argument("files", metavar="FILE...|SYSTEM", nargs=-1, required=True, type=expand_home)
 @click.option(
     "--require", metavar="CONDITION", multiple=True,
-    help="Fail unless this holds, and recommend timers: 'failover_time.p99 < 20s', 'survives.pause >= 5s' or "
-    "'lost_writes.partition <= 0'. May be repeated.",
+    help="Fail unless this condition holds, and recommend timers that meet it. Examples: "
+    "'failover_time.p99 < 20s', 'survives.pause >= 5s', 'lost_writes.partition <= 0'. May be repeated.",
 )  # fmt: skip
 @click.option(
     "--set", "settings", metavar="[ELECTION.]KEY=VALUE", multiple=True,
-    help="Give a value that the files do not, such as lease_duration=60s or etcd.members=5. May be repeated.",
+    help="Supply a value that is missing from the files, such as lease_duration=60s or etcd.members=5. May "
+    "be repeated.",
 )  # fmt: skip
-@click.option("--findings-only", is_flag=True, help="Show no figures, and simulate only for requirements.")
-@click.option("--full", is_flag=True, help="Measure every fault, and other settings.")
+@click.option(
+    "--findings-only",
+    is_flag=True,
+    help="Report only mistakes in the configuration. Nothing is simulated unless --require needs it.",
+)
+@click.option(
+    "--full", is_flag=True, help="Measure the effect of every fault, and compare alternative settings."
+)
 @click.option(
     "--members",
     type=click.IntRange(1, 1000),
     metavar="N",
-    help="Number of replicas or voting servers that run. Short for --set members=N.",
+    help="Number of running replicas or voting servers. Short for --set members=N.",
 )
 @click.option("--rtt", type=_duration, metavar="TIME", help="Round-trip time between nodes. Default: 1ms.")
 @click.option("--fsync", type=_duration, metavar="TIME", help="99th percentile of fsync times. Default: 8ms.")
 @click.option(
     "--session-timeout", type=_duration, metavar="TIME",
-    help="Check the election among ZooKeeper's clients, which request this session timeout.",
+    help="Check an election among ZooKeeper clients that request this session timeout.",
 )  # fmt: skip
 @click.option(
     "--replicas",
@@ -70,15 +77,16 @@ def _duration(text: str) -> int:
 )
 @click.option(
     "--health-check", type=_duration, metavar="TIME",
-    help="How often a database's clients ask for the primary. Default: they stay with the old one.",
+    help="How often a database's clients check which server is the primary. By default, they stay with the "
+    "old primary while it accepts writes.",
 )  # fmt: skip
 @click.option(
     "--out", "-o", "outs", metavar="PATH", multiple=True, type=UserPath(),
-    help="Write a report (.html or .md), or scenarios that replay the figures (a directory). "
-    "May be repeated.",
+    help="Write a report (.html or .md). Any other name is a directory for scenarios that reproduce the "
+    "results. May be repeated.",
 )  # fmt: skip
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
-@click.option("--verbose", "-v", is_flag=True, help="Also print the findings that are only details.")
+@click.option("--verbose", "-v", is_flag=True, help="Also print minor findings.")
 @click.option("--quiet", "-q", is_flag=True, help="Show no progress.")
 @click.option(
     "--jobs", type=click.IntRange(1, 1000), metavar="N", help="Number of processes. Default: one per core."
@@ -106,10 +114,12 @@ def check(
     leadersim check etcd.conf.yml metrics.txt
     helm template . | leadersim check - --require 'failover_time.p99 < 20s'
 
-    The files describe one deployment. Each is a product's own configuration file, the manifest of a
+    Pass the files of one deployment. Each can be a product's own configuration file, the manifest of a
     Kubernetes controller, or a scrape of etcd's /metrics. Without a file, name the SYSTEM: kubernetes, etcd,
-    zookeeper, consul, nomad, vault, patroni or sentinel. The exit code is 1 for a mistake or an unmet
-    requirement, 2 if a file is not read or a timer or size is missing, and 3 if something cannot be decided.
+    zookeeper, consul, nomad, vault, patroni or sentinel.
+
+    The exit code is 1 if there is a mistake or a requirement is not met. It is 2 if a file cannot be read,
+    or if a timer or the cluster size is missing. It is 3 if the check is inconclusive.
     """
     from leadersim._addons.check import formats
     from leadersim._addons.check.assessment import Detail
@@ -119,7 +129,7 @@ def check(
     from leadersim._addons.check.statements import join_settings
 
     if full and findings_only:
-        raise UserError("--full and --findings-only exclude each other")
+        raise UserError("use either --full or --findings-only, not both")
     for out in outs:
         check_out(out)
         if not is_document(out):

@@ -117,9 +117,9 @@ def deployment_of(election: ConfiguredElection, metrics: Sequence[EtcdMetrics]) 
         system = replace(system, health_check_ns=options.health_check or 0, config=election.config)
     if election.system == "sentinel":
         system = system.changed({"replicas": numbers["replicas"]})
-    assumed.append("each process has a machine and an identity of its own")
+    assumed.append("each process has its own machine and identity")
     if election.location.line:
-        assumed.append("nothing overrides the files")
+        assumed.append("nothing overrides the settings in the files")
     return _check_simulable(Deployment(election, system, settings, tuple(assumed), tuple(notes)))
 
 
@@ -159,9 +159,9 @@ def _check_simulable(deployment: Deployment) -> Deployment:
     settings = deployment.settings
     election = deployment.election
     if election.absent:
-        return replace(deployment, skip_reason="some of its voters do not run; start or remove them")
+        return replace(deployment, skip_reason="some of its voters are not running; start or remove them")
     if election.has_no_candidate:
-        return replace(deployment, skip_reason="no standby may be promoted")
+        return replace(deployment, skip_reason="no standby is eligible for promotion")
     if isinstance(system, RedisSentinel) and system.values["replicas"] <= system.replicas_to_write:
         return replace(deployment, skip_reason="a new master would accept no writes")
     if not system.can_fail_over:

@@ -37,8 +37,8 @@ def _explain_files(names: Sequence[str], as_json: bool) -> None:
         if other_kind := mismatch(names[0], FileKind.LOG):
             raise UserError(f"{names[0]} {other_kind}")
         raise UserError(
-            "no known message was found, which does not show that the election is healthy; "
-            "`leadersim show symptoms` lists the known ones"
+            "no known message was found, but this does not mean that the election is healthy; `leadersim "
+            "show symptoms` lists the known messages"
         )
     if as_json:
         sys.stdout.write(json_of(found))

@@ -20,9 +20,9 @@ from sim.untrusted.files import read_file, text_of, walk
 _HEADER = "# Written by `leadersim check`, which may replace this file unless you edit it. Checksum:"
 
 _OUTCOMES = {
-    "survives": ("", "the smallest that cost the leader its leadership", "leadership_lost >= 1"),
-    "always": ("-survived", "the largest that the leader survived", "leadership_lost == 0"),
-    "stale": ("-stale-leader", "the smallest that left a stale leader", "stale_leaders >= 1"),
+    "survives": ("", "the smallest fault that deposed the leader", "leadership_lost >= 1"),
+    "always": ("-survived", "the largest fault that the leader survived", "leadership_lost == 0"),
+    "stale": ("-stale-leader", "the smallest fault that left a stale leader", "stale_leaders >= 1"),
 }
 
 
@@ -48,7 +48,7 @@ def scenarios(measured: Measurement) -> Iterator[dict[str, Any]]:
         if case in measured.samples or (number is None and kind != "survives"):
             continue
         if number is None:
-            meaning = "the largest that was tried"
+            meaning = "the largest fault that was tried"
             condition = _OUTCOMES["always"][2]
         values = _scenario(system, case, number or 0, fault + suffix, f"{case.size_text}, {meaning}")
         values["preconditions"] = [condition]

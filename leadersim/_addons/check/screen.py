@@ -19,7 +19,7 @@ from sim.trace.wording import join_words
 
 SAME = 0.05
 """A smaller relative change is within the sampling error."""
-_COLUMNS: dict[LimitKind, str] = {"survives": "survives", "always": "always lost", "stale": "stale leader"}
+_COLUMNS: dict[LimitKind, str] = {"survives": "survives", "always": "always deposed", "stale": "stale leader"}
 _VERDICTS = {True: "met", False: "not met", None: "unknown"}
 
 
@@ -73,7 +73,7 @@ def _summary(found: Assessment, deployment: Deployment, measured: Measurement) -
         if name.group == "lost_writes":
             yield " ".join(_loss(found, deployment, measured, name))
     if isinstance(system, ConsensusSystem):
-        yield "There is no split brain: a stale leader cannot commit without a majority."
+        yield "Split brain cannot occur, because a stale leader cannot commit without a majority."
     if isinstance(system, LeaseSystem) and system.has_standby:
         yield " ".join(_split_brain(deployment, system, measured))
 
@@ -106,17 +106,18 @@ def _tolerance(found: Assessment, deployment: Deployment, measured: Measurement)
     names = [name for name in system.concerns if name.group == "survives"]
     survived = [name for name in names if figures[name].value]
     if limits := [f"{figures[name].text} of {system.noun(name.subject)}" for name in survived]:
-        yield f"The {leader} survives {join_words(limits)}."
+        yield f"The {leader} keeps its role through {join_words(limits)}."
     for name in names:
         _, beyond, number, _ = measured.limits[name.subject, "survives"]
         case = FaultCase(name.subject, beyond)
         if not figures[name].value:
             yield f"Even {case.size_text} of {system.noun(case.fault)} can cost the {leader} its role."
         elif number is not None and (sample := measured.samples.get(case)):
-            yield f"At {case.size_text}, it lost its role in {sample.demoted} of {sample.runs} runs."
+            runs = f"{sample.demoted} of {sample.runs} runs"
+            yield f"At {case.size_text}, the {leader} lost its role in {runs}."
         yield system.explanation(name)
         for changes, figure in _safeguards(found, deployment, measured, name):
-            yield f"With {join_words(changes)}, it survives {figure.text}."
+            yield f"With {join_words(changes)}, it keeps its role for {figure.text}."
 
 
 def _safeguards(
@@ -143,17 +144,22 @@ def _loss(
     if fault != "replication_lag":
         lost += _describe_assumed(deployment, name)
     yield {
-        "replication_lag": f"A failover to replicas that are {size} behind loses {lost}.",
-        "partition": f"A partition of {size} that leaves a client with the {leader} loses {lost}.",
-        "patroni_paused": f"A Patroni that hangs for {size} while PostgreSQL runs loses {lost}.",
-        "process_killed": f"A {leader} that is killed and restarts after {size} loses {lost}.",
+        "replication_lag": f"A failover loses {lost} if the replicas are {size} behind.",
+        "partition": (
+            f"If a partition lasts {size} and a client can still reach the old {leader}, the cluster loses "
+            f"{lost}."
+        ),
+        "patroni_paused": (
+            f"If Patroni hangs for {size} while PostgreSQL keeps running, the cluster loses {lost}."
+        ),
+        "process_killed": f"If the {leader} is killed and restarts after {size}, the cluster loses {lost}.",
     }[fault]
     period = sample.figure("lost_write_period")
     if period.value and fault != "replication_lag":
-        yield f"They span {period.text} (RPO)."
+        yield f"The lost writes cover a period of {period.text} (RPO)."
     yield system.explanation(name)
     for changes, figure in _safeguards(found, deployment, measured, name):
-        yield f"With {join_words(changes)}, it loses {_writes(figure)}."
+        yield f"With {join_words(changes)}, the cluster loses {_writes(figure)}."
 
 
 def _writes(lost: MeasuredFigure) -> str:
@@ -163,7 +169,7 @@ def _writes(lost: MeasuredFigure) -> str:
 def _split_brain(deployment: Deployment, system: LeaseSystem, measured: Measurement) -> Iterator[str]:
     name = FigureName("no_split_brain", "pause")
     if system.margin_ns is None:
-        yield "A single leader is not guaranteed, even without a pause."
+        yield "Two nodes may lead at the same time, even if neither is paused."
     elif system.margin_ns:
         yield (
             "A partitioned leader stops before its successor starts, unless pauses, late replies and clock "
@@ -178,8 +184,9 @@ def _split_brain(deployment: Deployment, system: LeaseSystem, measured: Measurem
     stale = measured.limits["pause", "stale"]
     if stale.number is not None:
         yield (
-            f"A pause of {FaultCase('pause', stale.beyond).size_text} left a stale leader in some runs. "
-            "Only a fencing token makes that harmless."
+            "In some runs, a leader that resumed from a pause of "
+            f"{FaultCase('pause', stale.beyond).size_text} still considered itself leader after it had been "
+            "replaced. Only a fencing token stops its writes."
         )
 
 
@@ -202,7 +209,7 @@ def _tables(found: Assessment, deployment: Deployment, measured: Measurement) ->
         heading = "Settings that meet only some of the requirements"
         if found.recommended:
             heading = "Settings that meet the requirements"
-        yield _table(heading, ("now", "then", ""), _difference(deployment, measured, found.proposal))
+        yield _table(heading, ("current", "changed", ""), _difference(deployment, measured, found.proposal))
     if found.detail != "full":
         return
     if isinstance(deployment.system, DatabaseSystem):
@@ -211,7 +218,9 @@ def _tables(found: Assessment, deployment: Deployment, measured: Measurement) ->
         yield _failovers(measured)
         yield _limits(measured)
     for name, other in found.alternatives.items():
-        yield _table(f"Other settings: {name}", ("now", "then", ""), _difference(deployment, measured, other))
+        yield _table(
+            f"Other settings: {name}", ("current", "changed", ""), _difference(deployment, measured, other)
+        )
 
 
 def _failovers(measured: Measurement) -> Section:
@@ -233,10 +242,11 @@ def _limits(measured: Measurement) -> Section:
         sizes = [_limit(measured, fault, kind) for kind in kinds]
         rows.append([system.label(FaultCase(fault)), *sizes])
     legend = (
-        f"Each limit held in {system.runs(FaultCase('pause'))} runs, so up to 3 % may not. "
-        "A leader that survives keeps its role, but may not serve during the fault."
+        f"Each value held in {system.runs(FaultCase('pause'))} runs, which can miss an exception that "
+        "occurs up to 3% of the time. A leader that survives a fault keeps its role, but may be unable to "
+        "serve during the fault."
     )
-    return _table("Limits", (_COLUMNS[kind] for kind in kinds), rows, legend)
+    return _table("Effect of faults by size", (_COLUMNS[kind] for kind in kinds), rows, legend)
 
 
 def _limit(measured: Measurement, fault: str, kind: LimitKind) -> str:
@@ -258,11 +268,12 @@ def _impacts(measured: Measurement) -> Section:
         if case.fault in WITHOUT_LAG:
             worst[1:] = "", ""
         rows.append([measured.system.label(case), replaced, sample.figure("outage", "p50").text, *worst])
-    titles = ("failovers", "outage\np50", "outage\nmax", "lost\nwrites", "their\nperiod")
+    titles = ("failovers", "outage\np50", "outage\nmax", "lost\nwrites", "period\nlost")
     legend = (
-        f"Lost writes are those of the worst run, at {WRITES_PER_SECOND} a second; a rarer case can be "
-        "worse. An outage lasts as long as any client cannot write. If a partition leads to a failover, it "
-        f"is the failover time, although one client stays with the old {measured.system.leader_noun}."
+        f"The lost writes are from the worst run, at {WRITES_PER_SECOND} writes per second. A rarer case "
+        "can lose more. An outage lasts as long as any client cannot write. If a partition causes a "
+        "failover, the outage is the failover time, even though one client stays with the old "
+        f"{measured.system.leader_noun}."
     )
     return _table("Outage (RTO) and lost writes (RPO)", titles, rows, legend)
 
@@ -308,8 +319,8 @@ def _notes(group: Sequence[Deployment], found: Assessment) -> Table:
     parts: dict[str, Iterable[str]] = {
         "Settings": _list_settings(group),
         "Notes": notes,
-        "Limits": _list_model_limits(found),
-        "Assumed": ["; ".join(assumed)],
+        "Caveats": _list_model_limits(found),
+        "Assumed": assumed,
     }
     rows = []
     for label, lines in parts.items():

@@ -27,9 +27,9 @@ if TYPE_CHECKING:
 
 
 _ABOUT_CALLS = (
-    "each call of a function in `writes` is assumed to send one request to a store, which a partition can "
-    "delay; list the server to have the real requests checked. Calls that repeat a job without overlapping "
-    "are not detected"
+    "each call of a function in `writes` is assumed to send one request to a store, and a partition can "
+    "delay that request. To check the real requests instead, list the store's server in `writes`. Calls "
+    "that repeat a job without overlapping are not detected"
 )
 _TOLERABLE = ("reset", "partition", "pause", "restart")
 _settings: dict[tuple[str, str], type] = {}
@@ -261,7 +261,10 @@ def _check_storage(storage: str, peers: Peers | None) -> None:
     if storage not in get_args(Durability):
         raise UserError(f"storage: found {storage!r}, expected one of {', '.join(get_args(Durability))}")
     if peers is None and storage != "synced":
-        raise UserError("storage: it is for peers, but this service has a server that decides who leads")
+        raise UserError(
+            "storage: this applies only to peers that elect a leader among themselves, but in this service "
+            "a server decides who leads"
+        )
 
 
 def _refuse_monkey_patching(main: Main) -> None:

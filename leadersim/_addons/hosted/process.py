@@ -362,8 +362,9 @@ class HostedProcess:
             return
         if origin := WriteChecker.current.before_leading.get(self.host.id):
             raise UserError(
-                f"writes: the election itself writes to {origin.store!r} (at {origin.line}), so its requests "
-                "would count as stale; give the election and the data a server each, and list the latter"
+                f"writes: the election itself writes to {origin.store!r} (at {origin.line}), so its "
+                "requests would count as stale; use separate servers for the election and the data, and "
+                "list only the data server"
             )
 
     def rival(self) -> str | None:

@@ -151,7 +151,7 @@ class _ListedCall:
             result.add_done_callback(self.__exit__)
         elif inspect.isawaitable(result) or inspect.isasyncgen(result):
             _reject(
-                f"the end of the {type(result).__name__} that {self._path} returns cannot be seen; "
+                f"leadersim cannot tell when the {type(result).__name__} returned by {self._path} finishes; "
                 "list the coroutine function that uses it"
             )
         return result

@@ -25,11 +25,13 @@ def compare(**flags: Any) -> Exit:
         --protocol 'elector={protocol: raft, workload: external-store}'
     leadersim compare my.yaml --vary timeout=15s,40s,60s
 
-    A name keeps those settings of the scenario that the protocol has, and a mapping replaces them all.
-    Each protocol must meet `preconditions:`, and `expect:` unless that is of a shipped example.
-    The verdict and the exit code are those of the worst configuration.
+    A protocol given by name keeps the scenario's protocol settings, as far as it supports them. A protocol
+    given as a mapping, such as {name: lease, timeout: 2s}, keeps none of them.
 
-    With --vary, one protocol is enough, and the default is the scenario's own.
+    Every protocol must meet the scenario's `preconditions:` and `expect:`. In a built-in example, `expect:`
+    applies only to the example's own protocol. The worst configuration decides the verdict and the exit code.
+
+    With --vary, you can name a single protocol, or leave out --protocol to use the scenario's own.
     """
     request = Request.of(**flags)
     need_paths(request)

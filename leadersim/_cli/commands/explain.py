@@ -30,12 +30,12 @@ from sim.untrusted.files import check_writable
     "--set", "overrides", metavar="K=V", multiple=True,
     help="Override a scenario value: --set network.loss=5%. May be repeated.",
 )  # fmt: skip
-@click.option("--protocol", metavar="NAME", help="Use another protocol; mine:SPEC is in mine.py.")
+@click.option("--protocol", metavar="NAME", help="Use another protocol. mine:SPEC loads SPEC from mine.py.")
 @click.option("--trust", is_flag=True, help="Allow the scenario to run its own code and to read any file.")
 @click.option(
     "--out", "-o", "outs", metavar="FILE", multiple=True, type=UserPath(),
-    help="Write the explanation as .html or .md, or the scenario without needless faults (.yaml). "
-    "May be repeated.",
+    help="Write the explanation (.html or .md), or a copy of the scenario that keeps only the faults "
+    "needed for the failure (.yaml). May be repeated.",
 )  # fmt: skip
 @click.option("--verbose", "-v", is_flag=True, help="Also show the messages and timers behind each step.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
@@ -60,8 +60,8 @@ def explain(
     leadersim explain my.yaml --seed 7
     leadersim explain my.yaml -o page.html -o ticket.md
 
-    If nothing failed, the longest outage is explained. The scenario is rerun under several seeds, without
-    each fault and with each candidate setting.
+    leadersim reruns the scenario with several seeds, leaving out one fault at a time, to see which faults
+    matter. It then tries other settings. If the run did not fail, it explains the longest outage.
     """
     from leadersim._explain import explanation
 
@@ -87,4 +87,4 @@ def explain(
 
 
 def _elapsed(elapsed_s: float) -> str:
-    return f"trying it without each fault, {format_value(round(elapsed_s), 'seconds')}"
+    return f"rerunning without each fault, {format_value(round(elapsed_s), 'seconds')}"

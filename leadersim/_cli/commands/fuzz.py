@@ -41,16 +41,23 @@ if TYPE_CHECKING:
 @click.argument("scenarios", nargs=-1, type=UserPath(), metavar="[SCENARIO]...")
 @click.option(
     "--corpus", metavar="FOLDER", type=UserPath(),
-    help="Keep counterexamples here, and run them first next time.",
+    help="Save counterexamples in this folder. Later searches run them first.",
 )  # fmt: skip
 @click.option(
     "--for", "budget_ns", metavar="TIME", type=read_duration,
-    help="CPU time to search for, per process (default: a fixed amount of work, a few minutes in all).",
+    help="Search for this much CPU time per process. Default: a fixed amount of work, which takes a few "
+    "CPU minutes in total.",
 )  # fmt: skip
 @click.option("--cases", type=click.IntRange(min=1), metavar="N", help="Run at most N test cases.")
-@click.option("--seed", type=read_seed, metavar="N", default="0", help="Select the sequence of test cases.")
 @click.option(
-    "--from", "first", type=read_seed, metavar="N", help="Continue the search that printed this number."
+    "--seed", type=read_seed, metavar="N", default="0", help="Seed from which the test cases are generated."
+)
+@click.option(
+    "--from",
+    "first",
+    type=read_seed,
+    metavar="N",
+    help="Start at test case N, to continue an earlier search. Each search prints the number to use.",
 )
 @click.option(
     "--keep",
@@ -61,7 +68,11 @@ if TYPE_CHECKING:
 @click.option(
     "--ignore", metavar="NAME,NAME", callback=read_names, help="Do not report violations of these properties."
 )
-@click.option("--lose-state", is_flag=True, help="Also wipe the disk of one server, which must do no harm.")
+@click.option(
+    "--lose-state",
+    is_flag=True,
+    help="Also wipe the disk of one server, and require the guarantees to hold anyway.",
+)
 @click.option(
     "--out",
     "-o",
@@ -69,13 +80,13 @@ if TYPE_CHECKING:
     metavar="FILE",
     multiple=True,
     type=UserPath(),
-    help="Write the counterexample here (default: fuzz-PROTOCOL.yaml, numbered if that is taken). "
-    "May be repeated.",
+    help="Write the counterexample to this file. May be repeated. Default: fuzz-PROTOCOL.yaml, with a "
+    "number added if that file exists.",
 )
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 @click.option("--quiet", "-q", is_flag=True, help="Print nothing if the search passes.")
 @click.option(
-    "--jobs", type=click.IntRange(1, 1000), metavar="N", help="Number of processes (default: one per core)."
+    "--jobs", type=click.IntRange(1, 1000), metavar="N", help="Number of processes. Default: one per core."
 )
 @click.option(
     "--scheduler", type=expand_home, metavar="ADDRESS|FILE", help="Run the test cases on this Dask cluster."
@@ -107,13 +118,14 @@ def fuzz(
     leadersim fuzz mine:SPEC --for 10min --corpus corpus/
     leadersim fuzz mine:SPEC my-scenarios/
 
-    The SCENARIO files and folders are run first, and later again with other seeds.
+    If you name SCENARIO files or folders, they run first. They are repeated later with other seeds.
 
-    The first counterexample is shrunk and saved as a step file or a scenario, on which `leadersim run` fails.
-    A search of fewer than 100 test cases that finds none is inconclusive.
+    The search stops at the first counterexample, shrinks it, and saves it in a file that you can replay with
+    `leadersim run`. A search needs at least 100 test cases to pass. With fewer, it is inconclusive.
 
-    A service first gets each fault at each of its distinct requests, and is inconclusive until all were
-    tried. Its search goes on after a counterexample, and saves one for each cause.
+    If PROTOCOL is your own service, the search first injects each fault at each distinct request that the
+    service sends. It is inconclusive until it has tried them all. It also continues after a counterexample,
+    and saves one counterexample for each cause.
     """
     from analysis.render import NextStep
     from leadersim._fuzz.corpus import Corpus

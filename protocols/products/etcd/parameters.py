@@ -282,7 +282,7 @@ def check(parameters: EtcdParameters) -> Iterator[str]:
         yield Invalid(f"ttl must be a whole number of seconds in etcd, not {seconds(parameters.ttl)}")
     renewal_ns = parameters.grant_ttl(parameters.ttl) // RENEWALS + RETRY_WAIT
     if parameters.deadline == "request" and parameters.validity <= renewal_ns:
-        yield "rate_bound and pause_bound leave so little of ttl that a session may end before it is renewed"
+        yield "rate_bound and pause_bound use up so much of ttl that a session may end before it is renewed"
     if not parameters.obey_done:
         yield "obey_done: a leader that ignores the end of its session causes split brain"
     yield from check_timers(parameters.heartbeat_interval, parameters.election_timeout)

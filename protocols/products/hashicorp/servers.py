@@ -224,7 +224,7 @@ class ConsulParameters(_Product):
         "leave_on_terminate: on SIGTERM a server hands over the leadership and gives up its vote, even below "
         "min_quorum. Otherwise it exits at once.",
         kind="safeguard",
-        mitigation=(False, "a leader that is stopped hands nothing over, which costs an election"),
+        mitigation=(False, "a leader that is stopped does not hand over, so an election is needed"),
     )
 
     @property
@@ -368,7 +368,7 @@ def _vault_notices(parameters: VaultParameters) -> Iterator[str]:
     if parameters.cleanup_dead_servers and threshold_ns == DEAD_SERVER_THRESHOLD:
         yield (
             "a dead server counts towards the quorum for 24 hours before autopilot removes it; to shorten "
-            "that, set protocol.dead_server_last_contact_threshold, to 1m at the least"
+            "that, set protocol.dead_server_last_contact_threshold, which must be at least 1m"
         )
 
 

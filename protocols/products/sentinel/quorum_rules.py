@@ -44,8 +44,8 @@ class SentinelRules(QuorumRules):
         if node not in view.obstacles:
             return ""
         return (
-            "Sentinel promotes no replica that had been without its master for over ten times "
-            "down_after_milliseconds when the failure was noticed, and no other is left."
+            "Sentinel does not promote a replica that had been disconnected from its master for over ten "
+            "times down_after_milliseconds when the failure was noticed, and no other replica is left."
         )
 
 

@@ -47,7 +47,7 @@ def test_the_screen_begins_with_the_answers_and_uses_the_files_names(run_check: 
     assert "4.9 s of API server latency" in " ".join(lines)  # one step below half of the deadline
     assert "more than 2.9 s, assuming ReleaseOnCancel: false" in " ".join(lines)
     assert "--leader-elect-lease-duration=15s (line 4)" in text
-    assert "always lost" not in text
+    assert "always deposed" not in text
     assert "lease_duration" not in text
     assert max(map(len, lines)) <= 80
 

@@ -89,7 +89,7 @@ def test_a_crash_does_not_read_as_lossless(sentinel: Run) -> None:
 
     assert "lost_writes" not in election["faults"][0]
     assert worst(election, "replication_lag", "lost_writes") == pytest.approx(10, abs=2)  # one second's
-    assert "replicas that are 1 s behind loses up to" in text
+    assert re.search(r"A failover loses up to .{1,30} if the replicas are 1 s behind", text)
     assert "they stay with the old master" in text
     assert sentinel("--require", "lost_writes.machine_dead <= 0")[0] == 2
 

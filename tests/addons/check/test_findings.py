@@ -141,7 +141,7 @@ def test_each_case(
 def test_the_screen_says_how_many_sentinels_a_failover_needs(run_check: Run) -> None:
     text = run_check(str(CASES / "sentinel-dead-peers.conf"), "--require", "outage.process_dead < 1h")[1]
 
-    assert "needs 4 of the 6 sentinels. All are assumed" in text
+    assert "needs 4 of the 6 sentinels. This check assumes" in text
 
 
 @pytest.mark.parametrize("log", sorted((ROOT / "tests/data/logs").glob("*.log")), ids=lambda log: log.stem)

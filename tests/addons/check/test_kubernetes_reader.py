@@ -24,7 +24,7 @@ def test_a_timer_is_read_or_asked_for(case: str, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("case", "said"), [("another lease", "is not read"), ("not the program's", "has no effect")]
+    ("case", "said"), [("another lease", "is ignored"), ("not the program's", "has no effect")]
 )
 def test_a_timer_that_is_not_used_is_named(case: str, said: str, tmp_path: Path) -> None:
     assert said in told(written(tmp_path, CASES[case][0]))
@@ -83,4 +83,4 @@ def test_a_container_with_all_timers_does_not_hide_a_config_map(tmp_path: Path) 
 
 @pytest.mark.parametrize("case", ["a shell", "a role", "a variable as the switch"])
 def test_a_switch_that_was_not_read_is_named_as_an_assumption(case: str, tmp_path: Path) -> None:
-    assert "assumed to be on" in told(written(tmp_path, CASES[case][0]))
+    assert "assumed to be enabled" in told(written(tmp_path, CASES[case][0]))

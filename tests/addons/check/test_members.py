@@ -138,7 +138,7 @@ def test_no_requirement_is_met_while_voters_are_absent() -> None:
 
     assert (result.status, election["members"], election["running"]) == ("fail", 7, 3)
     assert election["requirements"][0]["ok"] is None
-    assert "All are assumed to be running" not in " ".join(repr(result).split())
+    assert "assumes that all of them are running" not in " ".join(repr(result).split())
 
 
 def test_an_option_is_meant_for_the_system_that_lacks_the_value() -> None:
@@ -162,7 +162,7 @@ def test_one_of_two_replicas_must_be_known_to_have_a_priority(priorities: list[i
 def test_a_new_member_of_etcd_without_peers_is_said_to_run_alone() -> None:
     (election,) = check({"a": "election-timeout: 1000"}, "members=3").as_dict()["elections"]
 
-    assert "runs alone" in election["text"]["notes"][0]
+    assert "forms a cluster of its own" in election["text"]["notes"][0]
 
 
 SENTINEL = "sentinel monitor m 192.0.2.1 6379 2\nbind {host}\n"

@@ -174,5 +174,5 @@ def test_a_path_with_the_name_of_a_system_does_not_pass_on_the_defaults() -> Non
 
 
 def test_a_system_beside_a_file_is_refused() -> None:
-    with pytest.raises(UserError, match="one or the other"):
+    with pytest.raises(UserError, match="either the name or the files"):
         read(["kubernetes", CASES / "stock-operator.yaml"])

@@ -167,7 +167,7 @@ def test_an_internal_error_outside_a_run_exits_with_70(
         ("run toy --seed x", "found 'x', expected a whole number from 0 to"),
         ("run toy --seed -1", "found '-1', expected a whole number from 0 to"),
         ("run toy --seed 18446744073709551616", "expected a whole number from 0 to 18446744073709551615"),
-        ("run toy --seed 1 --seeds 0..3", "--seed and --seeds exclude each other"),
+        ("run toy --seed 1 --seeds 0..3", "use either --seed or --seeds, not both"),
         ("run", "Missing argument"),
         ("run toy --trace loud", "'loud' is not one of"),
         ("run toy --dry-run -o out", "cannot be combined with --out"),

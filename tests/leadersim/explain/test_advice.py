@@ -117,7 +117,7 @@ def test_fencing_is_advised_against_split_brain_unless_the_scenario_forbids_any_
 
     assert not explanation.incident.metrics["stale_writes"]
     assert ("workload.fenced=true" in explanation.mitigations) == is_advised
-    assert ("does not prevent the overlap" in " ".join(str(explanation).split())) == is_advised
+    assert ("two leaders still overlap" in " ".join(str(explanation).split())) == is_advised
 
 
 @pytest.mark.slow

@@ -171,11 +171,11 @@ STORIES = {
     ("kubernetes", ISOLATE): ("had to wait", "renew deadline", "exited", "no renewal"),
     ("lock-server", ISOLATE): ("refused", "by its own clock", "had expired", "was granted"),
     ("lease", PAUSE): ("left", "had expired", "claimed"),
-    ("redlock", CRASH): ("refused", "no majority", "locked 5 of 5"),
+    ("redlock", CRASH): ("refused", "not a majority", "locked 5 of 5"),
     ("{name: shedlock, interval: 10s, lock_at_most_for: 30s}", CRASH): ("refused", "found the lock free"),
     ("redis-sentinel", "crash: [n1, s1, s2]"): ("SDOWN", "counted only 1 sentinel"),
     ("redis-sentinel", PAUSE): ("SDOWN", "ODOWN", "voted", "to become the master"),
-    ("bully", CRASH): ("heard nothing", "no answer from a higher rank"),
+    ("bully", CRASH): ("heard nothing", "no answer from a higher-ranked member"),
     ("ring", CRASH): ("heard from no leader", "skipped", "own identity"),
 }
 

@@ -153,5 +153,5 @@ def test_the_open_part_of_each_page_has_the_expired_session_and_the_servers_cap(
     for shown in (done.stdout, visible(page.partition("<details>")[0]), ticket.partition("<details>")[0]):
         text = " ".join(shown.lower().split())
         assert "expired the session of payouts-2" in text
-        assert "max_session_timeout=1min only outlasts" in text
+        assert "max_session_timeout=1min helps only against" in text
         assert "cap session_timeout at 40.0 s" in text

@@ -347,7 +347,7 @@ def test_the_servers_cap_is_raised_only_for_a_session_that_exceeds_it() -> None:
     ("protocol", "repair", "delays", "hastens", "cost"),
     [
         ({"name": "lease", "ttl": "5s", "renew_interval": "10s"}, "ttl=30s", True, False, "replaced later"),
-        ({"name": "kubernetes", "renew_deadline": "20s"}, "renew_deadline=10s", False, True, "give up"),
+        ({"name": "kubernetes", "renew_deadline": "20s"}, "renew_deadline=10s", False, True, "steps down"),
         ({"name": "lease", "renew_interval": "40s"}, "renew_interval=10s", False, False, "more messages"),
         ({"name": "kubernetes", "nodes": 2, "identities": "a,a"}, 'identities=""', False, False, "not known"),
     ],

@@ -193,20 +193,24 @@ CRASHES = [{"at": "50ms", "crash": f"n{number}"} for number in (2, 3, 4, 5)]
 @pytest.mark.parametrize(
     ("condition", "irrelevant", "answer"),
     [
-        (lambda down: down, [], r"Each of these faults can cause this by itself.*n2.*n3.*n4.* and .*n5"),
+        (lambda down: down, [], r"Any one of these faults is enough.*n2.*n3.*n4.* and .*n5"),
         (
             lambda down: down & {2, 3},
             [3, 4],
-            r"Each of these faults can cause this by itself.*n2 \(fault 1\) and .*n3",
+            r"Any one of these faults is enough.*n2 \(fault 1\) and .*n3",
         ),
         (
             lambda down: 2 in down and down & {3, 4},
             [4],
-            r"following fault: .*n2.* at least one .*n3.* or .*n4",
+            r"this fault: .*n2.* At least one .*n3.* or .*n4",
         ),
-        (lambda down: down >= {2, 3} or 4 in down, [4], r"at least one .* or .*n4.* at least one .* or .*n4"),
-        (lambda down: len(down - {5}) >= 2, [4], r"at least one .* or .* also needs at least one .* or "),
-        (lambda down: True, [1, 2, 3, 4], r"without any of the faults, in 5 of 5 runs"),
+        (lambda down: down >= {2, 3} or 4 in down, [4], r"at least one .* or .*n4.* At least one .* or .*n4"),
+        (
+            lambda down: len(down - {5}) >= 2,
+            [4],
+            r"at least one .* or .* At least one .* also needed: .* or ",
+        ),
+        (lambda down: True, [1, 2, 3, 4], r"without any of the faults, the problem occurred in 5 of 5 runs"),
     ],
     ids=["any", "either", "and-or", "or-and", "two of three", "none"],
 )
@@ -225,7 +229,7 @@ def test_faults_that_substitute_for_each_other_are_not_irrelevant(
     assert [number for number, row in enumerate(document["faults"][:4], 1) if row["irrelevant"]] == irrelevant
     conclusion = document["text"]["conclusion"]["text"]
     assert re.search(answer, conclusion)
-    assert ("by itself" in conclusion) == ("by itself" in answer)
+    assert ("is enough" in conclusion) == ("is enough" in answer)
     assert re.search(r"^  4  process crash of n5 \(at 50ms\) ", screen, re.MULTILINE)
     assert re.search(r"^ +faults [\d, ]+ and \d together ", screen, re.MULTILINE)
 
@@ -244,8 +248,8 @@ def test_the_liveness_check_injects_faults_too(case: Case, key: str, noun: str) 
 @pytest.mark.parametrize(
     ("failures", "remark"),
     [
-        (1, "too few runs to test these conditions"),
-        (12, "does not depend on any single one of these"),
+        (1, "too few runs to test whether it depends on"),
+        (12, "any one of these is ruled out:"),
     ],
 )
 def test_the_output_says_why_it_names_no_fault_class(
@@ -254,7 +258,7 @@ def test_the_output_says_why_it_names_no_fault_class(
     monkeypatch.setattr("leadersim._explain.ablation.FAILURES_WANTED", failures)
     case(failing_if_unheard(lambda down: True), network={"duplicate": "1%"})
 
-    assert f"{remark}: duplicates." in command("explain", "toy.yaml", "--jobs", 1).text
+    assert f"{remark} duplicates." in command("explain", "toy.yaml", "--jobs", 1).text
 
 
 class HasTwoBugs(Toy):
@@ -385,8 +389,8 @@ def test_the_timer_that_leads_to_a_violation_is_a_raw_step(case: Case) -> None:
 def test_a_run_that_does_not_fail_despite_its_finding_says_so(case: Case) -> None:
     allowed, failing = (leadersim.explain(case(Splits, **more)) for more in ({"expect": "safety"}, {}))
 
-    assert "The scenario allows for this" in " ".join(str(allowed).split())
-    assert "The scenario allows for this" not in " ".join(str(failing).split())
+    assert "The scenario allows this" in " ".join(str(allowed).split())
+    assert "The scenario allows this" not in " ".join(str(failing).split())
 
 
 @pytest.mark.parametrize("process", [Toy, RaisesAfterAViolation, Splits])

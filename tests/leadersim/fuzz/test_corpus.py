@@ -197,7 +197,7 @@ def test_files_that_the_limit_leaves_out_are_named(tmp_path: Path) -> None:
         (tmp_path / f"{name}.yaml").write_text("{duration: 1s, protocol: bully}")
     (line,) = leadersim.fuzz("bully", start_with=tmp_path, seconds=1e-9).skipped
 
-    assert line.startswith(f"{tmp_path / 'b.yaml'} and 1 more: the search reached its limit")
+    assert line.startswith(f"{tmp_path / 'b.yaml'} and 1 more: the search ended before")
 
 
 def test_a_scenario_that_is_cut_short_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -205,7 +205,7 @@ def test_a_scenario_that_is_cut_short_is_named(tmp_path: Path, monkeypatch: pyte
     (tmp_path / "long.yaml").write_text("{duration: 10h, protocol: bully}")
     (line,) = leadersim.fuzz("bully", start_with=tmp_path / "long.yaml", cases=1, jobs=1).skipped
 
-    assert "long.yaml: all that follows" in line
+    assert "long.yaml: everything after" in line
 
 
 def test_a_counterexample_that_cannot_be_replayed_is_not_reported(mine: str, tmp_path: Path) -> None:
@@ -231,7 +231,7 @@ def test_an_interruption_names_the_lines_that_were_running(
     ("network", "notice"),
     [
         ({"latency": "5ms", "loss": "40%"}, "only `liveness.steady`"),
-        ({"latency": "400ms"}, "only its liveness check, which fails even without faults"),
+        ({"latency": "400ms"}, "only its liveness check was skipped, because it fails even without faults"),
     ],
 )
 def test_liveness_that_the_protocol_does_not_guarantee_is_named_and_not_judged(

@@ -317,7 +317,7 @@ def test_workers_that_died_are_replaced(server: PlayServer, ground: Playground) 
 def test_a_page_can_open_examples_but_no_other_file(server: PlayServer, ground: Playground) -> None:
     assert server.answer("start", "03-raft")["name"] == "03-raft"
     for name in (str(ground.path), str(ground.path.with_suffix("")), "../course/03-raft"):
-        with pytest.raises(UserError, match="is no example"):
+        with pytest.raises(UserError, match="not a built-in example"):
             server.answer("start", name)
 
 
@@ -348,7 +348,7 @@ def test_the_server_can_be_stopped_while_it_runs_seeds(ground: Playground) -> No
 def test_a_link_of_a_stranger_names_no_file(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
     """Only examples can be opened by a link."""
     assert status(["play", f"http://127.0.0.1:1/#scenario={tmp_path}/short.yaml", "--no-browser"]) == 2
-    assert "is no example" in capsys.readouterr().err
+    assert "not a built-in example" in capsys.readouterr().err
 
 
 def test_no_page_needs_what_a_mapping_cannot_say() -> None:

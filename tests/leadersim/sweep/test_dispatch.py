@@ -188,7 +188,7 @@ def test_workers_that_always_die_are_no_endless_loop() -> None:
     def fate(seeds: Sequence[int], begun: int) -> None:
         raise BrokenProcessPool("cannot start")
 
-    with pytest.raises(UserError, match="worker processes keep dying and get nothing done: cannot start"):
+    with pytest.raises(UserError, match="worker processes keep dying before they finish a run: cannot start"):
         dispatch(ScriptedPool(2, fate), WHOLE)
 
 

@@ -133,7 +133,7 @@ def test_values_may_be_numbers_and_lists_in_python() -> None:
 @pytest.mark.parametrize("seeds", [(), (1, 1)])
 def test_empty_or_repeated_seeds_are_refused(seeds: tuple[int, ...]) -> None:
     """A seed twice would be counted twice."""
-    with pytest.raises(UserError, match="expected seeds, each once"):
+    with pytest.raises(UserError, match="a list of distinct seeds"):
         plan(TOY, seeds=seeds)
 
 

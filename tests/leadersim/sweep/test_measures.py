@@ -148,7 +148,7 @@ LOCK = threading.Lock()
         ({"seed": len}, "already has a column seed"),
         ({"two words": len}, "a Python identifier"),
         ({"mine": 3}, "expected a function"),
-        (len, "expected functions by the name"),
+        (len, "expected a mapping from column names"),
         ({f"m{number}": len for number in range(101)}, "more than the limit of 100"),
         ({"mine": lambda result: LOCK.locked()}, "cannot be sent to worker processes"),
     ],

@@ -130,7 +130,7 @@ def test_a_saved_sweep_is_read_unchanged_and_never_overwritten(sweep: Sweep, tmp
         pd.testing.assert_frame_equal(ours, theirs)
     assert list(pd.read_parquet(tmp_path / "saved/runs")) == list(sweep.table("runs"))
     assert loaded.result(loaded.runs.iloc[-1]).digest == sweep.runs["digest"].iloc[-1]
-    with pytest.raises(UserError, match="holds a sweep already"):
+    with pytest.raises(UserError, match="already holds a sweep"):
         sweep.save(tmp_path / "saved")
 
 

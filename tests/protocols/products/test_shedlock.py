@@ -143,7 +143,7 @@ def test_a_job_without_a_duration_ends_in_time_for_the_next_run() -> None:
 
 @pytest.mark.parametrize("workload", ["config-updates", "database-primary", "job-scheduler", "rate-limiter"])
 def test_a_workload_that_needs_a_leader_between_runs_is_refused(workload: str) -> None:
-    with pytest.raises(ScenarioError, match=f"{workload} needs a leader at all times.*use external-store"):
+    with pytest.raises(ScenarioError, match=f"{workload} needs a leader at all times.* external-store"):
         missed(workload=workload, job_duration="20s")
 
 

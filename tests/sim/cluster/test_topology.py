@@ -119,7 +119,7 @@ def test_servers_follow_the_contenders_unless_one_is_placed() -> None:
 
 def test_a_latency_that_misses_some_links_gets_a_notice() -> None:
     def has_notice(**network: object) -> bool:
-        return "`latency` does not change" in " ".join(layout(network=network).scenario.notices)
+        return "`latency` does not apply" in " ".join(layout(network=network).scenario.notices)
 
     assert has_notice(latency="9ms", regions=REGIONS)
     assert has_notice(latency="9ms", links=[{"from": "n1", "to": "n2", "latency": "5ms"}])

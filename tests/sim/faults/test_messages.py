@@ -45,7 +45,7 @@ def test_a_fault_begins_when_a_message_arrives() -> None:
 
 
 def test_other_events_have_no_message() -> None:
-    with pytest.raises(UserError, match="only received has a message, not crashed"):
+    with pytest.raises(UserError, match="only to the event received, not to crashed"):
         messages([{"when": {"event": "crashed", "message": "ping"}, "crash": "n1"}])
 
 

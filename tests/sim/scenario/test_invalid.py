@@ -151,7 +151,7 @@ def test_every_mistake_is_reported_at_once_and_once() -> None:
     )
 
     assert [line.partition(", ")[0] for line in problems(text)] == [
-        "x.yaml:2:1: name: a name is words in lower case",
+        "x.yaml:2:1: name: a name must consist of lower-case words joined by hyphens; did you mean 'title'?",
         "x.yaml:3:11: duration: found 30 without a unit",
         "x.yaml:4:1: duration: found a second key 'duration'; the first is at line 3",
         "x.yaml:6:23: nodes.service_time: found 010",

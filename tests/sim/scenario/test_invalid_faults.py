@@ -28,7 +28,7 @@ from tests.sim.scenario.small_faults import SMALL, faults, wrong
             "at: 1s, crash: region asia",
             "found the region 'asia', in which no node is placed; choose from eu, us",
         ),
-        ("at: 1s, crash: that node", "faults.0.crash: 'that node' needs `when:`"),
+        ("at: 1s, crash: that node", "faults.0.crash: 'that node' can only be used with"),
         ("at: 1s, crash: each server", "faults.0.crash: 'each server' needs `rate`"),
         ("when: {event: led, node: each server}, crash: n1", "faults.0.when.node: found 'each server'"),
         ("rate: machine-fails, crash: n1", "expected a rate such as"),
@@ -67,7 +67,7 @@ from tests.sim.scenario.small_faults import SMALL, faults, wrong
         ),
         (
             "when: {event: crashed, record: x}, crash: n1",
-            "faults.0.when.record: only saving and saved have a record",
+            "faults.0.when.record: `record` applies only to saving and saved",
         ),
         (
             "when: {event: crashed, term: 3}, crash: n1",

@@ -62,7 +62,7 @@ def test_files_and_directories(shipped: Path, tmp_path: Path) -> None:
         ("empty", "empty:1:1: is a directory without scenarios (*.yaml)"),
         (
             "leader-crush",
-            "leader-crush:1:1: is neither a file nor a shipped scenario; did you mean 'leader-crash'?",
+            "leader-crush:1:1: is neither a file nor a built-in example; did you mean 'leader-crash'?",
         ),
         ("two", "two:1:1: is ambiguous; choose from basics/two, wan/two"),
     ],

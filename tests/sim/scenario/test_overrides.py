@@ -226,7 +226,7 @@ def test_broken_rules_are_refused_unless_unsafe() -> None:
 
     assert str(refused.value) == (
         "x.yaml:5:11: protocol: a lease shorter than 1s is lost to a hiccup; "
-        "`unsafe: true` in this block allows it"
+        "to run it anyway, add `unsafe: true` to this block"
     )
     let_pass = loads(short.replace("ttl: 5ms", "ttl: 5ms, unsafe: true")).protocol
     assert let_pass.unsafe

@@ -102,7 +102,7 @@ def test_a_file_that_would_mislead_is_refused(tmp_path: Path, text: str, complai
     ("block", "complaint"),
     [
         ("network: {latency: {histogram: metrics.txt}}", "`metric` is needed"),
-        ("disk: {fsync: {histogram: ../metrics.txt}}", "only if you trust it"),
+        ("disk: {fsync: {histogram: ../metrics.txt}}", "only if you trust the scenario"),
         ("clocks: {drift: {histogram: metrics.txt}}", "only latencies and durations"),
     ],
 )

@@ -63,7 +63,9 @@ def test_code_needs_trust(kind: str, folder: Path, capsys: pytest.CaptureFixture
     file, executed = written(NAMES_CODE[kind]), folder / "executed"
 
     assert status(["run", file]) == 2
-    assert re.search(r"^x.yaml:\d+:\d+: .*'trap:\w+' is code .*--trust$", capsys.readouterr().err)
+    assert re.search(
+        r"^x.yaml:\d+:\d+: .*'trap:\w+' refers to Python code, .*--trust$", capsys.readouterr().err
+    )
     assert status(["run", file, "--seeds", "2"]) == 2
     assert status(["run", file, "--dry-run"]) == 2
     assert status(["run", file, "--dry-run", "--trust"]) == 2
@@ -105,7 +107,7 @@ def test_python_callers_are_trusted_unless_they_say_no(folder: Path, monkeypatch
         lambda: load(file, trusted=["another:SPEC"]),
     ]
     for refused in refusals:
-        with pytest.raises(ScenarioError, match="'trap:SPEC' is code"):
+        with pytest.raises(ScenarioError, match="'trap:SPEC' refers to Python code,"):
             refused()
     assert "trap" not in sys.modules
     assert load(file, trusted=["trap:SPEC"]).needs_trust is False
@@ -130,11 +132,11 @@ def test_files_of_its_own_folder_may_be_read(folder: Path) -> None:
 
     assert fsync("data.csv").disk == fsync("below/data.csv").disk
     for outside in ("../data.csv", "link.csv", str(folder.parent / "data.csv"), "../absent.csv"):
-        with pytest.raises(ScenarioError, match=r"is not in the folder of the scenario|leads out of its"):
+        with pytest.raises(ScenarioError, match=r"is outside the scenario's folder|leads out of its"):
             fsync(outside)
     assert fsync("link.csv", trusted=True).needs_trust
     assert fsync("../data.csv", trusted=True).needs_trust
-    with pytest.raises(ScenarioError, match="is not in the folder"):
+    with pytest.raises(ScenarioError, match="is outside the scenario's folder"):
         loads(Path("x.yaml").read_text("utf-8"), trusted=False)  # a text has no folder
 
 

@@ -30,7 +30,8 @@ def group_members(drafts: list[Draft]) -> list[list[Draft]]:
         if len(set(hosts)) < len(hosts):
             members[0].refuse(
                 "unsupported",
-                "several voters have the same host and so fail together, which is not simulated",
+                "several voters share a host and would fail together, but the simulation treats them as "
+                "separate machines",
             )
     return list(clusters.values())
 
@@ -51,7 +52,7 @@ def _share_size(members: list[Draft], key: str, least: int) -> None:
     for member in members:
         member.sizes[key] = (given or sizes)[0]
         if is_disputed:
-            member.require([key], "the files are taken as one cluster, but list different members")
+            member.require([key], "the files are treated as one cluster, but they list different members")
 
 
 def assign_statements(clusters: list[list[Draft]], statements: list[Statement], is_strict: bool) -> None:

@@ -182,8 +182,8 @@ class ConfigDocument:
         """Return the error for a reference to a file or folder of which several hosts have their own."""
         return Unreadable(
             Location(self.location.file),
-            f"this is read together with {printable(name)}, of which several were named; put a copy of this "
-            "file beside each, and name the copies instead",
+            f"this file is read together with {printable(name)}, but you passed several of those; put a "
+            "copy of this file next to each of them, and pass the copies instead",
         )
 
     def nearest(self, others: list[ConfigDocument]) -> list[ConfigDocument]:
@@ -233,7 +233,7 @@ def _parse_text(document: ConfigDocument) -> ConfigDocument:
     text = "\n".join(document.lines)
     # A script can contain the lines of a configuration, and change them afterwards.
     if document.name.endswith((".sh", ".bash")) or _SCRIPT.search(text):
-        raise Unreadable(document.location, f"a script or a unit is not read; {suggest_system()}")
+        raise Unreadable(document.location, f"scripts and systemd units cannot be read; {suggest_system()}")
     if _TEMPLATE.search(text):
         raise Unreadable(document.location, IS_TEMPLATE)
     if _HCL.search(text):

@@ -74,10 +74,14 @@ def _count_members(draft: Draft, listed: ConfigNode, state: ConfigNode) -> None:
     if is_literal:
         draft.refuse_repeated([listed.with_text(part.partition("=")[2]) for part in parts])
     if draft.document.root and not listed:  # a member with data takes its peers from there
-        draft.notes.append("the file lists no peers, so a member without data runs alone")
+        draft.notes.append(
+            "the file lists no peers, so a member that starts without data forms a cluster of its own"
+        )
     if state.text == "existing":
         draft.require(
-            ["members"], "initial-cluster shows the cluster only as this member joined it", state.location
+            ["members"],
+            "initial-cluster lists only the members that existed when this member joined",
+            state.location,
         )
 
 

@@ -224,9 +224,7 @@ def _read_vault_on_consul(draft: Draft, document: ConfigDocument, key: str) -> D
     for (*_, name), unit in _OF_SERVERS.items():
         draft.optional[name] = FileSetting(name, getattr(usual, name), unit, template)
     draft.settings["raft_multiplier"] = draft.optional["raft_multiplier"]
-    draft.require(
-        ["raft_multiplier", "servers"], "Vault's file does not show which servers of Consul it uses"
-    )
+    draft.require(["raft_multiplier", "servers"], "Vault's file does not show which Consul servers it uses")
     draft.optional["grace_period"] = FileSetting("grace_period", 0, "duration", template)  # only from `--set`
     draft.verify = lambda draft: draft.validate(lambda **values: lock.check(replace(usual, **values)))
     draft.verify(draft)  # the rules for the lock need not wait for the values of Consul
@@ -280,7 +278,9 @@ def _read_consul(files: list[ConfigDocument]) -> Iterator[Draft]:
             yield draft.refuse("disabled", _CLIENT)
             continue
         if not role:
-            draft.notes.append("the file does not say `server = true`; it is read as a server's")
+            draft.notes.append(
+                "the file does not say `server = true`, but is treated as the configuration of a server"
+            )
         yield _read_consul_server(draft, _merge(document, mains, relevant))
 
 
@@ -291,7 +291,9 @@ def _read_consul_server(draft: Draft, documents: list[ConfigDocument]) -> Draft:
     expects_others = expected and (expected.node.count or 0) > 1
     if alone and value_of(alone, "flag") and expects_others:  # agent/config/builder.go
         draft.refuse(
-            "invalid", "bootstrap and bootstrap_expect exclude each other; remove bootstrap", alone.location
+            "invalid",
+            "bootstrap and bootstrap_expect cannot be used together; remove bootstrap",
+            alone.location,
         )
     return _read(draft, documents, "performance")
 

@@ -42,7 +42,7 @@ _FIELDS = {
     "renew_deadline": "renewDeadline",
     "retry_period": "retryPeriod",
 }
-_ASSUMED_ON = "the election is assumed to be on, and to have the stated timers"
+_ASSUMED_ON = "leader election is assumed to be enabled, with the timers that you gave"
 _UNKNOWN_PROGRAM = "the defaults of this program are not known"
 _ABOUT_ELECTION = re.compile("leaderelect|renewdeadline")
 _LIKE_A_TIMER = re.compile(
@@ -197,7 +197,7 @@ def _explain_unknown_defaults(container: Container, program: KnownProgram) -> st
     has_file = any(re.fullmatch("-+config(-file|-path|-dir)?", flag.name) for flag in container.flags)
     may_be_turned_on = not program.elects_by_default and not _find_switch(container.flags)
     if has_file and (program.has_config_file or may_be_turned_on):
-        return "the file of --config is read only if you check it in place of this manifest"
+        return "the file named by --config is not read; to check it, pass it instead of this manifest"
     return ""
 
 
@@ -256,7 +256,7 @@ def _read_entries(
     for entry in filter(_is_like_a_timer, entries):
         if entry not in written.values() and not any(_is_named(entry, key) for key in TIMERS):
             what = f"{printable(entry.name)} (line {entry.location.line})"
-            draft.notes.append(f"{what} is not read, because it is not known as a timer of this election")
+            draft.notes.append(f"{what} is ignored, because it is not a known timer of this election")
     if identity := _find_last(entries, "identity"):
         draft.identities[printable(identity.name)] = identity.node
     draft.verify = lambda draft: _verify(draft, program)

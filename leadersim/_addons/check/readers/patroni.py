@@ -132,7 +132,8 @@ def _read_member(
     elif creator:
         dynamic = creator.root["bootstrap"]["dcs"]
         draft.notes.append(
-            f"bootstrap.dcs counts only when a cluster is created; for a running one, also {_SHOW_CONFIG}"
+            "bootstrap.dcs applies only when a cluster is created; for a running cluster, also "
+            f"{_SHOW_CONFIG}"
         )
     _complete(draft, dynamic, WATCHDOG, node, tags)
     if not (live or creator) or _is_template(dynamic) or _is_template(bootstrap):

@@ -69,7 +69,10 @@ def read(
         else:
             files.append(file)
     if systems and files:
-        raise UserError(f"the name {systems[0]} stands in place of a file; pass one or the other")
+        raise UserError(
+            f"{systems[0]} names a system, which cannot be combined with files; pass either the name or the "
+            "files"
+        )
     try:
         drafts, errors = _read_drafts(files)
     except Unreadable as error:  # without this file, the others would be misread
@@ -138,11 +141,14 @@ def _explain_file(file: InputFile) -> Unreadable:
     elif file.name.isalnum() and not os.path.lexists(file.name):
         reason = f"there is no such file or system; the systems are {join_words(list(SYSTEMS))}"
     elif file.name in SYSTEMS:
-        reason = "a path has this name; name configuration files, or check the system from another folder"
+        reason = (
+            "this is both the name of a system and a path; pass configuration files, or check the system "
+            "from another folder"
+        )
     elif file.errors:
         return file.errors[0]
     elif file.root["kind"]:
-        reason = f"no container shows an election; {suggest_system('kubernetes')}"
+        reason = f"no container appears to use leader election; {suggest_system('kubernetes')}"
     else:
         reason = f"no election can be read from this file; leave it out, {suggest_system()}"
     return Unreadable(Location(file.name), reason)

@@ -106,7 +106,7 @@ def read(documents: list[ConfigDocument]) -> Iterator[Draft]:
         yield from _read_masters(document, texts[document], own or list(servers.values()))
     if servers and not sentinels:
         draft = Draft.of("sentinel", next(iter(servers)))
-        yield draft.refuse("unresolved", "Redis elects no master itself; pass sentinel.conf too")
+        yield draft.refuse("unresolved", "Redis does not elect a master by itself; pass sentinel.conf too")
 
 
 def take_defaults(draft: Draft) -> Draft:
@@ -366,7 +366,9 @@ def _read_servers(draft: Draft, servers: list[Directives]) -> None:
     priorities = [found["replica-priority"] for found in servers if "replica-priority" in found]
     draft.never_promoted = sum(priority.node.text == "0" for priority in priorities)
     if servers and draft.never_promoted == len(servers):
-        reason = "no server with replica-priority 0 is promoted; also pass the file of one that may be"
+        reason = (
+            "a server with replica-priority 0 is never promoted; also pass the file of a server that can be"
+        )
         draft.refuse("unsupported", reason, priorities[0].location)
     for name, stock in _NOT_SIMULATED.items():
         if name in server and server[name].node.text != stock:

@@ -75,9 +75,8 @@ def find_unread(manifests: Manifests, controllers: Collection[ConfigNode]) -> It
                 del unseen[system]
                 yield Unreadable(
                     part.location,
-                    f"this looks like {system}, which was not checked: a manifest is read only for "
-                    "controllers. "
-                    f"Leave it out, and {suggest_system(system)}",
+                    f"this looks like {system}, which was not checked: manifests are read only for "
+                    f"Kubernetes controllers. Leave it out, and {suggest_system(system)}",
                 )
 
 

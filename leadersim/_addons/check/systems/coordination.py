@@ -12,7 +12,9 @@ from sim.trace.expectation import PERCENTILES
 
 FAILOVER_RUNS = PERCENTILES["p99"][1]
 LIMIT_RUNS = 100
-NO_STANDBY = "There is no standby. If the machine dies, nobody leads until the replica is started on another."
+NO_STANDBY = (
+    "There is no standby. If the machine dies, nobody leads until the replica is started on another machine."
+)
 
 _CUT_OFF = {"partition": [["leader"], ["others"]]}
 # A stalled disk matters only once a write waits for it.
@@ -146,8 +148,8 @@ class ConsensusSystem(CoordinationSystem):
         if self.can_fail_over:
             return ""
         return (
-            f"There is no failover with {self.size_text}, because no majority outlives the leader. "
-            "It takes three."
+            f"There is no failover with {self.size_text}, because no majority is left when the leader "
+            "fails. You need at least three."
         )
 
     def scenario(self, case: FaultCase, number: int) -> dict[str, Any]:

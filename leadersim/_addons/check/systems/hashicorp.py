@@ -108,7 +108,7 @@ class VaultOnConsul(LeaseSystem):
     def explanation(self, figure: FigureName) -> str:
         """Return why there is no guarantee."""
         if figure.group == "no_split_brain":
-            return "The old active node does not step down until it hears of its loss."
+            return "The old active node does not step down until it learns that it has lost the lock."
         return ""
 
     @property

@@ -178,8 +178,8 @@ class Patroni(DatabaseSystem):
         if self.variant not in _OTHER_STORES or is_restart or is_loss_by_lag:
             return ""
         return (
-            f"The DCS is {_OTHER_STORES[self.variant]}, which is not simulated. "
-            "The same settings were run on etcd v3, and most figures may differ."
+            f"The DCS is {_OTHER_STORES[self.variant]}, which is not simulated. The same settings were run "
+            "on etcd v3, and most results may be different with your DCS."
         )
 
     def switches_behind(self, figure: FigureName) -> list[str]:
@@ -207,7 +207,7 @@ class Patroni(DatabaseSystem):
         if not self.variant:
             found.append("the DCS is etcd")
         if self.values.get("watchdog") == 1:
-            found.append("no watchdog device unless its mode is required")
+            found.append("there is no watchdog device unless watchdog.mode is required")
         return [*super().assumptions(), *found]
 
     def block(self) -> dict[str, Any]:

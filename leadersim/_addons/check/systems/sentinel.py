@@ -136,9 +136,10 @@ class RedisSentinel(DatabaseSystem):
         if self.quorum > self.members:
             return f"There is no failover, because {self.size_text} cannot reach a quorum of {self.quorum}."
         return (
-            f"A failover needs {self.quorum} of the {self.size_text}. "
-            "All are assumed to be running, but those that no longer exist still count. "
-            "It also needs a replica that has had its master within ten times down-after-milliseconds."
+            f"A failover needs {self.quorum} of the {self.size_text}. This check assumes that all of them "
+            "are running. Sentinels that no longer exist still count towards the total. A failover also "
+            "needs a replica that has not been disconnected from its master for longer than ten times "
+            "down-after-milliseconds."
         )
 
     def switches_behind(self, figure: FigureName) -> list[str]:
@@ -160,10 +161,13 @@ class RedisSentinel(DatabaseSystem):
         ):
             return ""
         if self.values["persistence"] == PERSISTENCE.index("none"):
-            return "Unless it is replaced first, it returns without any data, and the replicas copy that."
+            return (
+                "If the master restarts before it is replaced, it comes back empty, and the replicas then "
+                "drop their data too."
+            )
         return (
-            "Unless it is replaced first, it returns with its last snapshot, however old, "
-            "and the replicas copy that."
+            "If the master restarts before it is replaced, it loads its last snapshot, however old, and "
+            "the replicas copy that snapshot."
         )
 
     def assumptions(self) -> list[str]:

@@ -131,7 +131,10 @@ class ZooKeeperClients(LeaseSystem):
     def explanation(self, figure: FigureName) -> str:
         """Return what a guarantee needs, if there is none."""
         if figure.group == "no_split_brain" and self.margin_ns is None:
-            return "A guarantee needs a session of at least (max(2 x syncLimit, initLimit) + 3) x tickTime."
+            return (
+                "To guarantee a single leader, the session timeout must be at least (max(2 x syncLimit, "
+                "initLimit) + 3) x tickTime."
+            )
         return ""
 
     def block(self) -> dict[str, Any]:

@@ -107,5 +107,11 @@ class FuzzResult(core.FuzzResult):
         steps = super()._next_steps()
         has_raised = any("exception" in finding.fields for finding in self.failures[0].findings)
         if self.stats.cases and not (self.stats.elections or has_raised):
-            steps.insert(0, NextStep("next", "No copy ever led. Does `main` reach its call of `leading`?"))
+            steps.insert(
+                0,
+                NextStep(
+                    "next",
+                    "No copy of the service ever became leader. Does `main` reach its call to `leading`?",
+                ),
+            )
         return steps

@@ -25,8 +25,8 @@ _TITLES = {
     "uncaught_exception": "A programming error",
     "exclusive_leadership": "Two leaders",
     "election_safety": "Two leaders in one term",
-    "monotone_term": "A term that went back",
-    "token_order": "A token that went back",
+    "monotone_term": "A term that decreased",
+    "token_order": "A token that decreased",
 }
 EXCEPTIONS_MAX = 3
 """How many exceptions are shown beside a failure."""
@@ -37,8 +37,11 @@ EVENTS_MAX = 16
 def covered(coverage: Coverage) -> Paragraph:
     """Return what was tried."""
     if coverage.requests is None:
-        return Paragraph("No faults at requests were tried. The runs without them must end and pass first.")
-    origin = ", the longest wait for a leader that was measured" if coverage.is_lease_measured else ""
+        return Paragraph(
+            "No faults were injected at individual requests, because the runs without such faults must "
+            "finish and pass first."
+        )
+    origin = " (the longest wait for a leader that was measured)" if coverage.is_lease_measured else ""
     tried = "random scenarios" if coverage.random else "no random scenario"
     if coverage.planned:
         tried = (
@@ -46,7 +49,9 @@ def covered(coverage: Coverage) -> Paragraph:
             f"{format_count(coverage.requests, 'distinct request')}, and {tried}"
         )
     scale = "a timeout" if coverage.peers else "a lease"
-    return Paragraph(f"Tried {tried}, for {scale} of {format_seconds(coverage.lease_s)}{origin}.")
+    return Paragraph(
+        f"Tried {tried}. Faults were scaled to {scale} of {format_seconds(coverage.lease_s)}{origin}."
+    )
 
 
 def failure_sections(failures: Sequence[Failure], coverage: Coverage) -> Iterator[Section]:
@@ -56,7 +61,11 @@ def failure_sections(failures: Sequence[Failure], coverage: Coverage) -> Iterato
         blocks = list(_in_full(first, coverage))
         if others:
             rows = [[_faults(each), str(each.file or "")] for each in others]
-            blocks += [Table([Column("the same follows from"), Column("file" if first.file else "")], rows)]
+            blocks += [
+                Table(
+                    [Column("other faults with the same result"), Column("file" if first.file else "")], rows
+                )
+            ]
         title = _TITLES.get(first.cause.property, f"A violation of {first.cause.property}")
         cases = format_count(sum(each.cases for each in (first, *others)), "test case")
         yield Section(f"{number}. {title}, in {cases}", blocks)
@@ -111,14 +120,20 @@ def _advice(failure: Failure, coverage: Coverage) -> str:
         return ""
     has_restarts = any(type(event) is Started for event in failure.events)
     if failure.cause.property == "token_order" and not has_restarts:  # otherwise a term may have been lost
-        return "The token of peers is their term. If yours does not grow with each election, leave it out."
+        return (
+            "For peers, the token is treated as the term. If your token does not increase with each "
+            "election, leave it out."
+        )
     if failure.cause.property == "exclusive_leadership":
         if not coverage.has_terms:
             return (
-                "Peers without a token guarantee one leader at a time. If yours guarantee only one in each "
-                "term, as Raft does, state the term with `leading(token=...)`."
+                "Peers without a token must have only one leader at a time. If yours guarantee only one "
+                "leader per term, as Raft does, report the term with `leading(token=...)`."
             )
-        return "With `until` or `tolerates`, peers guarantee one leader at a time, which Raft does not."
+        return (
+            "Peers that use `until` or `tolerates` must have only one leader at a time. Raft does not "
+            "guarantee that."
+        )
     if failure.cause.property not in (*OF_TERMS, "token_order"):
         return ""
     if any("power_off" in fault for fault in failure.scenario["faults"]):
@@ -140,7 +155,10 @@ def _in_full(failure: Failure, coverage: Coverage) -> Iterator[Block]:
     if struck := failure.struck:
         yield _requests_table(failure.requests, struck)
         if struck.line:
-            yield Paragraph(f"The fault struck the marked request, from {struck.line}.", minor=True)
+            yield Paragraph(
+                f"The fault was injected at the marked request, which was sent from {struck.line}.",
+                minor=True,
+            )
     if detail := failure.findings[0].detail:
         yield Code(detail.rstrip())
     if failure.file is None:  # the screen is then the only copy
@@ -191,14 +209,27 @@ def not_failures(coverage: Coverage) -> Iterator[Section]:
         rows.append([f"{cases:,}", text])
     blocks: list[Block] = []
     if rows:
-        advice = '`service(tolerates=[...])` can list "reset", "partition", "pause" and "restart".'
+        advice = (
+            'To count these as failures, list the fault in `service(tolerates=[...])`: "reset", '
+            '"partition", "pause" or "restart".'
+        )
         if coverage.has_terms:
-            advice = "The arguments `storage` and `tolerates` of `service` say what is guaranteed."
+            advice = (
+                "The `storage` and `tolerates` arguments of `service` determine which of these count as "
+                "failures."
+            )
         if is_command_line() and not coverage.files:
-            advice += " With --out FILE, a case of each kind is saved beside FILE, for `run` and `explain`."
+            advice += (
+                " Add --out FILE to save one test case of each kind next to FILE. You can pass these to "
+                "`run` and `explain`."
+            )
         blocks += [Table([Column("cases", "number"), Column()], rows), Paragraph(advice, minor=True)]
     if coverage.exceptions:
         names = [f"{name} ({cases:,})" for name, cases in coverage.exceptions.most_common()]
-        blocks.append(Paragraph(f"Exceptions, with their numbers of test cases: {join_words(names)}."))
+        blocks.append(
+            Paragraph(
+                f"These exceptions were raised (number of test cases in brackets): {join_words(names)}."
+            )
+        )
     if blocks:
-        yield Section("Seen, but not counted", blocks)
+        yield Section("Problems that do not count as failures", blocks)

@@ -95,15 +95,18 @@ class PatroniRules(QuorumRules):
             loss = f"The only synchronous standby, {names}, failed along with the primary, {primary}"
         else:
             loss = f"All synchronous standbys ({names}) failed along with the primary, {primary}"
-        return f"{loss}. Patroni promotes no other, which may lack commits.{self._advise(sync)}"
+        return (
+            f"{loss}. Patroni does not promote any other standby, because it may be missing "
+            f"commits.{self._advise(sync)}"
+        )
 
     def _explain_missing_votes(self, sync: SynchronousStandbys) -> str:
         if not sync.standbys:
             return self._explain_no_standby(sync)
         members = join_words((sync.primary, *sync.standbys))
         return (
-            f"With quorum commit, Patroni needs {sync.quorum + 1} of {members} to be sure that one has all "
-            f"commits, and too few are left.{self._advise(sync)}"
+            f"With quorum commit, Patroni needs {sync.quorum + 1} of {members} to be sure that one of them "
+            f"has all commits, but too few are left.{self._advise(sync)}"
         )
 
     def _explain_no_standby(self, sync: SynchronousStandbys) -> str:
@@ -113,8 +116,8 @@ class PatroniRules(QuorumRules):
         if tag and tagged != sync.primary:
             sentences.append(f"The tag {tag} keeps {tagged} from becoming one.")
         sentences.append(
-            "Patroni promotes no other, which may lack commits, so an operator must promote one by hand "
-            "(`patronictl failover`)."
+            "Patroni does not promote any other standby, because it may be missing commits. An operator "
+            "must promote one by hand (`patronictl failover`)."
         )
         if not self.parameters.synchronous_mode_strict:
             sentences.append(

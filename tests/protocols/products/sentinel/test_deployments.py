@@ -98,7 +98,7 @@ def test_the_wait_for_the_first_health_check_is_no_outage(seed: int) -> None:
 
 
 def test_a_short_job_has_a_notice() -> None:
-    assert "repeats the run" in next(shedlock.notices(shedlock.ShedLockParameters(job_duration=SECOND)))
+    assert "runs the job again" in next(shedlock.notices(shedlock.ShedLockParameters(job_duration=SECOND)))
 
 
 @pytest.mark.slow
