@@ -53,7 +53,8 @@ from tests.sim.scenario.small_faults import SMALL, faults, wrong
             "at: 30s, crash: n1",
             "x.yaml:10:10: faults.0.at: found 30s, expected a time before 30s, the end of the run",
         ),
-        ("every: 31s, crash: n1", "faults.0.first: found 31s, expected a time before 30s"),
+        ("every: 30s, crash: n1", "faults.0.every: the fault would never occur"),
+        ("every: 5s, first: 31s, crash: n1", "faults.0.first: found 31s, expected a time before 30s"),
         ("rate: 1/s, from: 40s, crash: n1", "faults.0.from: found 40s, expected a time before 30s"),
         (
             "every: 5s, until: 5s, crash: n1",
