@@ -37,6 +37,7 @@ from sim.trace.records import (
     Violated,
     WriteReachedStore,
 )
+from sim.workloads.registry import BUILT_IN
 
 ANOMALY_CODES = {anomaly_metric(anomaly): code for anomaly, code in CODE_OF_ANOMALY.items()}
 """The metrics that count anomalies, the most severe first, each with the code of its finding."""
@@ -45,6 +46,21 @@ _STUCK = ("convergence", "progress", "lasting_split")
 LOGGED_ERRORS_MAX = LOSSES_MAX = 3
 _CLOCK_BOUNDS = ("clock_rate", "clock_error")
 _BOUNDS = {"clock_rate": "clock drift", "clock_error": "clock error", "delay": "message delay"}
+_NEEDS_STORE = "It needs a workload that writes to an external store, such as external-store."
+_HOW_TO_MEASURE = {
+    "stale_writes": _NEEDS_STORE,
+    "rejected_writes": _NEEDS_STORE,
+    "lost_writes": (
+        "The workloads database-primary and distributed-lock count lost writes. "
+        "With any other workload, check stale_writes instead."
+    ),
+    "lost_write_period": (
+        "It needs the workload database-primary and a protocol with replicas, such as redis-sentinel."
+    ),
+    "stale_reads": "It needs the workload database-primary with `reads` above 0%.",
+    "anomalies.updates_overwritten": "It needs the workload database-primary with an external store.",
+}
+"""The metrics for which it is not enough to name one workload."""
 
 
 def findings_of(metrics: Metrics, checks: Sequence[CheckResult]) -> list[Finding]:
@@ -65,9 +81,31 @@ def explain_check(check: CheckResult, findings: Sequence[Finding], total: int = 
     fields = check.fields
     if fields is None:
         fields = {"name": check.name, "expected": check.limit, "measured": format_observation(check)}
+        if check.reason == "expectation-undecided":
+            fields["reason"] = _explain_undecided(check)
     if total > 1 and check.seed is not None:
         fields = {**fields, "runs": check.runs, "total": total}
     return Finding(check.reason or "expectation-failed", fields, check.seed)
+
+
+def _explain_undecided(check: CheckResult) -> str:
+    """Return sentences on why the runs have no final value for an expectation, and what would give one."""
+    if check.observed is not None:
+        return f"The run ended before its final value was known ({format_observation(check)} so far)."
+    metric = split_percentile(check.name, METRICS)[0]
+    return f"The run did not measure it. {_describe_how_to_measure(metric)}".strip()
+
+
+def _describe_how_to_measure(metric: str) -> str:
+    """Return a sentence that names the workload which measures a metric, or "" if it needs none."""
+    if metric in _HOW_TO_MEASURE:
+        return _HOW_TO_MEASURE[metric]
+    if metric == "failed_writes" or metric.startswith(("latency.", "operations")):
+        return "It needs a workload whose clients send requests, such as database-primary."
+    for workload, anomalies in BUILT_IN.items():
+        if metric in map(anomaly_metric, anomalies):
+            return f"It needs the workload {workload}."
+    return ""
 
 
 def find_main_reason(
@@ -272,7 +310,7 @@ def bound_fields(protocol: str, row: Row) -> dict[str, str]:
 
     where = row["worst_of"].replace(">", " to ")  # a link is named n1>s1
     if row["others"]:
-        where += f"; {row['others']} also exceeded the limit"
+        where += f"; {row['others']} also exceeded the bound"
     return {
         "protocol": protocol,
         "bound": _BOUNDS.get(row["bound"], row["bound"]),
@@ -294,8 +332,7 @@ def _recovery(metrics: Metrics) -> Iterator[Finding]:
     first_ns = facts.first_leader_ns
     last = facts.timeline.moments[-1]
     was_late = first_ns is not None and first_ns > facts.start.duration_ns
-    if facts.start.warm_up_ns and first_ns is not None and first_ns > 0:
-        yield Finding("warm-up-too-short", {"duration": first_ns / SECOND})
+    yield from _find_short_warm_up(facts)
     if is_down and first_ns is None:
         yield Finding("no-leader", metric="not_recovered", detail=_describe_waits(facts))
         if facts.leaderships:
@@ -307,10 +344,18 @@ def _recovery(metrics: Metrics) -> Iterator[Finding]:
             yield Finding("quorum-lost")
     elif 0 < last.reached < 1:
         yield Finding("clients-cut-off", {"share": 1 - last.reached})
+    if is_down and last.reason in (OutageReason.FAILING, OutageReason.STALLED):
+        yield Finding("requests-failing")
     if was_late or is_down:
         reason = facts.timeline.blocked_reason or _describe_missing_promotion(facts)
         if reason:
             yield Finding("failover-impossible", {"reason": reason})
+
+
+def _find_short_warm_up(facts: Facts) -> Iterator[Finding]:
+    first_ns = facts.first_leader_ns
+    if facts.start.warm_up_ns and first_ns is not None and first_ns > 0:
+        yield Finding("warm-up-too-short", {"duration": first_ns / SECOND})
 
 
 def _describe_missing_promotion(facts: Facts) -> str:

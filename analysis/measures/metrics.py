@@ -131,13 +131,13 @@ def election_time(facts: Facts) -> Measurement:
 
 @metric("failover_time", unit="seconds", censored=True)
 def failover_time(facts: Facts) -> Measurement:
-    """Longest time from the failure of a leader until a new leader was effective."""
+    """Longest time from the failure of a leader until a new leader could serve clients."""
     return longest_of(change.get_time("failover_time") for change in facts.leader_changes)
 
 
 @metric("handover_time", unit="seconds", censored=True)
 def handover_time(facts: Facts) -> Measurement:
-    """Longest time from a graceful stop or a leadership transfer until a new leader was effective."""
+    """Longest time from a graceful stop or a leadership transfer until a new leader could serve clients."""
     return longest_of(change.get_time("handover_time") for change in facts.leader_changes)
 
 
@@ -157,7 +157,7 @@ def acquire_time(facts: Facts) -> Measurement:
 
 @metric("startup_time", unit="seconds", censored=True)
 def startup_time(facts: Facts) -> Measurement:
-    """Time from the start of the run, or of its warm-up, to the first effective leader."""
+    """Time from the start of the run, or of its warm-up, until the first leader could serve clients."""
     if facts.first_leader_ns is None:
         return Observed((facts.duration_ns - facts.start.at_ns) / SECOND, censored=True)
     return (facts.first_leader_ns - facts.start.at_ns) / SECOND
@@ -168,7 +168,7 @@ def startup_time(facts: Facts) -> Measurement:
 
 @metric("outages", unit="count")
 def outages(facts: Facts) -> Value:
-    """Periods in which some client reached no effective leader, or was not served in time."""
+    """Periods in which some client could not reach a working leader, or was not served in time."""
     return len(facts.outages)
 
 
@@ -183,9 +183,10 @@ def longest_outage(facts: Facts) -> Measurement:
 
 @metric("downtime", unit="seconds")
 def downtime(facts: Facts) -> Value:
-    """Time in which the average client was not served, from the first effective leader to the duration.
+    """Time in which clients were not served, averaged over all clients.
 
-    If no leader came by the scenario's duration, it is all of that. After a warm-up it counts from 0s.
+    It counts from the end of the warm-up, or else from the first effective leader, to the scenario's
+    duration. If no leader came by then, it is all of that duration.
     """
     if facts.first_leader_ns is None and facts.was_stopped and not facts.start.warm_up_ns:
         return None  # the cluster had no chance to start
@@ -196,7 +197,7 @@ def downtime(facts: Facts) -> Value:
 
 @metric("availability", unit="fraction")
 def availability(facts: Facts) -> Value:
-    """Fraction of the time in which the average client was served; without a workload, had a leader."""
+    """Fraction of the time in which the average client was served (without a workload: had a leader)."""
     return None if downtime(facts) is None else facts.availability.fraction
 
 
@@ -207,21 +208,25 @@ def _measure_leader_share(leaders: str, facts: Facts) -> Value:
 
 
 for _name, _leaders, _doc in (
-    ("no_leader_share", "none", "there was neither an effective leader nor split brain"),
-    ("one_leader_share", "one", "there was an effective leader, or a released lock, and no split brain"),
+    ("no_leader_share", "none", "no leader could serve clients, and there was no split brain"),
+    (
+        "one_leader_share",
+        "one",
+        "one leader could serve clients or the lock had been released, with no split brain",
+    ),
     ("split_brain_share", "several", "there was split brain"),
 ):
     metric(
         _name,
         unit="fraction",
-        doc=f"fraction of the period of availability in which {_doc}",
+        doc=f"fraction of the measured time in which {_doc}",
         grows_in_split_brain=_leaders == "several",
     )(partial(_measure_leader_share, _leaders))
 
 
 @metric("not_recovered", unit="count")
 def not_recovered(facts: Facts) -> Value:
-    """1 if the run ended without an effective leader, or with clients that reach one but are not served."""
+    """1 if the run ended without a leader that could serve clients, or while requests were still failing."""
     last = facts.timeline.moments[-1]
     is_down = not last.reached or last.served < last.reached
     if is_down and facts.end.reason == "stop_when" and facts.outages:
@@ -232,7 +237,7 @@ def not_recovered(facts: Facts) -> Value:
 
 @metric("recovery_timeouts", unit="count", harm="recovery_timeouts")
 def recovery_timeouts(facts: Facts) -> Value:
-    """Times that no leader became effective within the recovery bound, although no fault prevented one."""
+    """Times that no leader was serving by the recovery deadline, although no fault prevented an election."""
     return sum(1 for _ in find_recovery_timeouts(facts.start, facts.timeline, facts.faults))
 
 
@@ -255,14 +260,14 @@ def leader_changes(facts: Facts) -> Value:
 
 @metric("split_brain_time", unit="seconds", censored=True, keeps_value=True, harm="split_brain_incidents")
 def split_brain_time(facts: Facts) -> Measurement:
-    """Time in which two running nodes would pass their leadership check, and the older needed no quorum."""
+    """Time in which two running nodes considered themselves leader, and the older could act on its own."""
     time = sum(incident.duration_ns for incident in facts.split_brain) / SECOND
     return Observed(time, censored=facts.ends_in_split_brain)
 
 
 @metric("split_brain_incidents", unit="count", harm="split_brain_incidents")
 def split_brain_incidents(facts: Facts) -> Value:
-    """Intervals that make up split_brain_time; an instant, as on waking from a pause, is one of 1 ns."""
+    """Periods of split brain, including those of only an instant (1 ns) on resuming from a pause."""
     return len(facts.split_brain)
 
 
@@ -274,7 +279,7 @@ def stale_leader_time(facts: Facts) -> Measurement:
 
 @metric("stale_writes", unit="count", harm="stale_writes")
 def stale_writes(facts: Facts) -> Value:
-    """Writes that a store accepted from a replaced leader after its successor had written or read there."""
+    """Writes accepted from a replaced leader after the new leader had written or read in the same place."""
     return len(facts.stale_writes) if facts.start.resources else None
 
 
@@ -324,7 +329,7 @@ def lost_write_period(facts: Facts) -> Measurement:
 
 @metric("same_term", unit="count", harm="same_term")
 def same_term(facts: Facts) -> Value:
-    """Terms with two leaders, simultaneous or not: a bug, unless state was lost."""
+    """Terms in which two nodes were elected, which is a bug unless state was lost."""
     # A lock that was created anew repeats its tokens, which matters only to a store that checks them.
     start = facts.start
     is_only_token = start.has_lock_service and not start.has_fenced_store
@@ -355,9 +360,9 @@ def messages_per_second(facts: Facts) -> Value:
 
 @metric(MISSED_FAULTS, unit="count", is_main=False)
 def missed_faults(facts: Facts) -> Value:
-    """Entries of `faults:` that hit no node, had no effect, or were cut short by waiting for a leader.
+    """Entries of `faults:` that affected no node, had no effect, or were cut short by waiting for a leader.
 
-    Random faults do not count: a run in which one does not strike, or finds no target, is a valid sample.
+    Random faults do not count: a run in which one does not occur, or finds no target, is a valid sample.
     """
     in_vain = {*dict(facts.end.idle_faults), *facts.cut_short_ns}
     return sum(not fault.hits or fault.fault in in_vain for fault in facts.listed_faults if not fault.random)
@@ -371,7 +376,7 @@ def pending_writes(facts: Facts) -> Value:
 
 @metric("early_faults", unit="count", is_main=False)
 def early_faults(facts: Facts) -> Value:
-    """Faults that started before the first effective leader, except those at the very start.
+    """Faults that started before the first leader could serve clients, except those at the very start.
 
     Nor does one count that an election triggered, since it has waited for its leader.
     """
@@ -435,7 +440,7 @@ def accepted_writes(facts: Facts) -> Value:
 
 @metric("anomalies", unit="count", is_main=False)
 def anomalies(facts: Facts) -> Value:
-    """Anomalies of all kinds that the workload counted at its resource, including lost writes."""
+    """Anomalies of all kinds that the workload counted at its store, including lost writes."""
     if not facts.anomaly_totals:
         return None
     return sum(anomaly.amount for anomaly in facts.of(AnomalyDetected))
@@ -506,7 +511,7 @@ def _declare_gaps(name: str, doc: str, get_gaps: Callable[[Facts], Sequence[Inte
 
 _declare_gaps(
     "gaps.effective",
-    "there was no effective leader, including before the first one and while a lock was free",
+    "no leader could serve clients, including at the start and while a lock was free",
     lambda facts: _drop_warm_up(facts.timeline.gaps),
 )
 _declare_gaps(
@@ -518,13 +523,13 @@ _declare_gaps(
 
 @metric("gaps.with_majority", unit="seconds", keeps_value=True, is_main=False)
 def gaps_with_majority(facts: Facts) -> Measurement:
-    """Time without an effective leader in which one could be elected."""
+    """Time in which no leader could serve clients, although an election was possible."""
     return _sum_over_gaps(facts.timeline, facts.timeline.electable_ns)
 
 
 @metric("gaps.no_majority", unit="seconds", keeps_value=True, is_main=False)
 def gaps_without_majority(facts: Facts) -> Measurement:
-    """Time without an effective leader in which none could be elected."""
+    """Time in which no leader could serve clients, and no election was possible."""
     return _sum_over_gaps(facts.timeline, partial(overlap_ns, facts.timeline.blocked))
 
 
@@ -553,7 +558,7 @@ for _name, _counter, _doc in (
 
 @metric("operations.interval", unit="seconds", is_main=False)
 def request_interval(facts: Facts) -> Value:
-    """Mean time between two commands of one client, which is the resolution of downtime."""
+    """Mean time between two commands of one client, which limits how precisely downtime is measured."""
     commands = facts.run.tally.ended
     if not commands:
         return None
@@ -590,7 +595,7 @@ for _name, _percent, _doc in (
 
 @metric("messages", unit="count", is_main=False)
 def messages(facts: Facts) -> Value:
-    """Messages sent, except the refusals of a machine whose process is down."""
+    """Messages sent, not counting refused connections to a process that is down."""
     return facts.run.costs.messages
 
 

@@ -22,6 +22,8 @@ from analysis.measures.timeline import Interval, Moment, Timeline
 from protocols.api import SECOND
 from sim.trace.records import FaultStarted, RunStarted
 
+_NEARLY_ALL = 0.9
+
 
 @dataclass(frozen=True, slots=True)
 class Outage:
@@ -36,6 +38,7 @@ class Outage:
     cause: str
     leader_change: bool
     parts: tuple[tuple[OutageReason, int], ...] = ()  # each reason with its downtime, the largest first
+    served_ns: int = 0  # for how long all clients were served, between the periods that it merges
 
     @property
     def reason(self) -> OutageReason | None:
@@ -53,9 +56,17 @@ class Outage:
         return self.to_ns - self.from_ns
 
     @property
+    def is_total(self) -> bool:
+        """Whether at most 10 % of the clients were served on average. They always fail one by one."""
+        return self.unserved >= _NEARLY_ALL
+
+    @property
     def is_partial(self) -> bool:
-        """Whether over 10 % of the clients were served. Even in a full outage, they fail one by one."""
-        return self.unserved < 0.9
+        """Whether some clients were served while others were not.
+
+        Two pauses of 2 s and 4 s with 0.9 s between them make one outage that is neither total nor partial.
+        """
+        return self.unserved * self.duration_ns < _NEARLY_ALL * (self.duration_ns - self.served_ns)
 
     @property
     def main_parts(self) -> list[tuple[OutageReason, int]]:
@@ -95,6 +106,7 @@ def find_outages(
         if to_ns > from_ns:
             unserved = measure_downtime_ns(timeline, from_ns, to_ns) / (to_ns - from_ns)
         reasons = measure_downtime_by_reason(timeline, from_ns, min(to_ns, start.duration_ns))
+        moments = timeline.between(from_ns, to_ns)
         yield Outage(
             from_ns,
             to_ns,
@@ -105,6 +117,7 @@ def find_outages(
             cause=history.name_cause(fault, latest_ns),
             leader_change=is_within,
             parts=tuple((reason, part_ns) for reason, part_ns in reasons.most_common() if reason),
+            served_ns=sum(duration_ns for moment, duration_ns in moments if moment.served == 1),
         )
 
 

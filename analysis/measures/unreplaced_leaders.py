@@ -23,7 +23,7 @@ def measure_unreplaced_s(facts: Facts) -> float:
     if facts.first_leader_ns is None:
         return 0
     # An outage that is partial on the whole can still include a time without any effective leader.
-    periods = [(outage.from_ns, outage.to_ns) for outage in facts.outages if not outage.is_partial]
+    periods = [(outage.from_ns, outage.to_ns) for outage in facts.outages if outage.is_total]
     periods += facts.timeline.intervals(lambda moment: not moment.reached)
     end_ns = facts.outages[-1].to_ns if facts.outages else 0  # what begins later is not counted anywhere
 

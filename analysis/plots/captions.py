@@ -84,18 +84,16 @@ class Captions:
         total = format_count(len(runs), "run")
         others = len(absent) - errors
         if errors:
-            yield f"Left out: {errors:,} of {total}, which ended with an error."
+            yield f"The plot leaves out {errors:,} of {total}, which ended with an error."
         if metrics[0] in TIMES:
             if leaderless := absent.filter(["startup_time" + AT_LEAST]).notna().any(axis=1).sum():
                 yield (
-                    f"Left out of {quantity}: {leaderless:,} of {total}, which never had an effective leader."
+                    f"The {quantity} leaves out {leaderless:,} of {total}, which never had a working leader."
                 )
             if others := others - leaderless:
-                yield (
-                    f"Left out of {quantity}: {others:,} of {total}, which had no such leader change to time."
-                )
+                yield (f"The {quantity} leaves out {others:,} of {total}, which had no such leader change.")
         elif others:
-            yield f"Left out of {quantity}: {others:,} of {total}, which did not measure it."
+            yield f"The plot leaves out {others:,} of {total}, which did not measure {quantity}."
 
 
 def _load_if_sweep(item: SourceItem) -> SourceItem:

@@ -27,8 +27,8 @@ class Severity(StrEnum):
     UNSAFE = "unsafe"  # an invariant was violated, a write was stale or lost, or split brain was not fenced
     ERROR = "error"  # the cluster did not recover, a program failed, or an expectation does not hold
     INCONCLUSIVE = "inconclusive"  # the runs did not test what they were meant to
-    WARNING = "warning"  # harm that does not decide the verdict
-    NOTE = "note"  # what a reader needs in order to use the figures
+    WARNING = "warning"  # a problem that does not decide the verdict
+    NOTE = "note"  # what a reader needs in order to use the results
     DETAIL = "detail"  # shown only with --verbose
 
     @property

@@ -22,14 +22,16 @@ class ReasonWords(NamedTuple):
 
 REASONS = {
     OutageReason.NO_QUORUM: ReasonWords("without a quorum", "for lack of a quorum"),
-    OutageReason.NO_CANDIDATE: ReasonWords("without a candidate", "because no candidate was available"),
+    OutageReason.NO_CANDIDATE: ReasonWords("without a candidate", "because no node was able to take over"),
     OutageReason.NO_ELECTION: ReasonWords("no election possible", "while faults prevented an election"),
     OutageReason.UNREACHABLE: ReasonWords(
         "leader not reachable", "with a leader that clients could not reach"
     ),
     OutageReason.NO_STORE: ReasonWords("store not reachable", "with a leader that could not reach the store"),
     OutageReason.STALLED: ReasonWords("writes stalled", "with a leader whose writes stalled"),
-    OutageReason.FAILING: ReasonWords("a leader, but no service", "with a leader, but no service"),
+    OutageReason.FAILING: ReasonWords(
+        "a leader, but no service", "with a leader, but requests failed or were late"
+    ),
 }
 
 
@@ -55,8 +57,10 @@ def remarks_on(outage: Outage) -> Iterator[str]:
         yield part_of(outage.downtime_ns, part_ns, reason)
     length = format_duration(outage.duration_ns)
     if not outage.recovered:
-        yield f"it had not ended after {length}, when the simulation stopped"
+        yield f"the outage was still going on when the simulation stopped {length} later"
     elif outage.is_partial:
-        yield f"service was partial for {length}"
+        yield f"some clients were not served for {length}"
+    elif not outage.is_total:
+        yield f"service was intermittent for {length}"
     elif outage.duration_ns > NOTABLE * outage.downtime_ns:
-        yield f"it lasted {length} in all"
+        yield f"the outage lasted {length} in total"

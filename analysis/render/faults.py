@@ -68,8 +68,16 @@ def name_fault(fault: FaultStarted) -> str:
 
 
 def describe_accepted(writes: Sequence[WriteReachedStore], facts: Facts) -> str:
-    """Return a clause for some writes to one store, such as "the store accepted 2 writes"."""
-    return f"{facts.start.store_name(writes[0].resource)} accepted {format_count(len(writes), 'write')}"
+    """Return who accepted some writes: "the store accepted 2 writes and 3 subscribers accepted 6 writes"."""
+    start = facts.start
+    pushes = [write for write in writes if write.resource in start.clients]
+    counts = Counter(
+        start.store_name(write.resource) for write in writes if write.resource not in start.clients
+    )
+    if pushes:
+        subscribers = {write.resource for write in pushes}
+        counts[format_count(len(subscribers), "subscriber")] = len(pushes)
+    return join_words([f"{name} accepted {format_count(count, 'write')}" for name, count in counts.items()])
 
 
 def _list_deleted_locks(fault: FaultStarted, facts: Facts) -> list[str]:

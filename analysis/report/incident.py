@@ -1,7 +1,7 @@
 """The page of one run, for someone who was not there. `run` and `explain` both write it.
 
 It begins with the picture and the verdict. Four parts follow in plain words: what happened, for how long,
-what was harmed, and what would have prevented it. All else is folded away, except for warnings.
+what damage was done, and what would have prevented it. All else is folded away, except for warnings.
 """
 
 from __future__ import annotations
@@ -108,7 +108,7 @@ def incident_page(
     facts = metrics.facts
     findings = answer.findings
     happened = events_table(facts, _EVENTS_MAX, brief=True)
-    happened = happened or [Paragraph("No fault struck, and no leader was replaced.")]
+    happened = happened or [Paragraph("No fault was injected, and no leader was replaced.")]
     if analysis is None:
         prevention = list(_without_search(facts, findings, command))
     else:
@@ -118,7 +118,9 @@ def incident_page(
     blocks = [
         Section("What happened", happened),
         Section("For how long", [*_downtime(metrics), *_notes(findings, _NOTES_ON_DOWNTIME)]),
-        Section("What was harmed", [*_describe_damage(metrics, findings), *_notes(findings, _NOTES_ON_HARM)]),
+        Section(
+            "What damage was done", [*_describe_damage(metrics, findings), *_notes(findings, _NOTES_ON_HARM)]
+        ),
         Section("What would have prevented it", prevention),
         Section(
             "Details for engineers",
@@ -204,11 +206,14 @@ def _downtime(metrics: Metrics) -> Iterator[Block]:
     for outage in sorted(longest, key=attrgetter("from_ns")):
         cause = "; ".join([_cause(outage), *remarks_on(outage)])
         rows.append([_time(outage.from_ns, facts), downtime_of(outage), cause])
-    yield Table([Column("from", "number"), Column("downtime", "number"), Column("began with")], rows)
+    yield Table([Column("from", "number"), Column("downtime", "number"), Column("cause")], rows)
     if len(rows) < len(outages):
         yield Paragraph(f"These are the {len(rows)} outages with the most downtime.", minor=True)
     if any(outage.is_partial for outage in longest):
-        yield Paragraph("Downtime is the time that the average client was not served.", minor=True)
+        yield Paragraph(
+            "Downtime is averaged over all clients, so it is shorter than an outage that affects only some.",
+            minor=True,
+        )
 
 
 def _cause(outage: Outage) -> str:
@@ -217,7 +222,7 @@ def _cause(outage: Outage) -> str:
     return "no fault" if outage.cause == "none" else outage.cause
 
 
-# What was harmed ------------------------------------------------------------------------------------
+# What damage was done -------------------------------------------------------------------------------
 
 
 def _reports_damage(finding: Finding) -> bool:
@@ -231,7 +236,7 @@ def _describe_damage(metrics: Metrics, findings: Sequence[Finding]) -> Iterator[
         timeout = format_duration(facts.start.client_timeout_ns)
         failed = "failed, were lost" if metrics["lost_writes"] else "failed"
         sentences.append(f"{format_share(share)} of the writes {failed} or took over {timeout}.")
-    yield from map(Paragraph, dict.fromkeys(sentences) or ["No harm was found, apart from any downtime."])
+    yield from map(Paragraph, dict.fromkeys(sentences) or ["No damage was found, other than any downtime."])
     titles = {"split_brain_time": "split brain (two leaders that act at once)"} | {
         name: anomaly_title(name) for name in ANOMALY_CODES
     }
@@ -247,7 +252,7 @@ def _describe_damage(metrics: Metrics, findings: Sequence[Finding]) -> Iterator[
         elif metrics[name] == 0 or (metrics[name] is None and name in ("stale_writes", "lost_writes")):
             unchecked.append(title)
     if absent:
-        yield Paragraph(f"Checked, and not found: {join_words(absent)}.")
+        yield Paragraph(f"Checked for {join_words(absent)}: none occurred in this run.")
     if unchecked:
         yield Paragraph(f"This simulation cannot tell whether there were {join_words(unchecked, 'or')}.")
 
@@ -280,16 +285,18 @@ def _without_search(
 ) -> Iterator[Block]:
     """Yield the command that searches for a remedy. One that was not tried may not help, so none is named."""
     if not facts.outages and not any(map(_reports_damage, findings)):
-        yield Paragraph("This run had no outage, and no harm whose cause could be searched for.")
+        yield Paragraph("This run had no outage and no damage, so there is nothing to prevent.")
         return
-    text = "No change was tested for this page."
+    text = "No fix has been tested yet."
     if command:
         yield Paragraph(
-            f"{text} This command searches for one, and adds the cause, the remedy and its price:"
+            f"{text} This command searches for one, and writes a page with the cause, the fix and its cost:"
         )
         yield Code(command.format(facts.start.seed, "-o", "post-mortem.html", verb="explain"))
     else:
-        yield Paragraph(f"{text} `leadersim explain` searches for one, and adds the cause and the price.")
+        yield Paragraph(
+            f"{text} `leadersim explain` searches for one, and reports the cause, the fix and its cost."
+        )
 
 
 # Details --------------------------------------------------------------------------------------------

@@ -238,7 +238,7 @@ def _group_curves(
             curve = name or row.cause
             figures.setdefault(title, {})[curve] = row
             if absent := summary.runs - row.runs:
-                note = f"{curve}: {absent:,} of {total} left out, which did not measure this"
+                note = f"{curve}: this did not occur in {absent:,} of {total}, which are left out"
                 left_out[title, curve] = note
     return figures, left_out
 

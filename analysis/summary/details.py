@@ -60,7 +60,7 @@ def _tabulate_checks(checks: Sequence[CheckResult]) -> Table:
 
 
 def _assumptions(metrics: Metrics) -> Table:
-    titles = ("assumed", "must_tolerate", "worst seen", "too much by")
+    titles = ("assumed", "must_tolerate", "worst seen", "exceeded by")
     rows = []
     for bound in bounds(metrics.facts.run.records):
         values = (bound.assumed, bound.must_tolerate, bound.measured, bound.exceeded_by)

@@ -151,7 +151,7 @@ class _Story:
 
     def tell_outage(self, outage: Outage) -> None:
         """Tell an outage that belongs to no change of leader."""
-        event = _outage(outage, self._brief)
+        event = _outage(outage, self._facts, self._brief)
         simultaneous = [key for key in self.untold_interruptions if key[1] == outage.from_ns]
         if simultaneous:  # of several, the outage is listed after the last
             interruption = self.untold_interruptions.pop(simultaneous[-1])
@@ -168,7 +168,7 @@ def _name_origin(event: Event, outage: Outage, facts: Facts) -> Event:
     if outage.fault:
         return replace(event, what=f"an outage began (cause: {name_fault(outage.fault)})")
     if facts.start.warm_up_ns and outage.from_ns == 0:
-        return replace(event, what="the warm-up ended during an outage")
+        return replace(event, what="clients were not being served when the warm-up ended")
     return event
 
 
@@ -275,7 +275,7 @@ def _leader_change(change: LeaderChange, facts: Facts, outage: Outage | None, br
     new = change.new
     effects: list[str] = []
     if outage:
-        effects += _outage(outage, brief).effects
+        effects += _outage(outage, facts, brief).effects
     elif change.recovered and not _outages_during(change, facts):
         effects.append("no outage")
     if new is None:
@@ -287,14 +287,26 @@ def _leader_change(change: LeaderChange, facts: Facts, outage: Outage | None, br
     if change.cause == "unknown":
         effects.append("cause unknown")
     weight = change.to_ns - change.from_ns if change.recovered else inf
-    what = f"a change of leader from {old} began"  # it may still lead for a long time
+    what = f"the replacement of the leader {old} began"  # it may still lead for a long time
     if _counts_from_last_contact(change):
         what = f"last contact with the leader {old}"
     return Event(change.onset_ns, what, tuple(effects), weight)
 
 
-def _outage(outage: Outage, brief: bool) -> Event:
+def _count_later_faults(outage: Outage, facts: Facts) -> int:
+    """Return how many faults were injected during an outage, after the one that caused it."""
+    if outage.fault is None:
+        return 0
+    since_ns = max(outage.from_ns, outage.fault.at_ns)
+    first = bisect_right(facts.faults, since_ns, key=attrgetter("from_ns"))
+    last = bisect_left(facts.faults, outage.to_ns, key=attrgetter("from_ns"))
+    return sum(not (span.start.missed or span.is_repair) for span in facts.faults[first:last])
+
+
+def _outage(outage: Outage, facts: Facts, brief: bool) -> Event:
     downtime = f"downtime {downtime_of(outage)}"
+    if count := _count_later_faults(outage, facts):
+        downtime += f", which also covers {format_count(count, 'later fault')}"
     effects = (downtime,) if brief else (downtime, *remarks_on(outage))
     weight = outage.duration_ns if outage.recovered else inf
     return Event(outage.from_ns, "an outage began", effects, weight)
@@ -306,9 +318,9 @@ def _voters(facts: Facts) -> Iterator[Event]:
     for before, after in pairwise(settled):
         effect = f"{format_count(len(after.voters), 'voter')} now"
         if lost := [node for node in before.voters if node not in after.voters]:
-            yield Event(after.at_ns, f"{join_words(lost)} lost the right to vote", (effect,), SECOND)
+            yield Event(after.at_ns, f"{join_words(lost)} left the set of voters", (effect,), SECOND)
         if gained := [node for node in after.voters if node not in before.voters]:
-            yield Event(after.at_ns, f"{join_words(gained)} got the right to vote", (effect,), 1)
+            yield Event(after.at_ns, f"{join_words(gained)} joined the set of voters", (effect,), 1)
 
 
 def _group_crash_loops(facts: Facts) -> list[list[Exited]]:
@@ -356,7 +368,11 @@ def _waits(facts: Facts) -> Iterator[Event]:
         within = [wait for wait in begun if wait.at_ns + wait.lasts_ns <= outage.to_ns]
         for *earlier, last in group_by(within, attrgetter("sentence")).values():
             step = last.sentence.replace("{lasts_ns}", format_duration(last.lasts_ns))
-            effects = (f"the last of {len(earlier) + 1:,} times in this outage",) if earlier else ()
+            effects = (
+                (f"this happened {len(earlier) + 1:,} times in this outage, the last time here",)
+                if earlier
+                else ()
+            )
             yield Event(last.at_ns, f"{last.node} {step}", effects, last.lasts_ns)
 
 
@@ -376,7 +392,7 @@ def _problems(facts: Facts) -> Iterator[Event]:
     yield from _violations(facts)
     for mark in first_anomalies(facts.run.records):
         if mark.code not in ("", "lost-write"):  # those have their events above
-            yield Event(mark.at_ns, f"{mark.title} began", (), inf)
+            yield Event(mark.at_ns, f"first case of {mark.title}", (), inf)
     yield from _stale_writes(facts)
 
 
@@ -403,6 +419,6 @@ def _stale_writes(facts: Facts) -> Iterator[Event]:
     for number, ((node, term), writes) in enumerate(by_leadership.items()):
         effects = [describe_accepted(writes, facts)]
         if place := places.get((node, term)):
-            effects.append(f"made at {place}")
+            effects.append(f"written by the code at {place}")
         weight = inf if number < _ALIKE_MAX else SECOND
-        yield Event(writes[0].at_ns, f"{node} wrote as a stale leader", tuple(effects), weight)
+        yield Event(writes[0].at_ns, f"{node} wrote after it had been replaced", tuple(effects), weight)

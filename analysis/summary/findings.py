@@ -7,6 +7,7 @@ from dataclasses import replace
 from operator import itemgetter
 from statistics import fmean
 
+from analysis.checks import CheckResult
 from analysis.findings import bound_fields
 from analysis.grouping import group_by
 from analysis.measures import linearizability
@@ -136,6 +137,20 @@ def _on_the_workload(runs: Runs, has_faults: bool) -> Iterator[Finding]:
     has_failover = any(row["new_leader"] and not row["planned"] for row in runs.rows("leader_changes"))
     if has_failover and runs.setting("is_asynchronous"):
         yield Finding("asynchronous-replication")
+
+
+def suggest_longer_deadlines(recovery: CheckResult, runs: Runs, notices: Sequence[Finding]) -> CheckResult:
+    """Return the check of recovery with a better fix, if a leader is back but the latency fails its requests.
+
+    Neither a longer run nor an expectation on recovery would then say anything about the election.
+    """
+    if recovery.outcome == "ok":
+        return recovery
+    codes = {finding.code for run in runs.rows("runs") for finding in findings_in(run)}
+    for notice in notices:
+        if notice.code == "impatient-clients" and "requests-failing" in codes:
+            return recovery._replace(fix=notice.fields["fix"])
+    return recovery
 
 
 def on_assumptions(runs: Runs, protocol: str, seems_safe: bool) -> Iterator[Finding]:

@@ -43,6 +43,7 @@ def rows_of(
         "fencing": fencing if start.resources else "",
         "has_workload": facts.has_workload,
         "ends_with_leader": facts.timeline.moments[-1].reached > 0,
+        "has_partial_outage": any(outage.is_partial for outage in facts.outages),
         "served_in_split_brain": facts.served_in_split_brain,
         "split_on_waking": facts.is_split_only_on_waking,
         "acts_alone": start.leaders_act_alone,

@@ -234,7 +234,11 @@ class Runs:
                 times = times_of(changes, metric)
                 yield replace(times, fault=fault, cause=title, blocked=blocked, from_last_contact=indirect)
         outages = Distribution(
-            "other outages", "seconds", fault=fault, cause=name, name=_OUTAGES.get(cause, "outage")
+            "outages that no failover explains",
+            "seconds",
+            fault=fault,
+            cause=name,
+            name=_OUTAGES.get(cause, "outage"),
         )
         for row in self._outages_by_cause.get(cause, ()):
             if not row["leader_change"]:

@@ -43,6 +43,8 @@ from sim.trace.wording import join_words
 from sim.workloads.client import ROUND_TRIPS_MAX, ClientParameters
 
 _LISTED_FAULTS = 2
+_RULES_ON_LATENCY = ("timeout-below-round-trip", "timeout-below-exchange", "timeout-below-ten-round-trips")
+"""The rules with which some protocols give more exact advice than `latency-above-timeout`."""
 
 
 @checked
@@ -154,7 +156,10 @@ def nothing_to_run(skipped: Iterable[Finding]) -> UserError:
 
 def notices_of(scenario: model.Scenario) -> tuple[Finding, ...]:
     """Return the findings that follow from a scenario's settings, whatever happens in its runs."""
-    found = [finding_of(rule, scenario.protocol.parameters) for rule in list_broken_rules(scenario)]
+    rules = list_broken_rules(scenario)
+    found = [finding_of(rule, scenario.protocol.parameters) for rule in rules]
+    if not any(rule.code in _RULES_ON_LATENCY for rule in rules):
+        found += _find_excessive_latency(scenario)
     for each in scenario.notices:
         found.append(Finding("model-remark" if isinstance(each, Remark) else "notice", {"notice": str(each)}))
     if scenario.dropped:
@@ -220,6 +225,16 @@ def _keep_derived_timers(fix: dict[str, Any], scenario: model.Scenario) -> dict[
     return fix | kept
 
 
+def _find_excessive_latency(scenario: model.Scenario) -> Iterator[Finding]:
+    """Yield a finding if a round trip outlasts the protocol's timeout, as when `5m` is a slip for `5ms`."""
+    timeout_ns = read_timeout_ns(scenario.protocol.parameters)
+    environment = topology_of(scenario).environment
+    round_trip_ns = max(environment.round_trip_ns, environment.contender_round_trip_ns)
+    if timeout_ns and round_trip_ns > timeout_ns:
+        fields = {"latency": round_trip_ns / 2 / SECOND, "timeout": timeout_ns / SECOND}
+        yield Finding("latency-above-timeout", fields)
+
+
 def find_impatient_clients(scenario: model.Scenario) -> Iterator[Finding]:
     """Yield a finding if the latency alone can make a request take longer than it may."""
     if scenario.workload is None or scenario.protocol.spec.workload:
@@ -231,9 +246,12 @@ def find_impatient_clients(scenario: model.Scenario) -> Iterator[Finding]:
         limits_ns["workload.deadline"] = clients.deadline
     needed_ns = round_trips * topology_of(scenario).environment.contender_round_trip_ns
     enough_s = ceil(2 * needed_ns / SECOND)
-    if fix := [f"{name}={enough_s}s" for name, limit_ns in limits_ns.items() if limit_ns <= needed_ns]:
+    fix = {name: enough_s for name, limit_ns in limits_ns.items() if limit_ns <= needed_ns}
+    if fix:
+        overrides = [f"{name}={enough_s}s" for name in fix]
+        remedy = f"Set {join_words(overrides)}."
         times = {"needed": needed_ns / SECOND, "timeout": min(limits_ns.values()) / SECOND}
-        yield Finding("impatient-clients", {**times, "set": fix, "remedy": f"Set {join_words(fix)}."})
+        yield Finding("impatient-clients", {**times, "fix": fix, "set": overrides, "remedy": remedy})
 
 
 def _only_file(name: str | Path) -> Path:

@@ -123,7 +123,7 @@ def test_a_run_that_comes_out_differently_is_not_shown(saved: Path) -> None:
     """The lanes of such a run would contradict the summary."""
     edit(saved, protocol={"name": "raft", "nodes": 5})
 
-    with pytest.raises(UserError, match="now gives another run"):
+    with pytest.raises(UserError, match="now gives a different run"):
         read(saved).result()
 
 

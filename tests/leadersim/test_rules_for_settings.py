@@ -11,7 +11,7 @@ from analysis.render import Finding
 from leadersim._explain.ablation import diagnose
 from leadersim._explain.failure import signature_of
 from leadersim._explain.mitigations import mitigations
-from leadersim._run.loading import from_dict, load
+from leadersim._run.loading import from_dict, load, notices_of
 from protocols import registry
 from protocols.api import MS, Environment
 from sim.cluster.topology import Topology
@@ -135,3 +135,14 @@ def test_a_fix_holds_although_a_timeout_derives_the_other_timers(name: str) -> N
 def test_the_advice_for_a_slow_network_lets_a_leader_keep_its_lease(name: str, latency: str) -> None:
     """A lease of 6 s that is renewed after 2 s does not last for three round trips of 1.8 s."""
     assert len(leadersim.run(follow_advice(name, latency)).leaderships) == 1
+
+
+@pytest.mark.parametrize("name", ["raft", "bully"])
+@pytest.mark.parametrize(("latency", "is_named"), [("5m", True), ("1001ms", True), ("999ms", False)])
+def test_a_round_trip_above_the_timeout_is_named_for_a_protocol_without_rules(
+    name: str, latency: str, is_named: bool
+) -> None:
+    protocol = {"name": name, "timeout": "2s"}
+    scenario = from_dict({"duration": "30s", "protocol": protocol, "network": {"latency": latency}})
+
+    assert ("latency-above-timeout" in [notice.code for notice in notices_of(scenario)]) == is_named

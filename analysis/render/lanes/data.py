@@ -344,7 +344,7 @@ def _draw_faults(records: Sequence[Record], lane: _LaneNumbers) -> _Rows:
 
 def _draw_split_brain(facts: Facts) -> _Rows:
     for incident in facts.split_brain:
-        label = "on waking" if facts.is_split_only_on_waking else format_duration(incident.duration_ns)
+        label = "on resuming" if facts.is_split_only_on_waking else format_duration(incident.duration_ns)
         yield [*_times(incident), label]
 
 

@@ -410,7 +410,7 @@ def test_phases_do_not_leave_out_a_handover() -> None:
     )
 
     assert result.metrics["handover_time"] is not None
-    assert "Left out" not in words(plots.failover_phases(result))
+    assert "leaves out" not in words(plots.failover_phases(result))
 
 
 @pytest.mark.slow
@@ -423,7 +423,7 @@ def test_a_run_with_an_error_is_not_counted_in_a_mean(pauses: Any) -> None:
 def test_the_plots_of_a_report_name_the_setting_and_count_what_they_leave_out(pauses: Any) -> None:
     drawn = _distributions({summary: pauses.summary.name(summary) for summary in pauses.summaries})
 
-    assert "pause duration=1s: 1 of 3 runs left out" in repr(list(drawn))
+    assert "pause duration=1s: this did not occur in 1 of 3 runs" in repr(list(drawn))
 
 
 @pytest.mark.parametrize(
@@ -448,8 +448,8 @@ def test_a_run_without_a_leader_is_told_from_one_without_a_failover() -> None:
     """A failover that did not end is drawn, so its run is not left out."""
     runs = [three_elections(), reseeded(nothing_happened())]
 
-    assert "1 of 2 runs, which never had an effective leader" in words(plots.failover_cdf(runs))
-    assert "Left out" not in words(plots.failover_cdf(three_elections()))
+    assert "1 of 2 runs, which never had a working leader" in words(plots.failover_cdf(runs))
+    assert "leaves out" not in words(plots.failover_cdf(three_elections()))
     assert "the worst of 2 runs" in words(plots.lanes(runs))
 
 

@@ -145,7 +145,7 @@ def test_a_leader_is_not_said_to_be_replaced_while_its_lease_lasts() -> None:
 
     told = [event.what for event in events(result.metrics.facts) if event.at_ns == 42 * SECOND]
 
-    assert told[-1] == f"a change of leader from {change.old.node} began"
+    assert told[-1] == f"the replacement of the leader {change.old.node} began"
 
 
 class LateIsolation(Fault):
@@ -185,3 +185,33 @@ def test_a_restart_may_follow_a_crash_by_a_custom_fault() -> None:
     own: dict[str, object] = {"at": "2s", "name": f"{__name__}:RollingRestart", "rolling_restart": "n1"}
 
     assert "n1 crashed, back after 1.0 s" in tell(own, {"at": "3s", "restart": "n1"})
+
+
+def test_stale_writes_are_counted_where_they_were_accepted() -> None:
+    """Each stale configuration goes to the store once, and to each of three subscribers."""
+    faults = [
+        {"at": "1s", "drift": "-50%", "node": "leader"},
+        {"at": "4s", "partition": ["leader", "others"]},
+    ]
+    protocol = {"name": "lease", "timeout": "4s"}
+    scenario = {"protocol": protocol, "duration": "15s", "workload": "config-updates", "faults": faults}
+    facts = leadersim.run(scenario).metrics.facts
+    count = len(facts.stale_writes) // 4
+
+    assert count > 1
+    assert (f"the store accepted {count} writes and 3 subscribers accepted {3 * count} writes",) in [
+        event.effects for event in events(facts)
+    ]
+
+
+def test_an_outage_of_two_pauses_says_that_it_covers_both_and_is_not_partial() -> None:
+    """The leader serves for 0.9 s between them, which is less than the client timeout."""
+    faults = [{"at": "1.2s", "pause": "leader", "for": "2s"}, {"at": "4.1s", "pause": "leader", "for": "4s"}]
+    workload = {"name": "external-store", "rate": "5/s", "work": "150ms"}
+    protocol = {"name": "lease", "ttl": "30s"}
+    result = leadersim.run({"protocol": protocol, "duration": "12s", "workload": workload, "faults": faults})
+    (outage,) = result.metrics.facts.outages
+
+    assert "covers 1 later fault" in events(result.metrics.facts)[0].effects[0]
+    assert not outage.is_partial
+    assert "all clients" not in str(result)

@@ -76,7 +76,7 @@ def test_an_unrecovered_outage_is_never_a_duration() -> None:
 
     assert "not-recovered" in serious_codes(summary)
     assert [label for label, lines in figures_of(summary).items() if "6.0 s" in str(lines)] == ["downtime"]
-    assert "downtime was 6.0 s" in finding_of(summary, "not-recovered").text
+    assert "6.0 s of downtime" in finding_of(summary, "not-recovered").text
     assert summary.mean("failover_time") is None
 
 
@@ -117,7 +117,7 @@ def test_a_stale_raft_leader_is_not_split_brain() -> None:
 
     assert (summary.status, summary.runs_with("split_brain_incidents")) == ("pass", 0)
     assert figures_of(summary)["split brain"] == [
-        f"none; an old leader was stale for {format_seconds(3)}, but could not commit"
+        f"none; a replaced leader did not step down for {format_seconds(3)}, but could not commit"
     ]
 
 
@@ -179,7 +179,7 @@ def test_requests_are_rare_if_a_fault_meets_only_one_in_two_client_timeouts(
 
 def test_the_shares_of_leaders_are_shown_wherever_split_brain_occurred() -> None:
     """Of the 9 s since the first leader, none runs from 2 s to 4 s, and two do from 5 s to 7 s."""
-    shares = f"time with no leader {2 / 9:.0%}, one {5 / 9:.0%}, several {2 / 9:.0%}"
+    shares = f"no leader {2 / 9:.0%} of the time, one leader {5 / 9:.0%}, several {2 / 9:.0%}"
 
     assert shares in figures_of(ten_seconds(*SPLIT, resources=("r1",), fenced=True).summary)["downtime"]
     assert len(figures_of(ten_seconds(*SPLIT).summary)["downtime"]) == 1

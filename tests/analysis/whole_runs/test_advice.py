@@ -96,3 +96,42 @@ def test_more_runs_are_not_advised_for_a_time_that_no_run_has() -> None:
     sweep = leadersim.sweep(RAFT_CRASH | {"expect": {"handover_time.p90": "< 1s"}}, seeds=2, jobs=1)
 
     assert sweep.checks["reason"][0] == "nothing-to-time"
+
+
+@pytest.mark.parametrize("workload", ["database-primary", "external-store"])
+def test_requests_that_the_latency_makes_late_get_a_longer_deadline(workload: str) -> None:
+    """A round trip takes 1.2 s, and a request may take 1 s. The lease itself is renewed in time."""
+    scenario = {
+        "protocol": {"name": "lease", "timeout": "10s"},
+        "duration": "5s",
+        "network": {"latency": "600ms"},
+        "workload": {"name": workload, "rate": "2/s"},
+    }
+    checks = leadersim.run(scenario).checks.set_index("name")
+    overrides = shlex.split(checks["fix"]["not_recovered"])[1::2]
+
+    assert overrides[0].startswith("client_timeout=")
+    assert leadersim.run(scenario, overrides=overrides).metrics["not_recovered"] == 0
+
+
+@pytest.mark.parametrize(
+    ("metric", "threshold", "workload"),
+    [
+        ("lost_writes", "0", "database-primary"),
+        ("stale_reads", "0", "database-primary"),
+        ("latency.p99", "< 1s", "database-primary"),
+        ("anomalies.jobs_missed", "0", "job-scheduler"),
+    ],
+)
+def test_an_unmeasured_expectation_names_a_workload_that_measures_it(
+    metric: str, threshold: str, workload: str
+) -> None:
+    scenario = {
+        "protocol": "lease",
+        "duration": "2s",
+        "workload": "external-store",
+        "expect": {metric: threshold},
+    }
+    findings = {finding.code: finding for finding in leadersim.run(scenario).summary.findings}
+
+    assert workload in findings["expectation-undecided"].fields["reason"]

@@ -42,7 +42,7 @@ def test_an_instant_is_shown_as_on_waking(service_time: str) -> None:
     result = run_with_short_timeout("zookeeper", f"{LONG_PAUSE}, nodes: {{service_time: {service_time}}}")
 
     assert list_reasons(result.verdict) == ("split-brain",)
-    assert "on waking, unfenced" in str(result)
+    assert "(on resuming from a pause), unfenced" in str(result)
 
 
 def test_a_lease_ends_on_time_although_its_timer_waits_for_a_slow_processor() -> None:

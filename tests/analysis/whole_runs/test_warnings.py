@@ -37,7 +37,7 @@ def test_worst_clock_does_not_hide_the_others_that_exceed_the_limit() -> None:
         "protocol: lock-server", "names: {n2: east}", "clocks: {drift: {n1: 8%, east: -5%, n3: 1ppm}}"
     )
 
-    assert "8% (n1; east also exceeded the limit)" in result.summary.findings[0].text
+    assert "8% (n1; east also exceeded the bound)" in result.summary.findings[0].text
 
 
 def test_timers_that_allow_split_brain_get_a_warning_although_no_run_has_any() -> None:
