@@ -117,6 +117,7 @@ class Exited:
 
 
 Effect = Sent | Saved | TimerSet | TimerCancelled | LedNow | FollowedNow | Noted | Exited
+"""The type of anything that a `RecordingHost` records, such as `Sent`, `Saved` or `TimerSet`."""
 
 
 def find_unbarriered(effects: Sequence[Effect]) -> list[Sent]:

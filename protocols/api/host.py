@@ -301,6 +301,11 @@ NOTES: dict[str, tuple[str, ...]] = {
     "reply_late": ("property", "round_trip"),
     "condition_broken": ("property", "reason"),
 }
+"""The kinds of event that a process can report with `Host.note`, each with the names of its values.
+
+For example, `NOTES["vote_granted"]` is `("candidate", "term")`, so a server reports its vote for n2 in term 3
+with `host.note("vote_granted", "n2", 3)`.
+"""
 
 
 # Optional abilities of a process ----------------------------------------------------------------

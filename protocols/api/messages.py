@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from typing import Any, ClassVar, Literal, TypeVar, dataclass_transform
 
 NodeId = str
+"""The name of a node, which is a string such as "n1"."""
 Outcome = Literal["ok", "not_leader", "unknown"]
 T = TypeVar("T")
 

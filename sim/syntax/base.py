@@ -46,7 +46,9 @@ T = TypeVar("T")
 _VALIDATIONS_MAX = 10  # a correction can reveal the need for another
 
 Duration = Annotated[int, quantities.duration]
+"""The type of a fault's field that takes a duration such as `500ms`, and stores it as integer nanoseconds."""
 PositiveDuration = Annotated[int, quantities.positive_duration]
+"""Like `Duration`, but the duration must be greater than zero."""
 SignedDuration = Annotated[int, quantities.signed_duration]
 Fraction = Annotated[float, quantities.fraction]
 Bandwidth = Annotated[int, quantities.bandwidth]

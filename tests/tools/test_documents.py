@@ -2,25 +2,29 @@
 
 from __future__ import annotations
 
+import inspect
 import re
 from pathlib import Path
+from types import ModuleType
 
 import pytest
 from markdown_it import MarkdownIt
 
+from leadersim import config
 from sim.faults import FAULTS
 from tests.conftest import Golden
 from tests.support.paths import DOCUMENTS
 from tests.support.public_api import public_objects
-from tools.documents import diagrams, reference
+from tools.documents import diagrams, python_api, reference
 from tools.documents.markdown import format_cell, start_table
 
 DIAGRAMS = diagrams.find_diagrams()
+OBJECTS = public_objects()
 
 
 @pytest.mark.parametrize(
     "name",
-    [pytest.param(name, marks=pytest.mark.slow if name == "python" else ()) for name in reference.PAGES],
+    [pytest.param(name, marks=pytest.mark.slow if "python/" in name else ()) for name in reference.PAGES],
 )
 def test_the_reference_is_current(name: str, golden: Golden) -> None:
     golden.check(reference.FOLDER / f"{name}.md", reference.render_page(name))
@@ -39,13 +43,38 @@ def test_each_image_of_lanes_is_one_diagram() -> None:
     assert shown == len(DIAGRAMS)
 
 
-def test_the_python_reference_has_every_public_object_and_no_internals() -> None:
-    text = (reference.FOLDER / "python.md").read_text("utf-8")
-    faults = tuple(f"{name}." for name, value in public_objects().items() if value in FAULTS.values())
-    names = (name for name in public_objects() if not name.startswith(faults))
+@pytest.mark.parametrize("module", python_api.MODULES, ids=lambda module: module.__name__)
+def test_the_page_of_a_module_has_its_public_objects_and_no_internals(module: ModuleType) -> None:
+    text = (reference.FOLDER / f"{python_api.name_page(module)}.md").read_text("utf-8")
+    expected = [f"`{module.__name__}.{name}`" for name in module.__all__]
+    for name in module.__all__:
+        value = getattr(module, name)
+        # The reference of scenario files describes these. Their methods are for the simulator.
+        is_part_of_scenario = module is config or value in FAULTS.values()
+        if inspect.isclass(value) and not is_part_of_scenario:
+            members = [path for path in OBJECTS if path.startswith(f"{module.__name__}.{name}.")]
+            expected += [f"`{path.removeprefix(f'{module.__name__}.')}`" for path in members]
 
-    assert [name for name in names if ".".join(name.split(".")[-2:]) not in text] == []
+    assert [name for name in expected if name not in text] == []
     assert re.findall(r"model_config|Annotated|typing\.| at 0x", text) == []
+
+
+@pytest.mark.parametrize(
+    ("page", "name", "keys"),
+    [
+        ("config", "EtcdCluster", "protocols.md#etcd-cluster"),
+        ("config", "JobScheduler", "protocols.md#job-scheduler"),
+        ("config", "Ring", "protocols.md#ring"),
+        ("faults", "Ring", "scenarios.md#ring"),
+        ("config", "Disk", "scenarios.md#part-disk"),
+        ("faults", "DiskFault", "scenarios.md#disk"),
+    ],
+)
+def test_a_class_for_scenarios_links_to_its_own_keys(page: str, name: str, keys: str) -> None:
+    lines = (reference.FOLDER / "python" / f"{page}.md").read_text("utf-8").splitlines()
+    [row] = [line for line in lines if f"`leadersim.{page}.{name}`" in line]
+
+    assert f"](../{keys})" in row
 
 
 def test_a_description_is_shown_as_it_was_written() -> None:

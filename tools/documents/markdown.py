@@ -31,3 +31,8 @@ def format_cell(text: str) -> str:
 def make_anchor(heading: str) -> str:
     """Return the anchor that GitHub gives to the first heading with this text."""
     return re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-")
+
+
+def name_part(name: str) -> str:
+    """Return the heading of a part of a scenario. The part Disk must not share its anchor with the fault."""
+    return f"Part: {name.strip('_')}"

@@ -1,6 +1,6 @@
-"""The reference of the Python API, from signatures and docstrings.
+"""The reference of the Python API, from signatures and docstrings: an index, and a page for each module.
 
-The page is the same with every version of Python: annotations are shown as the source spells them, and
+The pages are the same with every version of Python: annotations are shown as the source spells them, and
 defaults only if they are literals.
 """
 
@@ -12,7 +12,7 @@ import re
 import sys
 from collections import Counter
 from collections.abc import Callable, Iterator
-from functools import cache, cached_property
+from functools import cache, cached_property, partial
 from itertools import groupby
 from pathlib import Path
 from textwrap import dedent, indent
@@ -24,8 +24,9 @@ from pydantic import BaseModel
 
 import leadersim
 from analysis.verdict import HasVerdict
-from sim.faults import FAULTS, Fault
-from tools.documents.markdown import escape, fence, make_anchor
+from leadersim import config
+from sim.faults import FAULTS
+from tools.documents.markdown import escape, fence, format_cell, make_anchor, name_part, start_table
 
 MODULES: list[ModuleType] = [leadersim, *(getattr(leadersim, name) for name in leadersim._SUBMODULES)]
 ACTIONS: dict[type, str] = {fault: action for action, fault in FAULTS.items()}
@@ -33,23 +34,70 @@ WIDTH = 88
 """A longer signature gets a line for each parameter."""
 
 
-def describe_python() -> Iterator[str]:
-    """Yield the documentation of the public modules and of every name in their `__all__`."""
-    yield "# Python API\n"
-    yield from (f"- [`{module.__name__}`](#{make_anchor(module.__name__)})" for module in MODULES)
+def list_pages() -> dict[str, Callable[[], Iterator[str]]]:
+    """Return the function that writes each page, by the path of the page within the reference."""
+    pages: dict[str, Callable[[], Iterator[str]]] = {"python": _describe_index}
     for module in MODULES:
-        yield f"\n## {module.__name__}\n"
-        yield from _describe_docstring(module.__doc__)
-        yield f"\n**Contents:** {', '.join(_link_names(module))}\n"
-        for name in module.__all__:
-            yield f"\n### `{module.__name__}.{name}`\n"
-            yield from _describe_object(module, name)
+        pages[name_page(module)] = partial(_describe_module, module)
+    return pages
 
 
-def _link_names(module: ModuleType) -> Iterator[str]:
+def name_page(module: ModuleType) -> str:
+    """Return the path of a module's page within the reference, such as "python/plots"."""
+    return f"python/{module.__name__.removeprefix('leadersim.')}"
+
+
+def _describe_index() -> Iterator[str]:
+    yield "# Python API\n"
+    yield "Each public module has its own page. To run a scenario or a sweep, start with `leadersim`."
+    yield "[Analyse results in Jupyter](../guides/jupyter.md) walks through an example."
+    yield start_table("module", "contents")
+    for module in MODULES:
+        summary = (module.__doc__ or "").partition("\n")[0]
+        yield f"| [`{module.__name__}`]({name_page(module)}.md) | {format_cell(summary)} |"
+
+
+def _describe_module(module: ModuleType) -> Iterator[str]:
+    """Yield the documentation of a module and of every name in its `__all__`."""
+    described = []
+    linked = []
+    for name in module.__all__:
+        if link := _link_keys(getattr(module, name)):
+            linked.append(f"| `{module.__name__}.{name}` | {link} |")
+        else:
+            described.append(name)
+
+    yield f"# `{module.__name__}`\n"
+    yield from _describe_docstring(module.__doc__)
+    yield f"\n**Contents:** {', '.join(_link_names(module, described))}\n"
+    if linked:
+        yield "## Classes for building scenarios\n"
+        yield "Each of these classes takes the same keys as in a scenario file, as keyword arguments."
+        yield start_table("class", "description and keys")
+        yield from linked
+    for name in described:
+        yield f"\n## `{module.__name__}.{name}`\n"
+        yield from _describe_object(module, name)
+
+
+def _link_keys(value: object) -> str:
+    """Return a link to the keys of a class that stands for a part of a scenario file, and otherwise ""."""
+    if not inspect.isclass(value):
+        return ""
+    if value in ACTIONS:
+        return f"[fault `{ACTIONS[value]}`](../scenarios.md#{ACTIONS[value]})"
+    if value in config._COMPONENTS:
+        component = value._fixed["name"]
+        return f"[{value._key} `{component}`](../protocols.md#{component})"
+    if value.__name__ in config.__all__ and issubclass(value, BaseModel):
+        return f"[{value.__name__}](../scenarios.md#{make_anchor(name_part(value.__name__))})"
+    return ""
+
+
+def _link_names(module: ModuleType, names: list[str]) -> Iterator[str]:
     """Yield a link to each name. Anchors ignore case, so that of `Sweep` gets a number after `sweep`."""
     earlier: Counter[str] = Counter()
-    for name in module.__all__:
+    for name in names:
         anchor = make_anchor(f"{module.__name__}.{name}")
         yield f"[`{name}`](#{anchor}{f'-{earlier[anchor]}' if earlier[anchor] else ''})"
         earlier[anchor] += 1
@@ -65,8 +113,17 @@ def _describe_object(module: ModuleType, name: str) -> Iterator[str]:
     elif inspect.isclass(value) and value.__module__ != "builtins":
         yield from _describe_class(name, value)
     else:
-        kind = "constant" if name.isupper() else "type alias"
-        yield f"A {kind} of [`{module.__name__}`](#{make_anchor(module.__name__)})."
+        yield from _describe_docstring(_read_variable_docstring(module.__name__, name))
+
+
+def _read_variable_docstring(module: str, name: str) -> str:
+    """Return the docstring of a constant or type alias. It exists only in the source that defines it."""
+    member = _read_module(module).members[name]
+    if isinstance(member, griffe.Alias):
+        origin, _, original_name = member.target_path.rpartition(".")
+        return _read_variable_docstring(origin, original_name)
+    assert member.docstring, f"{module}.{name} is public, and needs a docstring"
+    return member.docstring.value
 
 
 # Classes ---------------------------------------------------------------------------------------------
@@ -75,9 +132,6 @@ def _describe_object(module: ModuleType, name: str) -> Iterator[str]:
 def _describe_class(name: str, cls: type) -> Iterator[str]:
     yield fence("python", _format_constructor(name, cls))
     yield from _describe_docstring(cls.__doc__)
-    if cls in ACTIONS:  # its members are those of Fault
-        yield f"\nSee [the keys of `{ACTIONS[cls]}`](scenarios.md#{ACTIONS[cls]})."
-        return
     shows_inherited = cls is leadersim.Scenario or issubclass(cls, HasVerdict)
     owners = [base for base in cls.__mro__ if _read_class(base)] if shows_inherited else [cls]
     shown = set()
@@ -85,14 +139,13 @@ def _describe_class(name: str, cls: type) -> Iterator[str]:
         for key, lines in _describe_members(owner):
             if key not in shown:
                 shown.add(key)
-                yield from (f"\n#### `{name}.{key}`\n", *lines)
+                yield from (f"\n### `{name}.{key}`\n", *lines)
 
 
 def _format_constructor(name: str, cls: Any) -> str:
     if issubclass(cls, BaseModel | dict):
         # A model is annotated with what it stores, such as an int, and not with what it takes, such as "5s".
-        main = f"{cls.main_key()}, " if issubclass(cls, Fault) and cls in ACTIONS else ""
-        return f"class {name}({main}**keys)"
+        return f"class {name}(**keys)"
     if not inspect.isfunction(cls.__init__) or cls.__init__.__module__ == "typing":
         return f"class {name}"
     signature = inspect.signature(cls.__init__).replace(return_annotation=inspect.Signature.empty)

@@ -19,8 +19,8 @@ from leadersim._run.loading import json_schema
 from protocols import registry
 from sim.faults import FAULTS
 from tests.support.paths import GENERATED, ROOT
-from tools.documents.markdown import escape, fence, format_cell, make_anchor, start_table
-from tools.documents.python_api import describe_python
+from tools.documents import python_api
+from tools.documents.markdown import escape, fence, format_cell, make_anchor, name_part, start_table
 
 FOLDER = ROOT / "docs" / "reference"
 SCHEMA = json_schema()
@@ -81,7 +81,8 @@ def describe_scenarios() -> Iterator[str]:
     # Most faults have `for`, and some require it, but it is never their action.
     common = set.intersection(*(set(each["properties"]) for each in faults)) | {"for"}
     yield "\n## Faults\n"
-    yield "Each fault has one [timing](syntax.md#timings) and one action. These keys are common to all.\n"
+    yield "Each fault has a [timing](syntax.md#timings), such as `at: 10s`, and an action, such as"
+    yield "`crash: leader`. The following keys are common to all actions.\n"
     yield from _tabulate_keys(
         {key: about for each in faults for key, about in each["properties"].items() if key in common}
     )
@@ -100,13 +101,8 @@ def describe_scenarios() -> Iterator[str]:
     yield "\n## Parts of a scenario\n"
     for name, about in TYPES.items():
         if about.get("type") == "object" and about not in faults:
-            yield f"\n### {_name_part(name)}\n\n{escape(about['description'])}\n"
+            yield f"\n### {name_part(name)}\n\n{escape(about['description'])}\n"
             yield from _tabulate_keys(about["properties"], about.get("required", ()))
-
-
-def _name_part(name: str) -> str:
-    """Return the heading of a part of a scenario. The part Disk must not share its anchor with the fault."""
-    return f"Part: {name.strip('_')}"
 
 
 def _resolve(about: dict[str, Any]) -> dict[str, Any]:
@@ -138,7 +134,7 @@ def _describe_value(about: dict[str, Any], depth: int = 0) -> str:
         if name in SYNTAX:
             return SYNTAX[name]
         if _resolve(about).get("type") == "object":
-            return f"[{name.strip('_')}](#{make_anchor(_name_part(name))})"
+            return f"[{name.strip('_')}](#{make_anchor(name_part(name))})"
         return str(_resolve(about).get("description") or _describe_value(_resolve(about), depth + 1))
     if "enum" in about or "const" in about:
         return ", ".join(f"`{_format_yaml(each)}`" for each in about.get("enum", [about.get("const")]))
@@ -198,17 +194,19 @@ def describe_metrics() -> Iterator[str]:
     yield "# Metrics and properties\n"
     yield "These are the names of the metrics in `expect:`, in `--json` output and in tables."
     yield "In the name of a column, each dot becomes an underscore."
-    yield "[How results are measured](../concepts/measure.md) explains how they relate to each other."
+    yield "[How results are measured](../concepts/measure.md) explains how they relate to each other.\n"
+    yield "Availability and downtime cover the *measurement period*. It starts after the warm-up or, in a run"
+    yield "without one, when the first leader can serve clients. It ends at the scenario's `duration`."
     for heading, detailed in (("Main metrics", False), ("Detailed metrics", True)):
         yield f"\n## {heading}\n"
         if detailed:
-            yield "These are unstable: their names and definitions may change in any version. DataFrames have"
+            yield "The names and definitions of these metrics may change in any version. DataFrames include"
             yield 'them only on request, as in `sweep.table("runs")`.\n'
         yield start_table("metric", "unit", "meaning")
         for each in TOPICS["metrics"].items():
             if (each["name"] in list_headlines()) != detailed:
                 yield f"| `{each['name']}` | {each['unit']} | {format_cell(each['doc'])} |"
-    yield "\n## Properties\n\nThese are the invariants and liveness properties that runs are checked for.\n"
+    yield "\n## Properties\n\nleadersim checks runs for these invariants and liveness properties.\n"
     yield start_table("property", "meaning")
     for each in TOPICS["properties"].items():
         yield f"| `{each['name']}` | {format_cell(each['doc'])} |"
@@ -229,8 +227,8 @@ def describe_symptoms() -> Iterator[str]:
     """Yield the known log messages and their causes, by system."""
     yield "# What does this message mean?\n"
     yield "Search this page for a message from your log, or run `leadersim show LOGFILE`. The likeliest"
-    yield "cause stands first, but the order is an estimate. A cause that does no harm in a simulation can"
-    yield "still be the real one."
+    yield "cause is listed first, but the order is only an estimate. A cause that had no effect in our"
+    yield "simulations can still be the real one."
     for system, group in groupby(TOPICS["symptoms"].items(), itemgetter("system")):
         yield f"\n## {system}"
         for each in group:
@@ -242,7 +240,7 @@ def _describe_symptom(symptom: dict[str, Any]) -> Iterator[str]:
     yield f"\n### {symptom['name']}\n"
     yield fence("text", "\n".join(symptom["messages"]))
     if symptom["context"]:
-        yield f"\nThis applies to errors of the election, such as those after `{symptom['context'][0]}`."
+        yield f"\nThis applies when the error comes from leader election, as after `{symptom['context'][0]}`."
     yield f"\n{escape(symptom['meaning'])}\n"
     if symptom["causes"]:
         yield "Possible causes:\n"
@@ -265,7 +263,7 @@ PAGES = {
     "findings": describe_findings,
     "metrics": describe_metrics,
     "protocols": describe_protocols,
-    "python": describe_python,
     "scenarios": describe_scenarios,
     "symptoms": describe_symptoms,
+    **python_api.list_pages(),
 }
