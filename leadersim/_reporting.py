@@ -23,7 +23,9 @@ if TYPE_CHECKING:
 def read(
     path: str | Path, leave_out: Collection[str] = (), *, trusted: Trusted = False
 ) -> Result | sweep.Sweep:
-    """Load what `Result.write`, `Sweep.save`, or `out` of a sweep or command has saved. No code in it is run.
+    """Load results that were saved by `Result.write`, `Sweep.save`, or the `out` option.
+
+    Loading never executes code from the saved files.
 
     Args:
         path: A trace file, the directory of one run, a directory of such directories, or that of a sweep.
@@ -63,17 +65,19 @@ def _rerun(values: Mapping[str, Any], seed: int, trace: Level, trusted: Trusted)
 def report(source: Source, *, trusted: Trusted = False) -> str:
     """Return a self-contained HTML report on one run, many runs or a comparison.
 
-    The report of one run opens with the lanes and the verdict, and then says what happened, for how long, and
-    what was harmed. `Explanation.write` writes the same page with what would have prevented it. That of many
-    runs has the verdict, the three results, the distributions of the times and the worst run. Metrics,
-    settings and messages are folded away. A run has the messages of its most notable election or stale write.
-    With trace level `full` it also has those of its first 20 elections, and those that precede the first
-    violation of each invariant.
+    The report on one run starts with the timeline and the verdict. It then describes what happened, how long
+    it lasted, and any safety violations. `Explanation.write` writes the same page, and adds what would have
+    prevented the problem. The report on many runs shows the verdict, the election time, split brain,
+    availability, the distributions of the times, and the worst run.
+
+    Metrics, settings and messages are in collapsed sections. For each run, the report includes the messages
+    of its most notable election or stale write. With trace level `full`, it also includes the messages of the
+    first 20 elections, and those leading up to the first violation of each invariant.
 
     Args:
         source: A `Result`, a `Sweep`, a path that `read` accepts, or a list of these. Single results are
             summarised together, and each sweep separately.
-        trusted: As for `read`. The report says so if it needs this in order to show the worst run.
+        trusted: As for `read`. If the worst run cannot be shown without it, the report tells you.
 
     Returns:
         The text of the HTML file. The same results always give the same text, and all text from a scenario

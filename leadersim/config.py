@@ -1,9 +1,12 @@
 """The parts of a scenario as Python objects, which `leadersim.Scenario` accepts.
 
 There is a class for every built-in protocol and workload, named after it: `Raft`, `EtcdCluster`,
-`ExternalStore` and so on. The other classes are the blocks of a scenario file, and the faults are in
-`leadersim.faults`. Their arguments are the keys of the file. They take the same values, and also the
-computed ones that `leadersim.Scenario` describes. A mapping can take the place of any of these objects.
+`ExternalStore` and so on. The other classes correspond to blocks of a scenario file, such as `network:`.
+Faults are in `leadersim.faults`.
+
+Each class takes the keys of its block as keyword arguments. You can write the values as in a scenario file,
+or pass computed values such as floats and timedeltas (see `leadersim.Scenario`). You can also use a plain
+dict in place of any of these objects.
 
 Example:
     >>> from leadersim import Scenario
@@ -68,8 +71,8 @@ class _Block(dict[str, Any]):
 class Expect(_Block):
     """Conditions on metrics that must hold, or the run fails.
 
-    The arguments are the metrics of `leadersim show metrics`. For names with a dot, pass a mapping to
-    `Scenario` instead.
+    Each argument is a metric, as listed by `leadersim show metrics`. If a name contains a dot, such as
+    `failover_time.p99`, pass a dict as the `expect` argument of `Scenario` instead.
 
     Example:
         >>> from leadersim.config import Expect

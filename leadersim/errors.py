@@ -5,7 +5,7 @@ They derive from each other as follows:
     LeadersimError
     +-- UserError          invalid input; the command prints one line and exits with code 2
     |   +-- ScenarioError  an invalid scenario, with one `Problem` for each mistake
-    |   +-- NotSimulated   a hosted service did something that cannot be simulated
+    |   +-- NotSimulated   your service did something that cannot be simulated
     |   +-- AdapterError   the adapter of a library gives no valid answer
     |   +-- TraceError     a trace file that cannot be read
     +-- BusyLoop           a protocol keeps acting without letting simulated time advance

@@ -54,7 +54,7 @@ class ElectionBlocked:
 
 @dataclass(slots=True)
 class ClusterView:
-    """The true state of the processes, disks and links of a cluster.
+    """The actual state of a cluster's processes, disks and links, as the simulator sees it.
 
     Attributes:
         contenders: The nodes that compete for the leadership.
@@ -64,7 +64,7 @@ class ClusterView:
         blocked: The nodes that wait for a stalled disk.
         without_daemon: The nodes on which one of several programs is down or paused.
         cut: The directed links that deliver nothing, as pairs of source and target.
-        primaries: The servers that lead their own service, if they are not contenders.
+        primaries: The current leaders among the servers of a separate lock service, such as ZooKeeper.
         obstacles: For each replica whose data forbids its promotion, the reason: "no data", "lag",
             "old timeline", "not a member" or "link down".
         synchronous: The recorded `primary`, its synchronous `standbys` and their `quorum`, if there are any.
@@ -113,9 +113,10 @@ class ClusterView:
 
 @dataclass(frozen=True)
 class QuorumRules:
-    """The default rules: a leader needs a majority of the servers. Subclass it to say something else.
+    """The default quorum rules, under which a leader needs a majority of the servers.
 
-    A contender that is not a server only has to reach one server that has such a majority.
+    A contender that is not itself a server only has to reach one server that is connected to a majority.
+    Subclass this if your protocol has other rules.
 
     Attributes:
         needed_to_serve: Whether a leader can do nothing without its quorum, as in Zab, so that a replaced
@@ -146,7 +147,7 @@ class QuorumRules:
         return False
 
     def is_quorum(self, view: ClusterView, node: str, servers: Set[str]) -> bool:
-        """Return whether it is enough for a node to be in direct contact with these servers.
+        """Return whether these servers form a quorum for a node that is in direct contact with them.
 
         Args:
             view: The state of the cluster.
@@ -170,7 +171,7 @@ class QuorumRules:
         return any(node in voters for voters in view.voters) and self.is_quorum(view, node, reached)
 
     def is_partitioned(self, view: ClusterView, node: str) -> bool:
-        """Return whether a node that has no quorum lacks it because of cut links, and not of failed servers.
+        """Return whether a node lost its quorum because of a partition, rather than because servers failed.
 
         Args:
             view: The state of the cluster.
@@ -181,7 +182,7 @@ class QuorumRules:
         return not self.is_quorum(view, node, view.connected_servers(node))
 
     def can_remain_leader(self, view: ClusterView, node: str) -> bool:
-        """Return whether a running leader has what it needs in order not to be replaced.
+        """Return whether a running leader can keep its leadership in this state of the cluster.
 
         Args:
             view: The state of the cluster.
@@ -228,7 +229,7 @@ class QuorumRules:
         return ""
 
     def explain_ineligibility(self, view: ClusterView, node: str) -> str:
-        """Return a sentence if a working contender with a quorum must not be elected, and otherwise "".
+        """Return why a healthy contender with a quorum still cannot be elected, or "" if it can.
 
         Args:
             view: The state of the cluster. A node that waits for its disk does not count as running.
@@ -271,7 +272,7 @@ class NoQuorum(QuorumRules):
     """
 
     def can_remain_leader(self, view: ClusterView, node: str) -> bool:
-        """Return whether most nodes are connected to the leader. One that is down deposes nobody.
+        """Return whether most nodes are connected to the leader, counting nodes that are down.
 
         Args:
             view: The state of the cluster.
@@ -293,7 +294,9 @@ class NoQuorum(QuorumRules):
 
 @dataclass(frozen=True, kw_only=True)
 class IndependentServers(QuorumRules):
-    """The rules for servers that are unaware of each other, so that a contender must reach `needed` itself.
+    """Quorum rules for servers that do not talk to each other, as in Redlock.
+
+    A contender must reach `needed` servers directly.
 
     Attributes:
         needed_to_serve: As in `QuorumRules`.

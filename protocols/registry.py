@@ -126,8 +126,8 @@ class UnknownProtocol(KeyError):
 def register(spec: ProtocolSpec, name: str = "") -> None:
     """Make a protocol available by name in this process. Registering the same spec again has no effect.
 
-    A protocol can be replaced unless an imported module defines it, so that the cell of a notebook can be
-    edited and run again.
+    You can register a new spec under an existing name, so you can edit a notebook cell and run it again. A
+    protocol that is defined in an imported module cannot be replaced.
 
     Args:
         spec: The protocol.

@@ -358,11 +358,11 @@ class RecordingHost:
         """
 
     def narrate(self, sentence: str, /, **values: object) -> None:
-        """Ignore a step for `explain`, so that no test of a protocol depends on its wording.
+        """Do nothing, so that a protocol's tests do not depend on the wording of its `explain` output.
 
         Args:
             sentence: What the process did.
-            **values: The values of its slots.
+            **values: The values of its placeholders.
         """
 
     def take(self) -> list[Effect]:

@@ -54,7 +54,7 @@ class CannotBeFenced(UserError):
 
 
 class NotSimulated(UserError):
-    """A hosted service did something that the simulator cannot reproduce faithfully.
+    """The service under test did something that the simulator cannot reproduce faithfully.
 
     The message is one line with the call, its file and line, and what to do instead. The run is abandoned
     even if the service catches this exception.
@@ -68,15 +68,16 @@ class AdapterError(UserError):
 class BusyLoop(LeadersimError):
     """A protocol keeps acting without letting simulated time advance.
 
-    Typical causes are a timer that is always set to zero, and an endless loop in a handler, whose file and
-    line the message gives. The command line exits with code 1.
+    Typical causes are a timer that is always set to zero, or an endless loop in a handler. For a loop, the
+    message gives the file and line. The command line exits with code 1.
     """
 
 
 class AdapterCrashed(LeadersimError):
-    """The adapter of a `library` ended during an event, as after a panic.
+    """The adapter of a `library` exited while handling an event, for example because of a panic.
 
-    The message has what it wrote to its standard error meanwhile. The command line exits with code 1.
+    The message includes what the adapter wrote to standard error during that event. The command line exits
+    with code 1.
     """
 
 
@@ -94,7 +95,7 @@ class Problem:
         column: The column, counted from 1.
         path: The dotted path of the key, such as "faults.2.crash". It is empty for the file as a whole.
         message: What was found and what was expected.
-        is_refusal: Whether the value is well-formed, and only this protocol cannot have it.
+        is_refusal: Whether the value is well-formed, but this particular protocol does not support it.
         corrected_line: A valid line to put in the place of the wrong one, or "" if none is known.
 
     Example:

@@ -51,10 +51,12 @@ class Distribution:
         fault: For leader changes and outages, the index in `faults:` of their cause. Otherwise None.
         metric: For leader changes, "election_time", "failover_time" or "handover_time". Otherwise empty.
         cause: For leader changes and outages, the name of that fault, or what is known of their cause.
-        name: What identifies the quantity, however `label` is worded: the name of a metric, "outage",
-            "outage_without_fault" or "outage_of_unknown_cause".
-        blocked: For leader changes, whether these are the ones with time in which nobody could be elected.
-        from_last_contact: For leader changes, whether these are the ones that were timed from that.
+        name: An identifier that does not depend on the wording of `label`. It is the name of a metric,
+            "outage", "outage_without_fault" or "outage_of_unknown_cause".
+        blocked: For leader changes, whether no election was possible for part of the time, for example
+            because there was no quorum.
+        from_last_contact: For leader changes, whether they were timed from the old leader's last contact with
+            its servers, rather than from the start of a fault.
     """
 
     label: str
@@ -89,7 +91,8 @@ class Distribution:
     def percentile(self, name: str) -> Observed | None:
         """Return a nearest-rank percentile, or None if there are too few runs for it.
 
-        It is censored if it would be larger had the censored observations been longer.
+        The result is marked as censored if it is only a lower bound, because it depends on durations that had
+        not ended when their runs did.
 
         Args:
             name: "p50", "p90" (needs 30 runs), "p99" (needs 300 runs) or "max".

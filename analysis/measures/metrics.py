@@ -131,19 +131,19 @@ def election_time(facts: Facts) -> Measurement:
 
 @metric("failover_time", unit="seconds", censored=True)
 def failover_time(facts: Facts) -> Measurement:
-    """Longest time from the failure of a leader until a new leader was effective."""
+    """Longest time from the failure of a leader until a new leader could serve clients."""
     return longest_of(change.get_time("failover_time") for change in facts.leader_changes)
 
 
 @metric("handover_time", unit="seconds", censored=True)
 def handover_time(facts: Facts) -> Measurement:
-    """Longest time from a graceful stop or a leadership transfer until a new leader was effective."""
+    """Longest time from a graceful stop or leadership transfer until a new leader could serve clients."""
     return longest_of(change.get_time("handover_time") for change in facts.leader_changes)
 
 
 @metric("acquire_time", unit="seconds", censored=True)
 def acquire_time(facts: Facts) -> Measurement:
-    """Longest time from the deliberate release of a lock to its next holder; this is not a leader change."""
+    """Longest time from the deliberate release of a lock until its next acquisition (not a leader change)."""
     waits = []
     for at_ns, due_ns, acquired_ns in facts.timeline.releases:
         if acquired_ns is not None and acquired_ns < 0:
@@ -157,7 +157,7 @@ def acquire_time(facts: Facts) -> Measurement:
 
 @metric("startup_time", unit="seconds", censored=True)
 def startup_time(facts: Facts) -> Measurement:
-    """Time from the start of the run, or of its warm-up, to the first effective leader."""
+    """Time from the start of the run, including any warm-up, until the first leader could serve clients."""
     if facts.first_leader_ns is None:
         return Observed((facts.duration_ns - facts.start.at_ns) / SECOND, censored=True)
     return (facts.first_leader_ns - facts.start.at_ns) / SECOND
@@ -168,7 +168,7 @@ def startup_time(facts: Facts) -> Measurement:
 
 @metric("outages", unit="count")
 def outages(facts: Facts) -> Value:
-    """Periods in which some client reached no effective leader, or was not served in time."""
+    """Periods in which at least one client could not reach a working leader, or was not served in time."""
     return len(facts.outages)
 
 
@@ -183,9 +183,10 @@ def longest_outage(facts: Facts) -> Measurement:
 
 @metric("downtime", unit="seconds")
 def downtime(facts: Facts) -> Value:
-    """Time in which the average client was not served, from the first effective leader to the duration.
+    """Time for which a client was not served, averaged over the clients.
 
-    If no leader came by the scenario's duration, it is all of that. After a warm-up it counts from 0s.
+    It counts from the end of the warm-up, or else from when the first leader can serve clients, until the
+    scenario's duration. If there was no leader by then, the whole duration is downtime.
     """
     if facts.first_leader_ns is None and facts.was_stopped and not facts.start.warm_up_ns:
         return None  # the cluster had no chance to start
@@ -196,7 +197,7 @@ def downtime(facts: Facts) -> Value:
 
 @metric("availability", unit="fraction")
 def availability(facts: Facts) -> Value:
-    """Fraction of the time in which the average client was served; without a workload, had a leader."""
+    """Fraction of the time that the average client was served (or, without a workload, a leader worked)."""
     return None if downtime(facts) is None else facts.availability.fraction
 
 
@@ -207,21 +208,25 @@ def _measure_leader_share(leaders: str, facts: Facts) -> Value:
 
 
 for _name, _leaders, _doc in (
-    ("no_leader_share", "none", "there was neither an effective leader nor split brain"),
-    ("one_leader_share", "one", "there was an effective leader, or a released lock, and no split brain"),
+    ("no_leader_share", "none", "no leader could serve clients, and there was no split brain"),
+    (
+        "one_leader_share",
+        "one",
+        "a leader could serve clients (or the lock had just been released) without split brain",
+    ),
     ("split_brain_share", "several", "there was split brain"),
 ):
     metric(
         _name,
         unit="fraction",
-        doc=f"fraction of the period of availability in which {_doc}",
+        doc=f"fraction of the measurement period in which {_doc}",
         grows_in_split_brain=_leaders == "several",
     )(partial(_measure_leader_share, _leaders))
 
 
 @metric("not_recovered", unit="count")
 def not_recovered(facts: Facts) -> Value:
-    """1 if the run ended without an effective leader, or with clients that reach one but are not served."""
+    """1 if the run ended with no working leader, or with clients that could reach one but were not served."""
     last = facts.timeline.moments[-1]
     is_down = not last.reached or last.served < last.reached
     if is_down and facts.end.reason == "stop_when" and facts.outages:
@@ -232,7 +237,7 @@ def not_recovered(facts: Facts) -> Value:
 
 @metric("recovery_timeouts", unit="count", harm="recovery_timeouts")
 def recovery_timeouts(facts: Facts) -> Value:
-    """Times that no leader became effective within the recovery bound, although no fault prevented one."""
+    """Times that no leader could serve clients by the recovery deadline, although no fault prevented it."""
     return sum(1 for _ in find_recovery_timeouts(facts.start, facts.timeline, facts.faults))
 
 
@@ -246,7 +251,7 @@ def leadership_lost(facts: Facts) -> Value:
 
 @metric("leader_changes", unit="count")
 def leader_changes(facts: Facts) -> Value:
-    """Elections that replaced a leader, even by the same node; acquiring a released lock does not count."""
+    """Elections that replaced or re-elected a leader; acquiring a released lock does not count."""
     return sum(change.new is not None for change in facts.leader_changes)
 
 
@@ -255,14 +260,14 @@ def leader_changes(facts: Facts) -> Value:
 
 @metric("split_brain_time", unit="seconds", censored=True, keeps_value=True, harm="split_brain_incidents")
 def split_brain_time(facts: Facts) -> Measurement:
-    """Time in which two running nodes would pass their leadership check, and the older needed no quorum."""
+    """Time in which two running nodes both considered themselves leader, and the older could act alone."""
     time = sum(incident.duration_ns for incident in facts.split_brain) / SECOND
     return Observed(time, censored=facts.ends_in_split_brain)
 
 
 @metric("split_brain_incidents", unit="count", harm="split_brain_incidents")
 def split_brain_incidents(facts: Facts) -> Value:
-    """Intervals that make up split_brain_time; an instant, as on waking from a pause, is one of 1 ns."""
+    """Separate periods of split brain, including momentary ones when a leader resumes from a pause."""
     return len(facts.split_brain)
 
 
@@ -274,7 +279,7 @@ def stale_leader_time(facts: Facts) -> Measurement:
 
 @metric("stale_writes", unit="count", harm="stale_writes")
 def stale_writes(facts: Facts) -> Value:
-    """Writes that a store accepted from a replaced leader after its successor had written or read there."""
+    """Writes from a former leader that a store accepted after the new leader had read or written there."""
     return len(facts.stale_writes) if facts.start.resources else None
 
 
@@ -324,7 +329,7 @@ def lost_write_period(facts: Facts) -> Measurement:
 
 @metric("same_term", unit="count", harm="same_term")
 def same_term(facts: Facts) -> Value:
-    """Terms with two leaders, simultaneous or not: a bug, unless state was lost."""
+    """Terms that had two leaders, even at different times; this is a bug unless stored state was lost."""
     # A lock that was created anew repeats its tokens, which matters only to a store that checks them.
     start = facts.start
     is_only_token = start.has_lock_service and not start.has_fenced_store
@@ -340,7 +345,7 @@ def same_term(facts: Facts) -> Value:
 
 @metric("failed_writes", unit="fraction")
 def failed_writes(facts: Facts) -> Value:
-    """Fraction of client writes since the first leader that failed, exceeded client_timeout, or were lost."""
+    """Fraction of client writes after startup that failed, exceeded client_timeout, or were lost."""
     return facts.run.tally.failed_fraction(int(lost_writes(facts) or 0))
 
 
@@ -355,9 +360,9 @@ def messages_per_second(facts: Facts) -> Value:
 
 @metric(MISSED_FAULTS, unit="count", is_main=False)
 def missed_faults(facts: Facts) -> Value:
-    """Entries of `faults:` that hit no node, had no effect, or were cut short by waiting for a leader.
+    """Faults that matched no node, had no effect, or were shortened because they had to wait for a leader.
 
-    Random faults do not count: a run in which one does not strike, or finds no target, is a valid sample.
+    Random faults do not count: a run in which one does not occur, or finds no target, is a valid sample.
     """
     in_vain = {*dict(facts.end.idle_faults), *facts.cut_short_ns}
     return sum(not fault.hits or fault.fault in in_vain for fault in facts.listed_faults if not fault.random)
@@ -371,9 +376,9 @@ def pending_writes(facts: Facts) -> Value:
 
 @metric("early_faults", unit="count", is_main=False)
 def early_faults(facts: Facts) -> Value:
-    """Faults that started before the first effective leader, except those at the very start.
+    """Faults that started before any leader could serve clients, except those at the very start of the run.
 
-    Nor does one count that an election triggered, since it has waited for its leader.
+    A fault that was triggered by an election does not count either, since it waited for a leader.
     """
     first_ns = facts.first_leader_ns
     elections_ns = {elected.at_ns for elected in facts.of(BecameLeader)}
@@ -413,7 +418,7 @@ def highest_term(facts: Facts) -> Value:
 
 @metric("stale_leaders", unit="count", is_main=False)
 def stale_leaders(facts: Facts) -> Value:
-    """Intervals in which there was a stale leader."""
+    """Intervals in which a node still considered itself leader after its successor was elected."""
     return len(facts.timeline.stale_leader)
 
 
@@ -429,13 +434,13 @@ def _measure_longest(intervals: Sequence[Interval]) -> float:
 
 @metric("accepted_writes", unit="count", is_main=False)
 def accepted_writes(facts: Facts) -> Value:
-    """Writes that stores accepted from leaders within the duration."""
+    """Writes that stores accepted from leaders during the scenario's `duration`."""
     return facts.run.writes_accepted
 
 
 @metric("anomalies", unit="count", is_main=False)
 def anomalies(facts: Facts) -> Value:
-    """Anomalies of all kinds that the workload counted at its resource, including lost writes."""
+    """Anomalies of all kinds that the workload observed, including lost writes."""
     if not facts.anomaly_totals:
         return None
     return sum(anomaly.amount for anomaly in facts.of(AnomalyDetected))
@@ -506,7 +511,7 @@ def _declare_gaps(name: str, doc: str, get_gaps: Callable[[Facts], Sequence[Inte
 
 _declare_gaps(
     "gaps.effective",
-    "there was no effective leader, including before the first one and while a lock was free",
+    "no leader could serve clients, including at startup and while a lock was free",
     lambda facts: _drop_warm_up(facts.timeline.gaps),
 )
 _declare_gaps(
@@ -518,13 +523,13 @@ _declare_gaps(
 
 @metric("gaps.with_majority", unit="seconds", keeps_value=True, is_main=False)
 def gaps_with_majority(facts: Facts) -> Measurement:
-    """Time without an effective leader in which one could be elected."""
+    """Time in which no leader could serve clients, although an election was possible."""
     return _sum_over_gaps(facts.timeline, facts.timeline.electable_ns)
 
 
 @metric("gaps.no_majority", unit="seconds", keeps_value=True, is_main=False)
 def gaps_without_majority(facts: Facts) -> Measurement:
-    """Time without an effective leader in which none could be elected."""
+    """Time in which no leader could serve clients and no election was possible, as without a quorum."""
     return _sum_over_gaps(facts.timeline, partial(overlap_ns, facts.timeline.blocked))
 
 
@@ -553,7 +558,7 @@ for _name, _counter, _doc in (
 
 @metric("operations.interval", unit="seconds", is_main=False)
 def request_interval(facts: Facts) -> Value:
-    """Mean time between two commands of one client, which is the resolution of downtime."""
+    """Mean time between two commands of one client, which limits how precisely downtime is measured."""
     commands = facts.run.tally.ended
     if not commands:
         return None
@@ -590,13 +595,13 @@ for _name, _percent, _doc in (
 
 @metric("messages", unit="count", is_main=False)
 def messages(facts: Facts) -> Value:
-    """Messages sent, except the refusals of a machine whose process is down."""
+    """Messages sent, not counting "connection refused" replies from machines whose process is down."""
     return facts.run.costs.messages
 
 
 @metric("bytes", unit="bytes", is_main=False)
 def bytes_sent(facts: Facts) -> Value:
-    """Bytes sent, as estimated by the protocol (at trace level digest, only if the scenario needs them)."""
+    """Estimated bytes sent; at trace level digest, they are counted only if the scenario needs them."""
     return facts.run.costs.bytes if facts.run.costs.weigh else None
 
 

@@ -55,8 +55,8 @@ def failover_cdf(
     The x coordinate is in seconds, and the y coordinate is a fraction from 0 to 1. The x axis is logarithmic
     if the longest time is over 30 times the shortest median.
 
-    A failover that had not ended with its run is never drawn as completed, so the curve stays below 100%. The
-    legend counts those, and gives the median and the maximum as the `Summary` does.
+    If a run ended before its failover finished, the curve stays below 100%. The legend counts these
+    unfinished failovers, and gives the same median and maximum as the `Summary`.
 
     Args:
         source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `leader_changes`.
@@ -192,7 +192,7 @@ def failover_phases(source: Source, by: By = None, ax: Axes | None = None) -> Ax
     the top.
 
     The phases are the columns of the `failover_phases` table. Only finished phases are drawn. The text beside
-    a bar counts the failovers that had not ended with their run.
+    a bar counts the failovers that were still in progress when their run ended.
 
     Args:
         source: A `Result`, a `Sweep`, a path for `read`, or a list of these.

@@ -60,10 +60,10 @@ def heat_map(
 ) -> Axes:
     """Plot the mean of a metric over two settings of a sweep, such as a timeout and a latency.
 
-    A setting whose values are numbers has the coordinates of its column in `Sweep.runs`, such as seconds or
-    fractions. The cell for a drift of 10% and a timeout of 500 ms is at (0.1, 0.5), so `ax.plot` can add a
-    theoretical boundary. Values such as those of `numpy.geomspace` get a logarithmic axis. Values that are
-    not numbers are at 0, 1, 2 and so on, from the left or from the top.
+    For a numeric setting, the axis uses the same unit as the setting's column in `Sweep.runs`, such as
+    seconds or fractions. The cell for a drift of 10% and a timeout of 500 ms is at (0.1, 0.5), so `ax.plot`
+    can add a theoretical boundary. Values such as those of `numpy.geomspace` get a logarithmic axis. Values
+    that are not numbers are at 0, 1, 2 and so on, from the left or from the top.
 
     A cell shows "-" if none of its runs has a value for the metric, and "unfinished" if any run ended
     before the measured duration did. For `availability` and `downtime`, it also says if any run had split
@@ -77,8 +77,7 @@ def heat_map(
         metric: The name of a metric, as listed by `leadersim show metrics`.
         x: The column of the `runs` table for the x axis. The default is the first of the varied settings,
             `protocol` and `scenario` that has several values.
-        y: The column for the y axis. The default is the next such column whose value does not follow
-            from that of `x`.
+        y: The column for the y axis. The default is the next such column that varies independently of `x`.
         ax: The axes to draw on. By default a new figure is created.
 
     Returns:

@@ -95,7 +95,9 @@ class Runs:
         return self._values[metric]
 
     def lower_bounds(self, metric: str) -> dict[int, float]:
-        """Return the lower bound of a duration in seconds, by seed, for each run that ended before it did.
+        """Return the censored values of a metric in seconds, by seed.
+
+        Each is a lower bound, because the run ended before the measured interval did.
 
         Args:
             metric: The name of a metric.
@@ -103,7 +105,7 @@ class Runs:
         return self.values(metric + AT_LEAST)
 
     def above_zero(self, metric: str) -> dict[int, Any]:
-        """Return those of `values` that are neither zero nor empty.
+        """Return the same as `values`, but without the runs in which the value is zero or empty.
 
         Args:
             metric: The name of a metric, or of another column of the table of runs.
@@ -146,8 +148,9 @@ class Runs:
     def distribution(self, metric: str, label: str = "", affected: bool = False) -> Distribution:
         """Return the distribution of a metric over the runs, including its censored values.
 
-        For `election_time`, `failover_time` and `handover_time`, it is over the single leader changes after
-        one fault: the one with the highest median. `by_fault` has them all.
+        For `election_time`, `failover_time` and `handover_time`, each leader change is one observation. The
+        changes are grouped by the fault that caused them, and this returns the group with the highest median.
+        Use `by_fault` to get all the groups.
 
         Args:
             metric: The name of a metric.
@@ -168,9 +171,14 @@ class Runs:
     def percentile(self, metric: str, name: str) -> Observed | None:
         """Return a percentile of a metric, as `value` and `censored`, or None for too few runs.
 
-        For `election_time`, `failover_time` and `handover_time`, it is over single leader changes, and the
-        largest of any fault. For other metrics it is over the runs. It always counts from the lowest value,
-        and covers only the leader changes that took place, so `expect:` can be stricter.
+        For `election_time`, `failover_time` and `handover_time`, each leader change is one observation. The
+        percentile is computed separately for each fault, and the largest is returned. For other metrics, each
+        run is one observation.
+
+        An expectation on the same percentile can be stricter, for two reasons. It also counts the time for
+        which clients waited for a leader that was never replaced. And for a minimum such as
+        `availability.p99: ">= 99.9%"` it examines the worst runs, whereas this method always sorts the values
+        in ascending order.
 
         Args:
             metric: The name of a metric.
@@ -182,10 +190,11 @@ class Runs:
         return self.times(metric) if metric in TIMES else [self.distribution(metric)]
 
     def typical(self, metric: str) -> Observed | None:
-        """Return the median of a time after the slowest of the frequent causes, or None if there is none.
+        """Return the typical duration of a leader change, or None if there was no leader change.
 
-        A cause is frequent if it occurs in at least half as many runs as any other. `percentile` also counts
-        rare ones, so that a single run can decide it.
+        Leader changes are grouped by their cause, and this is the median of the slowest group. A cause is
+        left out if it occurs in fewer than half as many runs as the most common one. `percentile` includes
+        such rare causes, so a single unusual run can determine its value.
 
         Args:
             metric: "election_time", "failover_time" or "handover_time".
@@ -193,7 +202,7 @@ class Runs:
         return largest(self.frequent(metric), "p50")
 
     def frequent(self, metric: str) -> list[Distribution]:
-        """Return those of `times` that count for `typical`.
+        """Return the distributions from `times` whose cause is common enough to be used by `typical`.
 
         Args:
             metric: "election_time", "failover_time" or "handover_time".
@@ -202,7 +211,7 @@ class Runs:
         return [row for row in self.times(metric) if 2 * row.runs >= most]
 
     def times(self, metric: str) -> list[Distribution]:
-        """Return the distribution of a time in each line of `by_fault`.
+        """Return the distributions in `by_fault` that are for this metric, one per cause.
 
         Args:
             metric: "election_time", "failover_time" or "handover_time".
@@ -252,7 +261,7 @@ class Runs:
 
     @property
     def faults_without_election(self) -> list[str]:
-        """The names of the faults that hit a node, but are not known to have begun any change of leader."""
+        """The names of the faults that hit a node, but are not known to have caused a leader change."""
         timed = {row.fault for row in self.by_fault if row.metric}
         return [
             row["name"]
@@ -262,7 +271,7 @@ class Runs:
 
     @property
     def distributions(self) -> list[Distribution]:
-        """The rows `by_fault`, and those of split brain, anomalies, downtime and write latency."""
+        """The distributions of `by_fault`, split brain, anomalies, downtime and write latency."""
         rows = [*self.by_fault, self.distribution("split_brain_time", "split brain", affected=True)]
         others = [self.distribution("downtime", "downtime"), *self.client_distributions]
         return rows + [row for row in others if row.runs]

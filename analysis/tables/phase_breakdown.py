@@ -26,10 +26,10 @@ _AT = attrgetter("at_ns")
 
 @with_columns
 def failover_phases(source: Source) -> pd.DataFrame:
-    """Split each leader change into phases, from its onset to the first success seen by a client.
+    """Split each leader change into phases, from the failure to the first successful client request.
 
-    The split refines that of Ongaro's dissertation (§9.4). A phase is NaN if it had not finished by the end
-    of the run, or if the protocol has no such phase.
+    The phases are a finer version of those in Ongaro's dissertation (§9.4). A phase is NaN if it had not
+    finished by the end of the run, or if the protocol has no such phase.
 
     Args:
         source: A `Result`, a `Sweep`, a path for `read`, a list of these, or their `leader_changes`.
@@ -40,7 +40,8 @@ def failover_phases(source: Source) -> pd.DataFrame:
         {columns of key}
         - `onset` (seconds), `cause` (string), `planned` (boolean), `new_leader` (string): as in
           `leader_changes`.
-        - `blocked_time` (seconds): while nobody could be elected, which the other phases leave out.
+        - `blocked_time` (seconds): time in which no election was possible. The other phases exclude this
+          time.
         - `detection_time` (seconds): until the first candidacy or, in a protocol without candidates, until
           the next leader.
         - `failed_rounds_time` (seconds): until the first candidacy in the winning term (split votes).
@@ -48,10 +49,11 @@ def failover_phases(source: Source) -> pd.DataFrame:
         - `votes_time` (seconds): until the winner considered itself leader.
         - `disk_time` (seconds): time waiting for disks, which is subtracted from `votes_time` and
           `first_service_time`. Below trace level `full` it is NaN, and those two columns include it.
-        - `first_service_time` (seconds): until a new leader was effective.
+        - `first_service_time` (seconds): until a new leader could serve clients.
         - `client_discovery_time` (seconds): until the first success that a client saw.
-        - `total_time` (seconds): from the onset to the end of the last phase; NaN if it did not recover.
-        - `not_recovered` (boolean): whether the run ended before a new leader was effective.
+        - `total_time` (seconds): from `onset` to the end of the last phase; NaN if the cluster did not
+          recover.
+        - `not_recovered` (boolean): whether the run ended before a new leader could serve clients.
 
     Raises:
         TraceError: A file is missing, corrupt or from another version.

@@ -90,8 +90,8 @@ def library(
     """Wrap a library in any language as a protocol. It must have no threads, sockets or clock of its own.
 
     The library is linked into an adapter, a program that exchanges lines of JSON with the simulator.
-    docs/guides/library.md shows how to write one. Each call, such as `run` or `sweep`, starts it anew in
-    each worker, and so tests the library as it is then. A sweep of a library cannot be resumed. Use
+    docs/guides/library.md shows how to write one. Each call, such as `run` or `sweep`, starts a new adapter
+    in each worker, so it always tests your latest build. A sweep of a library cannot be resumed. Use
     `dataclasses.replace` on the result to declare further guarantees or assumptions.
 
     Args:
@@ -102,7 +102,7 @@ def library(
             all its values, with durations in nanoseconds.
         log: Whether the library replicates a log. Clients then write to it, and Raft's invariants of logs
             are checked. Pass False for one that only elects.
-        check: A function from the parameters to the reasons why they are refused, one sentence for each.
+        check: A function that validates the parameters, and returns one sentence for each problem.
 
     Returns:
         The specification of the protocol. Its runs raise `AdapterCrashed` if the adapter ends during an

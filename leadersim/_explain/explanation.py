@@ -65,12 +65,13 @@ def explain(
 ) -> Explanation:
     """Find the steps and faults that led to the worst finding of a run, and settings that prevent it.
 
-    If nothing failed, the longest outage is explained. The steps are those of this very run. The other
-    answers come from rerunning the scenario under several seeds, without each fault and with each candidate
-    setting. This takes about 20 s, and longer for a hosted program.
+    If nothing failed, the longest outage is explained. The sequence of steps comes from the run itself. To
+    learn which faults matter and which settings help, leadersim reruns the scenario with several seeds,
+    leaving out each fault and trying each candidate setting in turn. This takes about 20 s, and longer for
+    your own service.
 
     Args:
-        scenario: A `Scenario`, the path of a file, the name of a shipped scenario, or a mapping.
+        scenario: A `Scenario`, the path of a file, the name of a built-in scenario, or a mapping.
         seed: The seed of the run to explain. The default is the scenario's own.
         protocol: The name or the spec of a protocol to use instead of the scenario's.
         overrides: Values to change, such as `{"nodes": 7}`.
@@ -207,25 +208,29 @@ class Explanation(HasVerdict, Displayable):
 
     @property
     def mitigations(self) -> list[str]:
-        """The settings with which no run had the finding, the best first, as `--set` takes them.
+        """The settings that prevented the problem in every run, best first, in the syntax of `--set`.
 
-        Settings that help only together are listed in one string, as in "a=1 and b=2". Those that only
-        outlast the scenario's faults are left out; `as_dict` has them as `stopgaps`.
+        Settings that help only together are listed in one string, as in "a=1 and b=2". A setting is left out
+        if it helps only because a timeout becomes longer than this scenario's faults. `as_dict` lists such
+        settings as `stopgaps`.
         """
         return [*map(str, self._explained.diagnosis.mitigations)] if self._explained else []
 
     @property
     def faults(self) -> pd.DataFrame:
-        """A DataFrame with one row for each fault, or group of faults, that was left out. The columns are:
+        """A DataFrame that shows which faults are needed for the failure.
+
+        It has one row for each fault, or group of faults, that leadersim tried removing. The columns are:
 
         - `faults` (list of integers): their indices in the scenario's `faults:`. `crash` and `isolate` of
           `liveness:` count as further entries. So do the settings of `clocks:`, `network:` and `disk:`, if
           the failure depends on any.
         - `names` (list of strings): their descriptions, or else what they do.
         - `failures_without` (integer): the runs that still failed without them.
-        - `necessary`, `irrelevant` (boolean): whether the failures were gone, or did not decrease. Of a
-          necessary group, at least one fault is needed. The failure persists without all irrelevant faults.
-        """  # noqa: D415
+        - `necessary`, `irrelevant` (boolean): `necessary` means that no run failed without these faults. For
+          a group, at least one of its faults is needed. `irrelevant` means that removing them did not reduce
+          the failures, and that the failure still occurs if all irrelevant faults are removed together.
+        """
         import pandas as pd
 
         columns = ["faults", "names", "failures_without", "necessary", "irrelevant"]

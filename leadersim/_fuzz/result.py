@@ -48,7 +48,7 @@ LINES = 8
 
 @dataclass(frozen=True, repr=False, eq=False)
 class FuzzResult(HasVerdict, Displayable):
-    """The result of `fuzz`. It is true if the search passed. `print` shows it as the command does.
+    """The result of `fuzz`. It is truthy if the search passed. `print` shows it as the command does.
 
     Attributes:
         target: What was searched: the `protocol`, the names in `keep` and `ignore`, and `lose_state`.
@@ -73,10 +73,12 @@ class FuzzResult(HasVerdict, Displayable):
         failures: For a service, an entry for each distinct cause of failure. It has the `cause` with its
             `property`, the `scenario` that shows it, its `findings`, the number of test `cases`, and the
             `file` or None. The first is also the `counterexample`, and `findings` has one for each.
-        coverage: For a service, the number of distinct `requests`, of the faults at them that were `planned`
-            and `tried`, and of `random` scenarios. `unguaranteed` counts the test cases with violations that
-            do not count, `examples` has a scenario for each of its keys, and `exceptions` counts the
-            cases with other exceptions than programming errors. None for a model.
+        coverage: How thoroughly a service was tested, or None for any other protocol. `requests` is the
+            number of distinct requests that the service sent. `planned` and `tried` count the faults to
+            inject at those requests, and `random` counts the random scenarios. `unguaranteed` counts the test
+            cases with violations that the service does not guarantee to prevent, and `examples` has a
+            scenario for each of its keys. `exceptions` counts the test cases with an exception that is not a
+            programming error.
 
     Example:
         >>> import leadersim
@@ -122,9 +124,10 @@ class FuzzResult(HasVerdict, Displayable):
         """The verdict: "fail" with a counterexample, and otherwise "inconclusive" or "pass".
 
         A search passes only if it reached its limit, ran at least 100 test cases and saw a failover, and ran
-        every scenario that it was given and every counterexample in its corpus. For the clients of a
-        lock, the faults at each request and the tests of recovery take the place of the 100 test cases.
-        A declared guarantee that cannot be checked makes the search inconclusive.
+        every scenario that it was given and every counterexample in its corpus. A service that uses a lock
+        server does not need 100 test cases. Instead, the search must have injected the faults at each of its
+        requests and tested its recovery. A declared guarantee that cannot be checked makes the search
+        inconclusive.
         """
         is_safe = self.counterexample is None
         is_thorough = None if self._inconclusive_reason else True

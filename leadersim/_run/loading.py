@@ -56,7 +56,7 @@ def load(
     """Read and validate a scenario, or make a changed copy of one.
 
     Args:
-        scenario: A `Scenario`, the path of a YAML file, the name of a shipped scenario such as
+        scenario: A `Scenario`, the path of a YAML file, the name of a built-in scenario such as
             "leader-crash", or a mapping with the keys of a file. Paths in a file are relative to its
             directory.
         overrides: Values to change, by their path: `{"protocol.nodes": 7}`. Text is read as YAML, like the
@@ -66,7 +66,8 @@ def load(
         protocol: The name or the spec of a protocol to use instead of the file's. Parameters that it does not
             have are left out and listed in `Scenario.dropped`.
         trusted: Pass False for a file from an untrusted source. The scenario may then not import modules or
-            read files outside its directory. A list such as `["mine:SPEC"]` allows only those exceptions.
+            read files outside its directory. Pass a list such as `["mine:SPEC"]` to allow only what is
+            listed.
 
     Returns:
         The validated scenario.
@@ -74,7 +75,8 @@ def load(
     Raises:
         ScenarioError: The file is unreadable or invalid. The error has one `Problem` for each mistake, in
             the order of the file.
-        UserError: An argument is invalid, or another spec has replaced the one that `scenario` was made from.
+        UserError: An argument is invalid, or `scenario` was built from a `ProtocolSpec` that has since been
+            replaced by another of the same name.
 
     Example:
         >>> import leadersim

@@ -45,7 +45,11 @@ class Parameters:
 
     nodes: int = parameter(3, "count", "Number of contenders.", minimum=1)
     ttl: int = parameter(
-        30 * SECOND, "duration", "Duration of a lease. It is renewed after a third.", minimum=MS, kind="lease"
+        30 * SECOND,
+        "duration",
+        "Duration of a lease. The holder renews it after a third of this time.",
+        minimum=MS,
+        kind="lease",
     )
     poll_interval: int = parameter(
         SECOND, "duration", "Interval between a waiting contender's requests.", minimum=MS, kind="poll"

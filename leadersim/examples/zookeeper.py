@@ -46,7 +46,11 @@ class Parameters:
 
     nodes: int = parameter(3, "count", "Number of clients.", minimum=1)
     session_timeout: int = parameter(
-        10 * SECOND, "duration", "A session expires after this much silence.", minimum=MS, kind="lease"
+        10 * SECOND,
+        "duration",
+        "A session expires if the server hears nothing from its client for this long.",
+        minimum=MS,
+        kind="lease",
     )
     tick_time: int = parameter(
         2 * SECOND, "duration", "Interval at which the server expires sessions.", minimum=MS, kind="tick"

@@ -72,9 +72,10 @@ class Host(Protocol):
 
     @property
     def instance_id(self) -> int:
-        """A number below 2**51 that differs widely between the processes of this node, and has no order.
+        """An arbitrary number below 2**51 that changes widely, up or down, each time the process restarts.
 
-        Count from it for IDs that must not recur after a restart. The clock starts again at a boot.
+        Use it as the start of a counter if your IDs must stay unique across restarts. `now` is not suitable
+        for that, because it starts again when the machine reboots.
         """
 
     def send(self, to: NodeId, message: object) -> None:
@@ -102,8 +103,8 @@ class Host(Protocol):
         Args:
             name: The name, which appears in traces. The view of the cluster in `play` and in reports shows
                 the time left on a timer that is named "election" or "lease end".
-            callback: Called when the timer fires. An existing timer keeps its first callback, and
-                refuses another function.
+            callback: Called when the timer fires. If the timer already exists, it keeps its original
+                callback, and passing a different function is an error.
         """
 
     def now(self) -> int:
@@ -115,8 +116,8 @@ class Host(Protocol):
     def exit(self, reason: str) -> None:
         """End this process when the current handler returns. It stops leading at once.
 
-        Messages that it has sent still travel, unless they wait for the disk. It is restarted according to
-        `ProtocolSpec.restart`, unless it was asked to `Stop`.
+        Messages that it has already sent stay in flight, except those still waiting for a disk write. The
+        process is restarted according to `ProtocolSpec.restart`, unless it was asked to `Stop`.
 
         Args:
             reason: A short explanation for the trace, such as "leader election lost".
@@ -141,7 +142,8 @@ class Host(Protocol):
     def release(self, reason: str = "released") -> None:
         """Report that this node gives up its lock on purpose. Call this in place of `follow`.
 
-        The wait for the next holder is then no leader change, and no outage unless that holder is overdue.
+        leadersim then does not count the next acquisition as a leader change. It also does not count the wait
+        for the next holder as an outage, unless the wait is unusually long.
 
         Args:
             reason: A short explanation for the trace.
@@ -176,20 +178,21 @@ class Host(Protocol):
         """
 
     def narrate(self, sentence: str, /, **values: object) -> None:
-        """Record a step that this process takes now, and why, for `leadersim explain` to tell.
+        """Record what this process is doing and why, so that `leadersim explain` can show it.
 
-        Only a full trace keeps it, and it changes nothing in the run. Call it before the `lead` or `follow`
-        that it explains. Steps that differ only in their node or in numbers are told once, with their count.
-        A step whose only slot and value is `lasts_ns` is always kept, and is shown within an outage.
+        This does not affect the run, and is normally recorded only at trace level `full`. Call it before the
+        `lead` or `follow` that it explains. Steps that differ only in their node or their numbers are shown
+        once, with a count. As an exception, a step whose only placeholder and value is `lasts_ns` is recorded
+        at every trace level, and is shown in the description of an outage.
 
         Args:
-            sentence: A constant text in the past tense, without the node as its subject, and with a slot
-                for each value to show: "heard nothing from {leader} for {silence_ns}".
-            **values: Texts, such as the names of nodes, numbers, or lists of texts. A name that ends in
-                `_ns` is a duration in nanoseconds. `lasts_ns` is how long the effect of the step lasts, as
-                with a back-off, or None for until the next election. A step from before an incident is told
-                if its effect reaches into it. `session` fills the slot `{client}` with the client that the
-                note "session_granted" names.
+            sentence: A constant text in the past tense, without the node as its subject, and with a
+                placeholder for each value to show: "heard nothing from {leader} for {silence_ns}".
+            **values: Texts, such as the names of nodes, numbers, or lists of texts. A name that ends in `_ns`
+                is a duration in nanoseconds. `lasts_ns` is how long the effect of the step lasts, as with a
+                back-off, or None for until the next election. A step from before an incident is shown if its
+                effect lasts into the incident. If you pass `session`, the placeholder `{client}` is filled
+                with that session's client, as reported by the note "session_granted".
         """
 
     @property
@@ -336,19 +339,20 @@ class KeepsLog(Protocol):
 
     @property
     def log(self) -> ReplicatedLog:
-        """The log. A leader whose clients use the log counts as serving from its first commit."""
+        """The log. If clients write to it, a new leader counts as available only after its first commit."""
 
 
 class SupportsLeads(Protocol):
     """A process that can check whether it still leads, as an application would before it acts.
 
     Without this method, a process leads from its call of `Host.lead` until its call of `Host.follow`. With
-    it, a leader that fails the check has no part in split brain. It may be asked after any step.
-    The invariants always go by the calls, so exclusive leadership needs a bound on pauses even with it.
+    it, a leader does not count towards split brain while its check fails. The simulator may call the method
+    after any step. The invariants ignore it and use only the calls to `Host.lead` and `Host.follow`, so a
+    protocol that guarantees exclusive leadership must still assume a bound on pauses.
     """
 
     def leads(self) -> int | None:
-        """Return the term in which the process leads, judged by its local clock, or None.
+        """Return the term in which the process leads according to its local clock, or None.
 
         A process may also answer True or False, which it must do if it has no terms.
         """
@@ -434,7 +438,7 @@ class PreloadableStorage(Storage, Protocol):
 
 @runtime_checkable
 class WipeableStorage(Storage, Protocol):
-    """A disk image whose loss leaves less than a node has at its first start, such as no list of members.
+    """A disk image that differs after a wipe from that of a new node, for example by having no member list.
 
     Without this method, the fault `wipe` gives the node a new image from `Role.storage`.
     """

@@ -28,8 +28,9 @@ def message(cls: type[T]) -> type[T]:
     "request vote". It is a class attribute without an annotation, or a property if it depends on the
     content. Without one, the name of the class is put into words.
 
-    A leader that loses its role for no visible reason is timed from its last contact with its servers. An
-    error reply, or a ping that only tests a connection, may set `is_contact` to False in the same way.
+    If a leader loses its role without an obvious fault, the election time is counted from its last contact
+    with its servers. Set the class attribute `is_contact = False` on messages that should not count as
+    contact, such as error replies or pings that only test a connection.
 
     Args:
         cls: A class with annotated fields.
@@ -240,8 +241,8 @@ class Stop:
     """Request to shut down gracefully (SIGTERM).
 
     A process that does nothing on SIGTERM must have no handler for this class. It then ends at once, the user
-    is told so, and the failover does not count as a planned handover. A process that shuts down in order
-    but does not hand over its leadership has a handler, and the attribute `hands_over = False`.
+    is told so, and the failover does not count as a planned handover. If a process shuts down gracefully but
+    does not hand over its leadership, give it a handler and the attribute `hands_over = False`.
 
     Attributes:
         done: The function that the process calls when it is ready to exit. `Host.exit` does the same.

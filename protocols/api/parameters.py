@@ -40,27 +40,32 @@ def parameter(
         choices: The values that a text may have. A scenario with another value is refused, even with
             `unsafe: true`. To accept any text, and only give examples, include "" among them. If "true" is
             one of them, a scenario may write `true` and `false` without quotes.
-        kind: The role of the parameter. `show` lists parameters with a kind first, and `explain` derives
-            its mitigations from it. If no parameter of a protocol has a kind, it halves and doubles every
-            duration instead, and reports the cost as unknown. A scenario's `timeout` sets the first "lease",
-            or else "election_timeout", and scales the deadlines, intervals and ticks with it.
+        kind: What the parameter does in the protocol. `leadersim show` lists parameters that have a kind
+            first. `explain` uses the kind to decide how to change the parameter when it looks for a fix, as
+            listed below. If no parameter has a kind, `explain` halves and doubles every duration instead, and
+            reports the cost as unknown. A scenario's `timeout` sets the first "lease" parameter, or else the
+            first "election_timeout", and scales the deadlines, intervals and ticks in proportion.
 
-            - "lease": the duration of a lease or session. It is halved and doubled.
-            - "election_timeout": the silence after which an election starts. It is halved and doubled.
-            - "renew_deadline": how long a leader tries to renew before it steps down. It is halved.
-            - "renewal", "heartbeat", "poll": the interval at which a holder renews its lease, a leader
-              sends heartbeats, or a waiting contender asks again. It is halved.
-            - "timeout": any other limit on silence that can cost a leader its role. It is only lengthened.
-            - "pause_bound": the longest process pause to tolerate. It is raised to the scenario's pauses.
+            - "lease": the duration of a lease or session. `explain` tries half and double the value.
+            - "election_timeout": how long a node waits for the leader before it starts an election. `explain`
+              tries half and double the value.
+            - "renew_deadline": how long a leader tries to renew before it steps down. `explain` tries half
+              the value.
+            - "renewal", "heartbeat", "poll": the interval at which a holder renews its lease, a leader sends
+              heartbeats, or a waiting contender asks again. `explain` tries half the value.
+            - "timeout": any other timeout that can cost a leader its role. `explain` tries only longer
+              values.
+            - "pause_bound": the longest process pause to tolerate. `explain` raises it to cover the
+              scenario's pauses.
             - "validity": how a holder decides that its lease is still valid. See `mitigation`.
             - "safeguard": an optional protection, such as pre-vote. See `mitigation`.
-            - "tick": the unit in which other timeouts are counted. It is not changed.
+            - "tick": the unit in which other timeouts are counted. `explain` does not change it.
             - "hold_time": the time after which a leader resigns voluntarily. It is not a timeout.
-        mitigation: For a flag, a text or a safeguard, the value to try as a mitigation, as it is stored, and
-            its cost in words.
-        requires: The name of another parameter. This one has no effect while that one is 0 or false, and
-            a scenario that sets it then is refused. "name=value" requires a text to have that value, and
-            "not " in front reverses the condition.
+        mitigation: For a flag, a text or a safeguard, a pair of the value that `explain` should try as a fix
+            (as it is stored) and a description of its cost.
+        requires: The name of another parameter. If that parameter is 0 or false, this parameter has no
+            effect, and a scenario that sets it is refused. "name=value" requires a text to have that value,
+            and "not " in front reverses the condition.
         internal: Whether only tests, presets and the fuzzer need the parameter. A scenario can set it, but
             `show` does not list it, and neither an editor nor an error message suggests it.
 

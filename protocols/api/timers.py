@@ -13,10 +13,10 @@ Timers = dict[str, int | tuple[int, ...]]
 
 
 def scale_timers(parameters: Any, timeout_ns: int) -> Timers:
-    """Return the timers with which a leader may be replaced after a silence of `timeout_ns`.
+    """Scale a protocol's timers so that a leader may be replaced after being silent for `timeout_ns`.
 
-    The main timer is the first parameter of the kind "lease", or else "election_timeout". It, or its lower
-    end, becomes the timeout. The other timers keep their ratios to it.
+    The main timer is the first parameter of the kind "lease", or else "election_timeout". It is set to
+    `timeout_ns`, or starts at `timeout_ns` if it is a range. The other timers are scaled in proportion.
 
     Args:
         parameters: An instance of a protocol's parameters dataclass, whose timers give the ratios.

@@ -97,8 +97,8 @@ class LockServerParameters:
     request_timeout: int = parameter(
         SECOND,
         "duration",
-        "How long a contender waits for a reply before it treats the request as failed. "
-        "A `timeout` raises it to a quarter of itself.",
+        "How long a contender waits for a reply before it treats the request as failed. If you set the "
+        "protocol's `timeout`, this is raised to at least a quarter of that value.",
         1,
     )
     poll_interval: int = parameter(

@@ -24,7 +24,12 @@ IDENTITIES = 1 << 48
 class RingParameters:
     """The settings of a ring."""
 
-    nodes: int = parameter(5, "count", "Number of members; each sends to the next, the last to the first.", 1)
+    nodes: int = parameter(
+        5,
+        "count",
+        "Number of members. Each sends to the next one in the ring, and the last sends to the first.",
+        1,
+    )
     heartbeat_interval: int = parameter(
         100 * MS,
         "duration",

@@ -84,8 +84,8 @@ class DatabaseRowParameters:
     request_timeout: int = parameter(
         SECOND,
         "duration",
-        "How long a contender waits for a statement's result before it treats the statement as failed. "
-        "A `timeout` raises it to a quarter of itself.",
+        "How long a contender waits for a statement's result before it treats the statement as failed. If "
+        "you set the protocol's `timeout`, this is raised to at least a quarter of that value.",
         1,
     )
     rate_bound: float = rate_bound_parameter()

@@ -84,16 +84,16 @@ class KubernetesParameters:
     retry_period: int = parameter(
         2 * SECOND,
         "duration",
-        "Interval between attempts to renew the Lease (RetryPeriod). Attempts to acquire it are 1 to 2.2 "
-        "times as far apart.",
+        "Interval between attempts to renew the Lease (RetryPeriod). A waiting contender tries to acquire "
+        "the Lease at random intervals of 1 to 2.2 times this value.",
         1,
         kind="renewal",
     )
     request_timeout: int = parameter(
         0,
         "duration",
-        "How long a contender waits for a reply (Timeout in rest.Config). 0 derives it as the program of the "
-        "preset does, which by default is half of renew_deadline but at least 1 s.",
+        "How long a contender waits for a reply (Timeout in rest.Config). With 0, it is derived as in the "
+        "program that the preset models. By default that gives half of renew_deadline but at least 1 s.",
         0,
     )
     timeout_rule: str = parameter(
@@ -138,8 +138,8 @@ class KubernetesParameters:
     identities: str = parameter(
         "",
         "text",
-        "Comma-separated fixed identities of the contenders, which must be distinct. A contender that has "
-        "none in the list generates a new identity at each start.",
+        "Comma-separated fixed identities of the contenders, which must be distinct. A contender that is "
+        "not covered by the list generates a new identity at each start.",
     )
     is_leader: str = parameter(
         "callbacks",

@@ -102,7 +102,8 @@ class ShedLockParameters:
     unlock: str = parameter(
         "own",
         "text",
-        "Which lock a finished job releases: only its own, or any, even that of a later run (a plain DEL).",
+        "Which lock a finished job releases: only its own (own), or whichever lock is present, even if a "
+        "later run holds it (any, as with a plain DEL).",
         choices=("own", "any"),
         kind="safeguard",
         mitigation=("own", "each release has to check who holds the lock"),
@@ -340,7 +341,7 @@ PRESETS = (
 SPEC = ProtocolSpec(
     name="shedlock",
     deviations_of="shedlock",
-    summary="A lock around a scheduled job that is never renewed: ShedLock, or SET NX EX in Redis",
+    summary="A lock that guards a scheduled job and is never renewed: ShedLock, or SET NX EX in Redis",
     parameters=ShedLockParameters,
     roles=(contender_role(Scheduler), server_role(LockDatabase)),
     check=check,

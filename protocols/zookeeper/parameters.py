@@ -117,7 +117,8 @@ class EnsembleParameters:
     cold_step: tuple[int, int] = parameter(
         (12 * MS, 32 * MS),
         "duration_range",
-        "Replaces warm_step the first time that a process becomes the leader, when that code is still cold.",
+        "Used instead of warm_step the first time that a process becomes the leader, when its code has not "
+        "yet warmed up.",
         internal=True,
     )
 

@@ -111,7 +111,7 @@ class Members(Fault):
     at_once = True
     command = api.ChangeMembers
     enabled_by = "membership"
-    members: _Membership = Field(description="the change")
+    members: _Membership = Field(description="the members to add, promote or remove")
 
     @model_validator(mode="after")
     def _changes_something(self) -> Self:
@@ -162,11 +162,12 @@ class Members(Fault):
 
 
 class DeleteLock(Fault):
-    """Delete the lock of a contender from its store: the znode, the key, the row or the Lease.
+    """Delete a contender's lock from the lock service: the znode, the key, the row or the Lease.
 
-    Where waiting contenders have a znode or key of their own, this deletes their place in the queue. A
-    lock that all share is deleted if it names one of the targets. By itself, `leader` means whoever has the
-    lock in the store, dead or alive. For a real program, it means the copy that led last.
+    If each contender has its own znode or key, targeting a waiting contender deletes its place in the queue.
+    If all contenders share one lock, it is deleted only if one of the targets holds it. `delete_lock: leader`
+    targets the holder that the lock service has on record, even if that node has crashed. For a real program,
+    it targets the copy that was leader most recently.
     """
 
     example = "{at: 10s, delete_lock: leader}"
@@ -176,7 +177,7 @@ class DeleteLock(Fault):
     waits_for_leader = False
     delete_lock: Targets = Field(description="contenders whose lock, or place in the queue, is deleted")
     key: str = Field(
-        "", description="for a service of your own that has several keys: how the name of its lock begins"
+        "", description="if your own service stores several keys, the prefix of the key that is its lock"
     )
 
     @classmethod

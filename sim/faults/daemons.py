@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 DaemonKey = Annotated[
     str | None,
-    Field(description="the only program to hit, if a node runs several, such as patroni (default: all)"),
+    Field(description="if a node runs several programs, the one to affect, such as patroni (default: all)"),
 ]
 
 

@@ -235,10 +235,11 @@ class ClockFault(Fault):
 
 
 class Drift(Fault):
-    """Make the clocks drift apart, or make that of a `node` run fast or slow.
+    """Make all clocks drift apart, or make the clock of one `node` run fast or slow.
 
-    Without `node`, it is the worst case for split brain, as in `clocks.drift`: the clock of whoever leads is
-    slow by this much, and those of the other contenders and the servers are fast.
+    Without `node`, the clocks drift in the direction that makes split brain most likely, as with
+    `clocks.drift`. The current leader's clock runs slow by this much, and the clocks of the other contenders
+    and the servers run fast.
     """
 
     example = "{at: 10s, drift: 5%, for: 5s}"
@@ -246,7 +247,9 @@ class Drift(Fault):
     category = "clock"
     acts_on = "rate"
     hits_machine = True
-    drift: RateError = Field(description="the bound; with `node`, the rate error: 5% is fast and -5% is slow")
+    drift: RateError = Field(
+        description="how fast or slow the clocks run; with `node`, 5% is fast and -5% is slow"
+    )
     node: Targets | None = Field(None, description="only the clocks of these nodes")
     for_: FaultDuration | None = Field(None, alias="for", description="the duration (default: unlimited)")
 

@@ -151,12 +151,12 @@ class Isolate(Fault):
     hits_machine = True
     isolate: Targets = Field(description="nodes that are isolated")
     direction: Literal["both", "in", "out"] = Field(
-        "both", description="in: they receive nothing; out: nothing that they send arrives"
+        "both", description="in: the nodes receive nothing; out: nothing that they send arrives"
     )
     silent_after: PositiveDuration | None = Field(
         None,
-        description="time until the other direction is cut too, as TCP stops sending without "
-        "acknowledgements",
+        description="cut the other direction too after this long, to imitate TCP, which stops sending "
+        "when it gets no acknowledgements",
     )
     mode: Mode = "drop"
 
@@ -270,7 +270,7 @@ class Ring(Fault):
     category = "partition"
     acts_on = NETWORK
     heals = True
-    ring: Literal[True] = Field(description="true")
+    ring: Literal[True] = Field(description="always true, since this fault has no targets")
     mode: Mode = "drop"
 
     def describe_event(self, on: ActiveFault) -> str:
@@ -350,16 +350,18 @@ class Flap(Fault):
 
 
 class _Degrading(LinkChanges):
-    """The links to degrade, and the properties that they have meanwhile."""
+    """The links to degrade, and their properties while the fault lasts."""
 
     from_: Targets = Field(
         "all",
         alias="from",
         validate_default=True,
-        description="links from these (default all, including clients and stores)",
+        description="links from these nodes (default all, including clients and stores)",
     )
     to: Targets = Field(
-        "all", validate_default=True, description="links to these (default all, including clients and stores)"
+        "all",
+        validate_default=True,
+        description="links to these nodes (default all, including clients and stores)",
     )
     message: ClassName | None = Field(None, description="affect only this message type, such as request_vote")
 
@@ -675,13 +677,13 @@ class ResetConnections(Fault):
 
 
 class Heal(Fault):
-    """End all faults of the network. It restarts no process, and corrects no clock."""
+    """End all network faults. This does not restart processes or correct clocks."""
 
     example = "{at: 10s, heal: all}"
     noun = "network repair"
     category = "heal"
     at_once = True
-    heal: Literal["all"] = Field(description="all")
+    heal: Literal["all"] = Field(description="always all, since faults cannot be healed one by one")
 
     def describe_event(self, on: ActiveFault) -> str:
         """Return a clause without names, since the fault has no targets."""

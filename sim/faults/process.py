@@ -35,7 +35,7 @@ RestartAfter = Annotated[
 class Crash(ProcessFault):
     """Kill the process (SIGKILL). Its machine stays up, and closes its connections.
 
-    Unsynced writes are lost. After `for`, the process restarts from its disk.
+    Unsynced writes are lost. If you set `for`, the process then restarts with the data on its disk.
     """
 
     example = "{at: 10s, crash: leader, for: 5s}"
@@ -61,10 +61,10 @@ class Crash(ProcessFault):
 
 
 class PowerOff(Fault):
-    """Make the machine die, as a power failure or a kernel panic does. Its peers hear nothing.
+    """Turn the machine off, as a power failure or kernel panic does. Its peers are not notified.
 
-    Unsynced writes are lost. After `for`, the machine restarts, and the process from its disk. Its
-    monotonic clock then starts from 0 again.
+    Unsynced writes are lost. If you set `for`, the machine then reboots, and the process restarts with the
+    data on its disk. The monotonic clock starts from 0 again.
     """
 
     example = "{at: 10s, power_off: leader, for: 5s}"
@@ -87,8 +87,9 @@ class PowerOff(Fault):
 class Wipe(Fault):
     """Kill the process and erase its disk, as when a volume or a data directory is lost.
 
-    After `for`, the process restarts with its configuration and no data. A process that is already down
-    restarts when the fault that ended it says so, unless this one has a `for` that ends later.
+    If you set `for`, the process then restarts with its configuration but no data. If another fault has
+    already stopped the process, it restarts when that fault ends, or when this fault's `for` ends if that is
+    later.
     """
 
     example = "{at: 10s, wipe: leader, for: 5s}"
@@ -148,8 +149,9 @@ def _hands_over(process: api.Process) -> bool:
 class Stop(ProcessFault):
     """Shut the process down gracefully (SIGTERM).
 
-    The process does what the real program does, such as releasing its lock. If that is nothing, the run says
-    so, and counts a failover instead of a handover. After `for`, the process restarts from its disk.
+    The process does what the real program does, such as releasing its lock. If the real program just exits,
+    leadersim tells you, and counts the leader change as a failover instead of a planned handover. If you set
+    `for`, the process then restarts with the data on its disk.
     """
 
     example = "{at: 10s, stop: leader, for: 5s}"
@@ -275,7 +277,8 @@ class Pause(ProcessFault):
 class Freeze(Fault):
     """Freeze the whole machine, as the migration of a virtual machine does. Nothing answers.
 
-    Its clocks show the elapsed time afterwards, and it then handles queued messages and expired timers.
+    When the machine resumes, its clocks include the time for which it was frozen. The process then handles
+    queued messages and expired timers.
     """
 
     example = "{at: 10s, freeze: leader, for: 5s}"
@@ -324,7 +327,7 @@ class Slow(Fault):
     category = "slow"
     acts_on = "speed"
     slow: Targets = Field(description="nodes that are slowed down")
-    factor: Factor = Field(description="the factor on the time per message, such as 10x")
+    factor: Factor = Field(description="how many times longer each message takes, such as 10x")
     for_: RequiredDuration
 
     def describe_event(self, on: ActiveFault) -> str:

@@ -31,7 +31,8 @@ class Lose(Fault):
     category = "partition"
     heals = True
     lose: Literal["request", "reply"] = Field(
-        description="request: it never reaches the server; reply: the server executes it, and answers in vain"
+        description="request: it never reaches the server; reply: the server executes the request, but "
+        "its reply is lost"
     )
     isolate_for: PositiveDuration | None = Field(
         None, description="after the reset, the sender reaches no other node for this long"

@@ -335,7 +335,7 @@ class ReadLease(Invariant):
 
 @dataclass
 class StaleWrite(Invariant):
-    """A resource accepts no write of a lower term after a leader of a higher term has written or read.
+    """An external store accepts no write from a former leader once a newer leader has read or written there.
 
     A violation means that a deposed leader is still writing (Kleppmann, "How to do distributed locking",
     2016). Only what the resource accepted matters, not what the nodes believed or whether the resource is
@@ -371,7 +371,7 @@ class StaleWrite(Invariant):
 
 @dataclass
 class Fencing(Invariant):
-    """The fencing tokens that a fenced resource accepts never decrease, even across its restarts.
+    """The fencing tokens that a fenced store accepts never decrease, even if the store restarts.
 
     The resource must keep its highest token on disk (Kleppmann, "How to do distributed locking", 2016;
     sequencers in Chubby, OSDI 2006, §2.4). `stale_write` detects the anomaly, whereas this checks the

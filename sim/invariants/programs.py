@@ -6,7 +6,7 @@ from sim.invariants.base import Invariant
 
 
 class UncaughtException(Invariant):
-    """No thread or task of a hosted program ends with or reports a built-in exception other than OSError.
+    """The program under test never reports, or fails to catch, a built-in exception other than OSError.
 
     Such an exception is a programming error. A library's own exception, an `OSError` or an explicit exit is
     not, because that is how many programs give up the leadership (docs/guides/service.md).

@@ -49,17 +49,18 @@ OPT_IN: tuple[type[Invariant], ...] = (
 CHECKED_ELSEWHERE = {
     "convergence": "A leader is serving soon after all faults are healed (`liveness`).",
     "progress": "Every contender can still become leader after all faults (`liveness: each_must_lead`).",
-    "lasting_split": "No split brain remains long after all faults are healed.",
-    "left_behind": "Every member has all committed entries long after all faults are healed.",
-    "unfinished_change": "No membership change is still in progress long after all faults are healed.",
+    "lasting_split": "Once all faults are healed, any split brain eventually ends.",
+    "left_behind": "Once all faults are healed, every member eventually has all committed entries.",
+    "unfinished_change": "Once all faults are healed, any membership change eventually finishes.",
     "step_down": "An isolated leader steps down (`liveness: isolate`), if the protocol guarantees that.",
     "stability": "The leader does not change while the cluster is quiescent (`liveness: steady`).",
     "exclusive_work": "The functions in a service's `writes` run on one node at a time, or are fenced.",
-    "leader_writes": "Only the latest leader of a service sends writes, except to set the store up.",
+    "leader_writes": "Only the latest leader of a service sends writes, except to initialise the store.",
     "linearizability": (
         "The client history is linearizable: each operation appears to take effect at one instant between "
-        "its call and its return (Herlihy and Wing, 1990). `fuzz` checks it where it is guaranteed. A run "
-        "finds stale reads, and checks the rest only with `expect: {violations.linearizability: 0}`."
+        "its call and its return (Herlihy and Wing, 1990). `fuzz` checks this for protocols that guarantee "
+        "it. An ordinary run looks only for stale reads, unless you add `expect: "
+        "{violations.linearizability: 0}`."
     ),
 }
 """The properties that `sim.cluster.liveness`, hosted services and the analysis (linearizability) check."""

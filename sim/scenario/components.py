@@ -42,7 +42,10 @@ NODES_MAX = 1000
 COUNT_MAX = 10**6
 INTERVALS_MAX = 10**9
 """The largest ratio of a run's duration to an interval parameter. Beyond it, a run would take days."""
-TIMEOUT_DOC = "The silence after which a leader may be replaced. It sets the timers that are not given."
+TIMEOUT_DOC = (
+    "How long a leader may be silent before it can be replaced. Timers that you do not set are derived "
+    "from this value."
+)
 
 
 Kind = Literal["protocol", "workload"]

@@ -104,7 +104,9 @@ class RandomWalk(Model):
 
     step_ppb: RateBound = Field(alias="step", description="size of one step")
     every_ns: PositiveDuration = Field(alias="every", description="interval between steps")
-    limit_ppb: RateBound = Field(alias="limit", description="limit of the walk in either direction")
+    limit_ppb: RateBound = Field(
+        alias="limit", description="the furthest that the rate error can move in either direction"
+    )
 
 
 class Piece(Model):
@@ -153,13 +155,14 @@ class Ntp(Model):
 
 
 class Clocks(Model):
-    """The nodes' clocks. A rate error affects timers and the wall clock; an offset only the wall clock."""
+    """The nodes' clocks. Drift affects timers and the wall clock; an offset affects only the wall clock."""
 
     drift: Annotated[Drift, Syntax(_read_drift, _RATE_ERRORS.schema)] = Field(
         "0ppm",
         validate_default=True,
-        description="a bound such as 1%, by which a leader's clock is slow and those of the other contenders "
-        "and the servers are fast; or a distribution of rate errors; or {n1: -100ppm, clients: ...}",
+        description="how fast or slow the clocks run; with 1%, the leader's clock is 1% slow and the "
+        "clocks of the other contenders and the servers are 1% fast; you can also give a "
+        "distribution, or a value for each node, as in {n1: -100ppm, clients: ...}",
     )
     offset: Annotated[Mapping[str, Distribution], ConvertAfterValidation(_Offsets, _list_by_node)] = Field(
         "0s", validate_default=True, description="initial offset of all wall clocks, or {n1: -2s, ...}"

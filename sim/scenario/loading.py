@@ -479,12 +479,12 @@ def names() -> dict[str, FilePath]:
 
 
 def find(paths: str | FilePath | Sequence[str | FilePath]) -> list[FilePath]:
-    """Resolve files, directories and names of shipped scenarios to scenario files.
+    """Resolve files, directories and names of built-in scenarios to scenario files.
 
     Args:
         paths: One or several. Each is a file, a directory (searched recursively for `.yaml` and `.yml`
-            files), or a shipped scenario or folder: `basics/leader-crash`, `leader-crash` or `basics`.
-            Text that begins with `./` or ends with `/` is never the name of a shipped one.
+            files), or a built-in scenario or folder: `basics/leader-crash`, `leader-crash` or `basics`. Text
+            that begins with `./` or ends with `/` is always treated as a path.
 
     Returns:
         The files in the order of `paths`, without duplicates. Those of a directory are sorted.

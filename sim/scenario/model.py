@@ -43,7 +43,7 @@ INITIAL_ENTRIES_MAX = 10_000_000
 
 
 class Liveness(Model):
-    """A liveness check: all faults are healed, every process runs, and a leader must serve by a deadline."""
+    """A recovery test, which heals all faults and then requires a leader to serve clients by a deadline."""
 
     within_ns: PositiveDuration = Field(
         alias="within", description="deadline for a leader to serve, counted from heal_at + settle"
@@ -54,7 +54,8 @@ class Liveness(Model):
     settle_ns: Duration = Field(
         0,
         alias="settle",
-        description="delay from heal_at until `within`, `crash` and `isolate` apply (default 0s)",
+        description="how long to wait after heal_at before `crash` and `isolate` take effect and the "
+        "`within` deadline starts counting (default 0s)",
     )
     steady_ns: PositiveDuration | None = Field(
         None,
@@ -94,17 +95,21 @@ class Initial(Model):
 class MustTolerate(Model):
     """Limits within which the protocol must be safe, even if they exceed its own assumptions.
 
-    A violation within these limits fails the run. It is beyond the assumptions only if the run exceeded
-    both the limit given here and the protocol's assumption.
+    Normally, leadersim does not blame the protocol for a violation if the run broke one of the protocol's
+    assumptions, such as its bound on pauses. With `must_tolerate: {pause: 30s}`, a violation after a pause of
+    up to 30 s still fails the run. It is excused only if the run exceeded both this limit and the protocol's
+    own.
     """
 
     clock_rate_ppb: RateBound | None = Field(None, alias="clock_rate", description="maximum clock rate error")
     clock_error_ns: Duration | None = Field(
-        None, alias="clock_error", description="maximum offset of a wall clock from true time"
+        None, alias="clock_error", description="maximum offset of a wall clock from simulation time"
     )
     pause_ns: Duration | None = Field(None, alias="pause", description="maximum process pause")
     delay_ns: Duration | None = Field(None, alias="delay", description="maximum message delay")
-    lost_state: bool = Field(False, description="whether a wiped disk or a deleted lock must do no harm")
+    lost_state: bool = Field(
+        False, description="whether the protocol must stay safe after a disk is wiped or a lock is deleted"
+    )
 
 
 class File(NamedTuple):
@@ -124,12 +129,13 @@ class Scenario(Model):
 
     You can also pass computed values, here and in the arguments `overrides` and `vary`:
 
-    - A float has the unit of the result tables: seconds (up to a day), a fraction such as 0.05 for 5%, or
-      events per second. An integer other than 0 still needs a unit, since 150 could mean milliseconds.
+    - A float is read in the same unit as the result tables use: seconds (up to a day), a fraction such as
+      0.05 for 5%, or events per second. An integer other than 0 still needs a unit, since 150 could mean
+      milliseconds.
     - A timedelta of Python, numpy or pandas is a duration.
     - A frozen scipy distribution, or `{"empirical": samples}`, is a distribution of seconds, for example for
       a latency. It is approximated by a histogram with an edge at each percentile, and more in the tail.
-    - A `ProtocolSpec` stands for its name, under which it is registered.
+    - A `ProtocolSpec` can be passed in place of a protocol name. It is then registered under its own name.
 
     Attributes:
         schema_version: The version of the format.
@@ -137,7 +143,7 @@ class Scenario(Model):
         title: A heading in free text, or "" if there is none.
         description: What happens in the scenario, and what it demonstrates.
         start_ns: The time of day at which a run starts, in nanoseconds since midnight, or None.
-        warm_up: How long the cluster runs before the time 0, in nanoseconds, or "auto".
+        warm_up: How long the cluster runs before time 0 to elect its first leader, in nanoseconds, or "auto".
         duration_ns: The simulated duration of a run, without the warm-up.
         seed: The default seed.
         protocol: The protocol's `name` and `parameters`.
@@ -156,7 +162,8 @@ class Scenario(Model):
         client_timeout_ns: How long a write may wait before the cluster counts as unavailable.
         tie_break: The order of simultaneous events, "fifo" or "seeded".
         must_tolerate: Limits on clock error, pauses and delays within which the protocol must be safe.
-        accept: The names of the known deviations of the model despite which a run may pass.
+        accept: The names of the known limitations of the model that you accept. They then do not make a run
+            inconclusive.
         preconditions: Conditions on metrics. If one does not hold, the run is inconclusive.
         expect: Conditions on metrics. If one does not hold, the run fails.
 
@@ -180,7 +187,7 @@ class Scenario(Model):
     schema_version: int = Field(
         VERSION,
         alias="schema",
-        description="version of the file format; with 2, there is no warm-up by default",
+        description="version of the file format; version 2 has no warm-up by default",
         json_schema_extra={"enum": [OLDEST_VERSION, VERSION]},
     )
     name: str = Field(
@@ -192,13 +199,15 @@ class Scenario(Model):
     title: str = Field("", description="a heading for results: one line of free text")
     description: str = Field("", description="what happens in the scenario, and what it demonstrates")
     start_ns: Start | None = Field(
-        None, alias="start", description="time of day at which the run starts; allows times such as 14:01:20"
+        None,
+        alias="start",
+        description="time of day at which the run starts, so that you can write times such as 14:01:20",
     )
     warm_up: WarmUpLength = Field(
         default_factory=int,  # the loader replaces it if `warms_up_by_default`
-        description="time to elect a first leader before 0s, from which faults, duration and availability "
-        "count; auto suits it to the protocol, and varies it from seed to seed (default: auto in most "
-        "scenarios with faults, and otherwise 0s)",
+        description="how long the cluster runs before time 0, so that it has a leader when faults and "
+        "measurements begin; auto chooses a length that suits the protocol and differs for "
+        "each seed (default: auto in most scenarios with faults, and otherwise 0s)",
     )
     duration_ns: PositiveDuration = Field(alias="duration", description="simulated duration of the run")
     seed: Annotated[int, Field(ge=0, lt=SEED_MAX + 1)] = Field(
@@ -226,7 +235,9 @@ class Scenario(Model):
         (), description="faults to inject; each has one timing and one action"
     )
     stop_when: Trigger | None = Field(
-        None, description="event that ends the run early; during split brain, one client_timeout later"
+        None,
+        description="event that ends the run early; if there is split brain at that moment, the run "
+        "continues for one more client_timeout",
     )
     stop_after_faults_ns: PositiveDuration | None = Field(
         None,
@@ -246,13 +257,17 @@ class Scenario(Model):
         {}, validate_default=True, description="limits within which the protocol must be safe"
     )
     accept: Accepted = Field(
-        (), description="known deviations of the model despite which a run may pass, such as [packet-loss]"
+        (),
+        description="known limitations of the model that should not make a run inconclusive, such as "
+        "[packet-loss]",
     )
     preconditions: Preconditions = Field(
         (), validate_default=True, description="conditions that must hold, or the run is inconclusive"
     )
     expect: Expect = Field(
-        {}, validate_default=True, description="conditions by metric that must hold, or the run fails"
+        {},
+        validate_default=True,
+        description="expectations on metrics, such as {failover_time: < 5s}; the run fails if one is not met",
     )
     _dropped: tuple[str, ...] = PrivateAttr(())
     _notices: tuple[str, ...] = PrivateAttr(())

@@ -72,15 +72,15 @@ class Bench:
 
     All processes are started at once. Disk writes complete immediately unless `stall_disk` is called.
 
-    The protocol's invariants are checked, and the method in which one is violated raises `AssertionError`.
-    No time passes unless the test sets the clocks of the `hosts`, so it must itself fire the timers of a
-    lease in their proper order.
+    The protocol's invariants are checked, and the method in which one is violated raises `AssertionError`. No
+    time passes unless the test sets the clocks of the `hosts`. When you test a lease, it is therefore up to
+    you to fire the timers in a realistic order.
 
     Args:
         spec: The protocol.
         parameters: An instance of its parameters class.
-        ignore: The properties whose violations raise nothing. A test needs this if it invents messages or
-            disks that no node has produced.
+        ignore: The properties whose violations should not raise an exception. A test needs this if it invents
+            messages or disks that no node has produced.
 
     Raises:
         ValueError: A name in `ignore` is not a property.

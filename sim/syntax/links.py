@@ -190,7 +190,8 @@ class _Regions(Model):
     """Nodes in regions, with measured round-trip times between them."""
 
     matrix: Annotated[RoundTrips, Syntax(_read_matrix, lambda: _MATRIX)] = Field(
-        description="round-trip times: a CSV file (from,to,rtt_ms, or a square), or {a: {b: 30ms}}"
+        description="round-trip times: a CSV file (with the columns from,to,rtt_ms, or a square matrix), "
+        "or {a: {b: 30ms}}"
     )
     place: dict[str, str] = Field(description="the region of each node, role, or `all`")
     jitter: DurationDistribution = Field(

@@ -66,8 +66,8 @@ class ClientParameters:
     loyal: bool = parameter(
         False,
         "flag",
-        "Each client stays with one server (the first with the first, and so on) and does not follow "
-        "redirects, as in Jepsen.",
+        "Each client stays with one server (the first client with the first server, and so on) and does "
+        "not follow redirects, as in Jepsen.",
     )
 
 

@@ -38,7 +38,9 @@ if TYPE_CHECKING:
 class Parameters:
     """The parameters of the config-updates workload."""
 
-    interval: int = parameter(500 * MS, "duration", "Time between two configurations.", 1)
+    interval: int = parameter(
+        500 * MS, "duration", "Interval at which the leader publishes a new configuration.", 1
+    )
     subscribers: int = parameter(3, "count", "Number of subscribers that receive each configuration.", 1)
     work: int = parameter(
         0,

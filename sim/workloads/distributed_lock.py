@@ -52,25 +52,25 @@ class Parameters:
     resign: bool = parameter(
         True,
         "flag",
-        "Release the lock after each critical section. Only the clients of a lock service can; with other "
-        "protocols, such as raft and kubernetes, the leader keeps the lock.",
+        "Release the lock after each critical section. This works only for clients of a lock service. With "
+        "other protocols, such as raft and kubernetes, the leader keeps the lock.",
     )
     notification_timeout: int = parameter(
         10_000 * MS,
         "duration",
-        "A lock that stays free for longer than this counts as a missed notification (missed_notifications). "
-        "After a release, the time that waiters need to poll is added. Must be longer than gap; set it above "
-        "the failover time.",
+        "A lock that stays free for longer than this counts as a missed notification "
+        "(missed_notifications). After a deliberate release, waiting nodes get extra time to poll for the "
+        "lock. Must be longer than gap; set it above the failover time.",
         1,
     )
     retry: int = parameter(
         300 * MS,
         "duration",
-        "Timeout after which a request to the resource is retried. Set it above the round-trip time.",
+        "Timeout after which a request to the external store is retried. Set it above the round-trip time.",
         1,
     )
     fenced: bool = parameter(
-        False, "flag", "The protected resource checks fencing tokens and rejects old lock holders."
+        False, "flag", "The external store checks fencing tokens and rejects old lock holders."
     )
 
 

@@ -51,7 +51,7 @@ class Parameters(ClientParameters):
         True,
         "flag",
         "A new leader asks the backend how many requests it has served in this window. Otherwise it counts "
-        "from zero, as a limiter does that keeps its count only in memory.",
+        "from zero, like a limiter that keeps its count only in memory.",
     )
     work: int = parameter(
         0,
@@ -264,7 +264,7 @@ def _attach(parameters: Parameters, world: World) -> dict[str, ExtraNode]:
 
 SPEC = WorkloadSpec(
     name="rate-limiter",
-    summary="the leader admits requests up to a limit; anomalies: admitted over it, refused below it",
+    summary="the leader admits requests up to a limit; anomalies: too many or too few admitted",
     parameters=Parameters,
     check=check,
     clients=name_clients,

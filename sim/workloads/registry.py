@@ -34,7 +34,7 @@ BUILT_IN: dict[str, dict[str, str]] = {
     },
     "job-scheduler": {
         "jobs_run_twice": "duplicate starts of a job that another leader had already started",
-        "jobs_missed": "jobs that never ran, or without job-scheduler, the runs that shedlock skipped",
+        "jobs_missed": "jobs that never ran; with shedlock and no job-scheduler workload, skipped job runs",
         "late_starts": "jobs that started more than late_after behind schedule, not counting their work",
         "late_start.max": "the longest time by which a job started behind schedule, not counting its work",
         "early_starts": "jobs that started more than late_after ahead of schedule",
@@ -54,8 +54,8 @@ BUILT_IN: dict[str, dict[str, str]] = {
         "staleness.max": "the longest wait of a subscriber for a newer configuration, beyond the interval",
     },
     "rate-limiter": {
-        "admitted_over_limit": "requests served that no single limiter with a true clock could have admitted",
-        "refused_below_limit": "requests refused although no window of true time can have been full",
+        "admitted_over_limit": "requests admitted beyond the limit, as measured by an accurate clock",
+        "refused_below_limit": "requests refused below the limit, as measured by an accurate clock",
     },
 }
 """The built-in workloads, each with the descriptions of its metrics `anomalies.<name>`.

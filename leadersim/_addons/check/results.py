@@ -48,7 +48,7 @@ UNREADABLE = ("unreadable-file", "value-unresolved")
 
 @dataclass(frozen=True, repr=False)
 class Check(HasVerdict):
-    """The findings and figures of the elections in some files. `print` shows them as the command does."""
+    """The result of `leadersim.check`. `print` shows them as the command does."""
 
     _files: ParsedFiles
     _assessments: Sequence[Assessment]
@@ -69,7 +69,8 @@ class Check(HasVerdict):
     def findings(self) -> list[FileFinding]:
         """The findings about the files, and then those about each election.
 
-        The `place` has the file, line and election. Those of the severity "detail" are not printed.
+        Each finding's `place` gives the file, line and election. `print` omits findings whose severity is
+        "detail".
         """
         of_elections = (finding for election in self._files.elections for finding in election.findings)
         return [*self._files.findings, *of_elections]
@@ -87,11 +88,11 @@ class Check(HasVerdict):
 
     @property
     def status(self) -> str:
-        """The verdict, which is the first of these that applies.
+        """The verdict: "error", "fail", "inconclusive" or "pass".
 
-        "error": a file cannot be read, or a value is missing. "fail": a finding is an error, such as an
-        unmet requirement. "inconclusive": there is no election, a setting is not supported, or a
-        requirement cannot be decided. "pass".
+        It is "error" if a file cannot be read or a value is missing. Otherwise it is "fail" if any finding is
+        an error, such as an unmet requirement. Otherwise it is "inconclusive" if the files describe no
+        election, a setting is not supported, or a requirement cannot be decided.
         """
         if any(finding.code in UNREADABLE for finding in self.findings):
             return "error"
@@ -101,9 +102,10 @@ class Check(HasVerdict):
 
     @property
     def figures(self) -> pd.DataFrame:
-        """One row for each figure that was measured: `election`, `figure`, `value`, `censored`.
+        """A DataFrame with one row per measured result, such as a failover time.
 
-        A value is in seconds, or else in writes. A censored one is a lower bound.
+        The columns are `election`, `figure` (the name of the result), `value` and `censored`. A value is a
+        duration in seconds or a number of writes. If `censored` is true, the value is only a lower bound.
         """
         import pandas as pd
 
@@ -133,7 +135,7 @@ class Check(HasVerdict):
         return html.page([self._overview()], self._screens(with_charts=True))
 
     def save(self, out: str | Path) -> list[Path]:
-        """Write the scenarios that replay the figures, in a directory for each election.
+        """Save the scenarios that were simulated, in one directory per election, so that you can run them.
 
         Args:
             out: The directory that receives them.
@@ -142,8 +144,8 @@ class Check(HasVerdict):
             The paths of the files.
 
         Raises:
-            UserError: A file cannot be written. Nothing is written if that would replace a file that you
-                wrote or edited, or leave scenarios of an earlier check among the new ones.
+            UserError: A file cannot be written. Nothing is saved if it would overwrite a file that you wrote
+                or edited, or mix the new scenarios with those of an earlier check.
         """
         files = self._prepare_files(Path(expand_home(out)))
         for path, text in files.items():
@@ -236,36 +238,43 @@ def check(
 ) -> Check:
     """Find the mistakes in configuration files and measure their elections, like `leadersim check`.
 
-    Most findings need no simulation. The figures come from a standard battery of faults with fixed seeds.
-    They take a few seconds for each election, or up to a minute for a database, and are then cached.
+    Most mistakes are found just by reading the files. leadersim then simulates a standard set of faults, with
+    fixed seeds, to measure results such as the failover time. This takes a few seconds for each election, or
+    up to a minute for a database. The results are cached.
 
     Args:
-        files: The manifest of a Kubernetes controller, or the own configuration files of etcd, ZooKeeper,
-            Consul, Vault, Nomad, Patroni or Redis Sentinel, and scrapes of etcd's `/metrics`. Together they
-            describe one deployment. "-" is standard input. A name such as "kubernetes" or "etcd" stands for
-            that system with its documented defaults.
+        files: The manifest of a Kubernetes controller, or the configuration files of etcd, ZooKeeper, Consul,
+            Vault, Nomad, Patroni or Redis Sentinel, and scrapes of etcd's `/metrics`. Together they describe
+            one deployment. "-" is standard input. A name such as "kubernetes" or "etcd" stands for that
+            system with its documented defaults.
         require: Requirements such as "failover_time.p99 < 20s" or "survives.pause >= 5s". If one is not met,
             the result recommends timers.
-        settings: What the files do not say, like `--set`: `{"lease_duration": "60s"}`, or for one of several
-            elections `{"etcd.members": 5}`.
-        detail: What to measure beyond the requirements: "findings" for nothing, "summary" for the main
-            figures unless there are requirements, or "full" for every fault.
-        members: The number of replicas or voting servers that run. It is short for that key of `settings`.
-        rtt: The round-trip time between nodes, such as "30ms". The default is the metrics' or 1 ms.
-        fsync: The 99th percentile of the duration of an fsync. The default is the metrics' histogram or 8 ms.
-        session_timeout: The session timeout that ZooKeeper's clients request. With it, the figures are those
-            of an election among the clients, and otherwise of that among the servers.
-        replicas: Likewise, the number of Redis replicas. Sentinel's `members` are the sentinels.
+        settings: Values that are missing from the files, as with `--set`. For example, pass
+            `{"lease_duration": "60s"}`, or `{"etcd.members": 5}` if the files describe several elections.
+        detail: How much to simulate besides what `require` needs. "findings" adds nothing. "summary" adds the
+            main results, but only if there are no requirements. "full" simulates every fault.
+        members: The number of running replicas or voting servers. This is short for
+            `settings={"members": ...}`.
+        rtt: The round-trip time between nodes, such as "30ms". By default it is taken from etcd's `/metrics`
+            if you pass them, and is otherwise 1 ms.
+        fsync: The 99th percentile of the duration of an fsync. By default the histogram in etcd's `/metrics`
+            is used if you pass them, and otherwise 8 ms.
+        session_timeout: The session timeout that ZooKeeper's clients request. If you give it, leadersim
+            measures an election among the clients. Otherwise it measures the election among the ZooKeeper
+            servers.
+        replicas: The number of Redis replicas. For Redis Sentinel, `members` is the number of sentinels.
         health_check: The interval at which the clients of Patroni or Sentinel ask for the primary, such as
             "3s". By default they stay with a primary as long as it confirms their writes.
         jobs: The number of processes. The default is one for each core.
 
     Returns:
-        The verdict. A file that cannot be read, or a timer or size that nothing gives, is one of its
-        `findings`, so that it does not hide the others. The status is then "error".
+        A `Check` with the verdict and the findings. If a file cannot be read, or a required timer or cluster
+        size is missing, its status is "error". Such a problem is reported as a finding instead of an
+        exception, so that you still see the other findings.
 
     Raises:
-        UserError: An argument is invalid, or no election has a setting or the figure of a requirement.
+        UserError: An argument is invalid, or a setting or requirement does not apply to any election in the
+            files.
 
     Example:
         >>> import leadersim, pathlib, tempfile

@@ -107,8 +107,8 @@ def service(
 
     Without `servers`, or with only those in `writes`, the copies are peers that elect among themselves. Their
     host names are n1, n2 and so on. Peers that call `leading(token=...)` guarantee one leader in each term,
-    as Raft does: no two nodes ever lead with the same token, under any fault. They guarantee one leader at a
-    time only if they also state `until` or `tolerates`.
+    as Raft does: no two nodes ever lead with the same token, under any fault. leadersim also checks that only
+    one of them leads at a time, but only if you pass `until` to `leading` or `tolerates` to this function.
 
     Args:
         main: The entry point: a module-level function or coroutine function. It should call `leading`. Each
@@ -117,22 +117,25 @@ def service(
             (default 3) is the number of copies, which `main` gets if it has an argument of that name.
         servers: The servers that the service connects to, by host name. A value is a member of
             `leadersim.servers` or another module-level function. Each server runs on nodes of its own.
-        writes: What only a leader may do. For the host name of a server, each request that changes its data
-            is checked for being stale. For `module:function` or `module:Class.method`, calls on two nodes
-            must not overlap, and each stands for one write to a store. Functions need no `leading`.
-        isolate: Packages that each copy must import afresh although they are shared by default. Only
-            packages with extension modules, redis, kazoo, kubernetes and what these import are shared. List
-            one if the service keeps its own state in that package's globals, or patches it.
-        lease: The seconds after which the lock or session of a silent holder expires. It scales the faults of
-            `fuzz`, and the time that a recovery may take. `fuzz` uses a longer one if it measures that.
-            For peers, it is the longest election timeout.
-        tolerates: The faults under which the service guarantees at most one leader, besides crashes of its
-            own copies: "reset" of a connection, "partition", "pause", and "restart" of a server. By default
-            "reset", unless a server is PostgreSQL, and "restart", if all servers keep their locks (etcd,
-            Kubernetes and ZooKeeper). Servers in `writes` do not count. A program that calls
-            `leading(until=...)` also tolerates "partition" and "pause", and "reset" unless it takes an
-            advisory lock. A restart includes a reset and a partition.
-            After any other fault, two leaders are beyond the assumptions of the service.
+        writes: The actions that only the leader may perform. If you list a server's host name, leadersim
+            checks every request that changes that server's data, and reports stale writes. If you list
+            `module:function` or `module:Class.method`, each call counts as one write to an external store,
+            and calls on two nodes must not overlap. When you list functions, the service does not have to
+            call `leading`.
+        isolate: Shared packages that each copy should import separately. By default, the copies share only
+            redis, kazoo, kubernetes, packages with extension modules, and whatever these import. List such a
+            package here if the service patches it or keeps state in its globals.
+        lease: The seconds after which the lock or session of a silent holder expires. leadersim uses it to
+            choose the length of the faults in `fuzz`, and the recovery deadline. If `fuzz` measures a longer
+            lease, it uses the measured value. For peers, pass the longest election timeout.
+        tolerates: The faults under which the service guarantees at most one leader: "reset" of a connection,
+            "partition", "pause", and "restart" of a server. Crashes of the service's own copies are always
+            included, and "restart" implies "reset" and "partition". If two copies lead after any other fault,
+            leadersim reports that the run broke the service's assumptions. The default includes "reset"
+            unless a server is PostgreSQL, and "restart" if all servers keep their locks across a restart
+            (etcd, Kubernetes and ZooKeeper). Servers listed in `writes` do not affect the default. A program
+            that calls `leading(until=...)` also tolerates "partition" and "pause", and it tolerates "reset"
+            unless it takes an advisory lock.
         storage: How peers keep their term and vote. "synced" guarantees one leader in each term even after
             power failures, which needs `os.fsync`. "unsynced" guarantees it until a machine loses power, and
             "none", for a program that keeps them only in memory, until a copy restarts.
@@ -419,10 +422,11 @@ def node() -> str:
 
 
 def report_exception(error: BaseException) -> None:
-    """Record an exception that the service has caught, so that results show and judge it.
+    """Record an exception that the service has caught, so that leadersim reports it.
 
-    As with an uncaught one, a built-in exception other than OSError is a programming error, and fails the
-    run. Any other is only listed. The program continues in both cases.
+    The exception is treated like an uncaught one. A built-in exception other than OSError counts as a
+    programming error and fails the run. Other exceptions are only listed in the results. In both cases, the
+    program keeps running.
 
     Args:
         error: The exception, with its traceback.

@@ -47,8 +47,9 @@ class ClusterParameters:
     election_timeout: int = parameter(
         SECOND,
         "duration",
-        "etcd's --election-timeout: a follower starts an election after a silence of one to two times this. "
-        "At least 5 heartbeat intervals and at most 50s. It is rounded down to whole heartbeat intervals.",
+        "etcd's --election-timeout: a follower starts an election if it hears nothing from the leader for "
+        "one to two times this long. Must be at least 5 heartbeat intervals and at most 50s. It is rounded "
+        "down to whole heartbeat intervals.",
         minimum=MS,
         kind="election_timeout",
     )
@@ -59,8 +60,9 @@ class ClusterParameters:
     initial_cluster_state: str = parameter(
         "new",
         "text",
-        "etcd's --initial-cluster-state, which matters after a `wipe`. With new, the member refuses to start "
-        "if it reaches a peer. With existing, it rejoins once a leader has been elected since the wipe.",
+        "etcd's --initial-cluster-state, which matters after a `wipe`. With `new`, a wiped member refuses "
+        "to start if it can reach a peer. With `existing`, it rejoins once a leader has been elected since "
+        "the wipe.",
         choices=("new", "existing"),
     )
     membership: str = inherit("membership")

@@ -85,16 +85,17 @@ class EtcdParameters(RaftParameters):
     write_interval: int = parameter(
         0,
         "duration",
-        "How often other clients write to etcd; 0 means never. Renewals touch no disk, so a slow disk may "
-        "hold up nothing without such writes.",
+        "How often other clients write to etcd; 0 means never. Lease renewals do not write to disk, so "
+        "without such writes a slow disk may have no effect.",
         minimum=0,
     )
     ensure_leadership: str = parameter(
         "when_stalled",
         "text",
-        "When etcd's leader confirms that it still leads before it renews or revokes a lease. Set never for "
-        "releases before 3.4.31 and 3.5.13, in which a leader whose disk hangs revokes all leases. Current "
-        "releases confirm it after three missed heartbeats (when_stalled). No release does so always.",
+        "When etcd's leader confirms that it still leads before it renews or revokes a lease. Use `never` "
+        "for releases before 3.4.31 and 3.5.13, in which a leader whose disk hangs revokes all leases. "
+        "Current releases confirm it after three missed heartbeats (`when_stalled`). No release behaves "
+        "like `always`.",
         choices=("never", "when_stalled", "always"),
     )
     lease_checkpoint_interval: int = parameter(

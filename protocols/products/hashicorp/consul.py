@@ -109,14 +109,14 @@ class ConsulLockParameters:
         SECOND,
     )
     monitor_retries: int = parameter(
-        3, "count", "How often the holder repeats a failed query of the lock before it steps down.", 0
+        3, "count", "How many times the holder retries a failed query of the lock before it steps down.", 0
     )
     monitor_retry_time: int = parameter(SECOND, "duration", "The delay before each of those retries.", 1)
     grace_period: int = parameter(
         KILL_GRACE_PERIOD,
         "duration",
-        "How long the holder works on after it has learnt that the lock is lost. `consul lock` sends its "
-        "child SIGTERM, and kills it after 5s. Set 0 for a child that ends at once.",
+        "How long the holder keeps working after it learns that it has lost the lock. `consul lock` sends "
+        "its child SIGTERM, and kills it after 5s. Set 0 for a child that ends at once.",
         0,
     )
     lock_wait_time: int = parameter(
@@ -130,8 +130,8 @@ class ConsulLockParameters:
     retry_interval: int = parameter(
         SECOND,
         "duration",
-        "The delay after a failed attempt to acquire the lock. `consul lock` exits instead, and this is the "
-        "time until its supervisor starts it again.",
+        "The delay after a failed attempt to acquire the lock. `consul lock` exits instead of retrying, so "
+        "for that command this is the time until its supervisor restarts it.",
         1,
     )
     raft_multiplier: int = inherit("raft_multiplier", of=ConsulParameters)
@@ -140,7 +140,7 @@ class ConsulLockParameters:
     min_quorum: int = inherit("min_quorum", of=ConsulParameters)
     release_on_stop: bool = release_on_stop_parameter(True)
     unsafe: bool = parameter(
-        False, "flag", "Accept a session_ttl below 10s, as a lower session_ttl_min does."
+        False, "flag", "Accept a session_ttl below 10s, as Consul does if you lower its session_ttl_min."
     )
 
     @property

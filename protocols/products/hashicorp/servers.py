@@ -54,23 +54,25 @@ class LibraryParameters:
     heartbeat_timeout: int = parameter(
         SECOND,
         "duration",
-        "HeartbeatTimeout: a follower starts an election if its last contact with the leader is this old. It "
-        "checks that at one to two times this interval. Heartbeats are ten times as frequent.",
+        "HeartbeatTimeout: a follower starts an election if its last contact with the leader is this old. "
+        "The follower checks at random intervals of one to two times this value. The leader sends "
+        "heartbeats ten times as often.",
         minimum=TIMEOUT_MIN,
         kind="election_timeout",
     )
     election_timeout: int = parameter(
         SECOND,
         "duration",
-        "ElectionTimeout: a candidate tries again after one to two times this. At least heartbeat_timeout.",
+        "ElectionTimeout: a candidate starts another election after one to two times this long. Must be at "
+        "least heartbeat_timeout.",
         minimum=TIMEOUT_MIN,
         kind="election_timeout",
     )
     leader_lease_timeout: int = parameter(
         500 * MS,
         "duration",
-        "LeaderLeaseTimeout: the leader steps down if it has not heard from a majority for this long. At "
-        "most heartbeat_timeout.",
+        "LeaderLeaseTimeout: the leader steps down if it has not heard from a majority for this long. Must "
+        "be at most heartbeat_timeout.",
         minimum=TIMEOUT_MIN,
         kind="renew_deadline",
     )
@@ -211,8 +213,9 @@ class ConsulParameters(_Product):
     raft_prevote_disabled: bool = parameter(
         False,
         "flag",
-        "raft_prevote_disabled: elections have no pre-vote, and a failover takes about half as long again. "
-        "true also simulates releases from before June 2024, which have neither pre-vote nor this setting.",
+        "raft_prevote_disabled: turns pre-vote off, which makes a failover take about 50% longer. Also set "
+        "it to true to simulate releases from before June 2024, which have neither pre-vote nor this "
+        "setting.",
         kind="safeguard",
         mitigation=(False, "it needs a release from June 2024 or later"),
     )
@@ -276,13 +279,14 @@ class VaultParameters(_Product):
     cleanup_dead_servers: bool = parameter(
         False,
         "flag",
-        "Of `vault operator raft autopilot set-config`: the active node removes a dead server, which lowers "
-        "the quorum. That server does not get its vote back when it returns.",
+        "As in `vault operator raft autopilot set-config`: the active node removes a dead server, which "
+        "lowers the quorum. That server does not get its vote back when it returns.",
     )
     dead_server_last_contact_threshold: int = parameter(
         DEAD_SERVER_THRESHOLD,
         "duration",
-        "The silence after which a server is dead. At least 1m. A new active node counts from zero.",
+        "How long a server must be silent before it counts as dead. Must be at least one minute. The count "
+        "restarts when another node becomes active.",
         minimum=DEAD_SERVER_THRESHOLD_MIN,
         requires="cleanup_dead_servers",
         kind="safeguard",
@@ -291,8 +295,8 @@ class VaultParameters(_Product):
     min_quorum: int = parameter(
         0,
         "count",
-        "No dead server is removed if fewer voters than this would remain. cleanup_dead_servers needs 3 or "
-        "more.",
+        "No dead server is removed if fewer voters than this would remain. Must be at least 3 if "
+        "cleanup_dead_servers is on.",
         minimum=0,
     )
     server_stabilization_time: int = parameter(
@@ -302,8 +306,9 @@ class VaultParameters(_Product):
     setup_time: int = parameter(
         SECOND,
         "duration",
-        "How long a new leader takes to become the active node. It grows with the mounts and the load. In "
-        'the log, it lasts from "acquired lock" to "post-unseal setup complete".',
+        "How long a new leader takes to become the active node. In a real Vault, this grows with the "
+        'number of mounts and the load. In the log, it lasts from "acquired lock" to "post-unseal setup '
+        'complete".',
     )
 
     @property

@@ -62,8 +62,8 @@ class SentinelParameters:
     min_replicas_max_lag: int = parameter(
         10 * SECOND,
         "duration",
-        "How long a replica counts for min_replicas_to_write after its last acknowledgement, in whole "
-        "seconds. 0 turns the check off.",
+        "How long a replica still counts towards min_replicas_to_write after its last acknowledgement, in "
+        "whole seconds. 0 turns the check off.",
         minimum=0,
         kind="safeguard",
         mitigation=(2 * SECOND, "a master refuses writes when its replicas stall for a few seconds"),
@@ -71,8 +71,8 @@ class SentinelParameters:
     wait_replicas: int = parameter(
         0,
         "count",
-        "Clients send `WAIT` with this number after each write, and regard the write as confirmed only when "
-        "so many replicas have it. This is a choice of the application, not a setting of Redis.",
+        "Clients send `WAIT` with this number after each write, and regard the write as confirmed only "
+        "when that many replicas have it. This is a choice of the application, not a setting of Redis.",
         0,
         kind="safeguard",
         mitigation=(

@@ -52,7 +52,12 @@ class PatroniParameters:
         None, "file", "A member's patroni.yml, or the output of `patronictl show-config`."
     )
     nodes: int = parameter(3, "count", "Number of PostgreSQL servers, each with its Patroni.", 1)
-    store: str = parameter("etcd", "text", "The DCS: etcd or zookeeper.", choices=STORES)
+    store: str = parameter(
+        "etcd",
+        "text",
+        "The distributed configuration store (DCS) that holds the leader lock: etcd or zookeeper.",
+        choices=STORES,
+    )
     servers: int = parameter(3, "count", "Number of servers of the DCS.", 1)
     ttl: int = parameter(30 * SECOND, "duration", "Lifetime of the leader lock.", SECOND, kind="lease")
     loop_wait: int = parameter(
@@ -96,25 +101,29 @@ class PatroniParameters:
     synchronous_node_count: int = parameter(
         1,
         "count",
-        "The number of standbys that a commit waits for. Only these can be sure to succeed the primary.",
+        "The number of standbys that a commit waits for. Only these standbys are sure to be eligible for "
+        "promotion.",
         1,
         kind="safeguard",
         mitigation=(2, "each commit waits for two standbys, of which one may be far away"),
         requires="not synchronous_mode=false",
     )
     maximum_lag_on_failover: int = parameter(
-        1 << 20, "bytes", "A standby that lacks more bytes of WAL than this is not promoted."
+        1 << 20, "bytes", "A standby that is more than this many bytes of WAL behind is not promoted."
     )
     primary_start_timeout: int = parameter(
         300 * SECOND, "duration", "How long a crashed primary may take to recover before a failover."
     )
     use_pg_rewind: bool = parameter(False, "flag", "Whether an old primary that has diverged is rewound.")
     commit_size: int = parameter(
-        1000, "bytes", "Bytes of WAL for each write. Raise it to stand for a busier database.", 1
+        1000, "bytes", "Bytes of WAL for each write. Raise it to simulate a busier database.", 1
     )
     replication_lag: int = parameter(MS, "duration", "Time from a commit until its WAL leaves the primary.")
     replay_lag: int = parameter(
-        0, "duration", "Time from the arrival of WAL until its replay, which a promotion waits for."
+        0,
+        "duration",
+        "Time from the arrival of WAL on a standby until it is replayed. A promotion waits for the replay "
+        "to finish.",
     )
     # Real Patroni on two shared cores took a median of 28 ms (quartiles 17 and 64 ms) from a standby's own
     # query to that of the other's REST API, in 68 requests that were timed with PostgreSQL's log_statement.
@@ -122,8 +131,8 @@ class PatroniParameters:
     status_time: int = parameter(
         25 * MS,
         "duration",
-        "Time that a status request to Patroni takes, besides the network. If WAL arrives meanwhile, two "
-        "standbys each find the other ahead.",
+        "Time that a status request to Patroni takes, not counting network latency. If more WAL arrives "
+        "during the request, two standbys can each conclude that the other is ahead.",
     )
     promotion_time: int = parameter(100 * MS, "duration", "Time from the end of replay to the first write.")
     shutdown_time: int = parameter(100 * MS, "duration", "Duration of the checkpoint of a fast shutdown.")

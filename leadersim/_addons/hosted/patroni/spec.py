@@ -87,7 +87,7 @@ def _server(host: Any, group: Group, parameters: PatroniParameters, image: Any) 
 SPEC = ProtocolSpec(
     name="patroni",
     deviations_of="patroni",
-    summary="The installed Patroni on etcd or ZooKeeper, above a model of PostgreSQL.",
+    summary="Your installed Patroni, running against simulated PostgreSQL and etcd or ZooKeeper",
     parameters=PatroniParameters,
     roles=(
         Role("contender", "n", lambda parameters: parameters.nodes, _member, EmptyStorage),

@@ -1,4 +1,4 @@
-"""Simulated servers that a hosted service can connect to.
+"""Simulated servers that your service can connect to.
 
 Pass them to `leadersim.service`, keyed by the host name that the service uses. They run on nodes of their
 own, so faults affect them too. A request that a server does not implement ends the run with an error.
