@@ -130,12 +130,13 @@ def service(
             lease, it uses the measured value. For peers, pass the longest election timeout.
         tolerates: The faults under which the service guarantees at most one leader: "reset" of a connection,
             "partition", "pause", and "restart" of a server. Crashes of the service's own copies are always
-            included, and "restart" implies "reset" and "partition". If two copies lead after any other fault,
-            leadersim reports that the run broke the service's assumptions. The default includes "reset"
-            unless a server is PostgreSQL, and "restart" if all servers keep their locks across a restart
-            (etcd, Kubernetes and ZooKeeper). Servers listed in `writes` do not affect the default. A program
-            that calls `leading(until=...)` also tolerates "partition" and "pause", and it tolerates "reset"
-            unless it takes an advisory lock.
+            included. A server that restarts also resets its connections and is unreachable for a while, so
+            tolerating that takes "reset" and "partition" as well as "restart". If two copies lead after any
+            other fault, leadersim reports that the run broke the service's assumptions. The default includes
+            "reset" unless a server is PostgreSQL, and "restart" if all servers keep their locks across a
+            restart (etcd, Kubernetes and ZooKeeper). Servers listed in `writes` do not affect the default. A
+            program that calls `leading(until=...)` also tolerates "partition" and "pause", and it tolerates
+            "reset" unless it takes an advisory lock.
         storage: How peers keep their term and vote. "synced" guarantees one leader in each term even after
             power failures, which needs `os.fsync`. "unsynced" guarantees it until a machine loses power, and
             "none", for a program that keeps them only in memory, until a copy restarts.
