@@ -72,7 +72,7 @@ def _describe_module(module: ModuleType) -> Iterator[str]:
     yield f"\n**Contents:** {', '.join(_link_names(module, described))}\n"
     if linked:
         yield "## Classes for building scenarios\n"
-        yield "Each of these classes takes the same keys as in a scenario file, as keyword arguments."
+        yield "Follow a link to see what a class does. Its keyword arguments are the keys listed there."
         yield start_table("class", "description and keys")
         yield from linked
     for name in described:
@@ -86,9 +86,11 @@ def _link_keys(value: object) -> str:
         return ""
     if value in ACTIONS:
         return f"[fault `{ACTIONS[value]}`](../scenarios.md#{ACTIONS[value]})"
-    if value in config._COMPONENTS:
-        component = value._fixed["name"]
-        return f"[{value._key} `{component}`](../protocols.md#{component})"
+    attributes = vars(value)
+    is_protocol_or_workload = value.__module__ == config.__name__ and "_fixed" in attributes
+    if is_protocol_or_workload:
+        name = attributes["_fixed"]["name"]
+        return f"[{attributes['_key']} `{name}`](../protocols.md#{name})"
     if value.__name__ in config.__all__ and issubclass(value, BaseModel):
         return f"[{value.__name__}](../scenarios.md#{make_anchor(name_part(value.__name__))})"
     return ""
