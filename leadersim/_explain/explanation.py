@@ -227,9 +227,10 @@ class Explanation(HasVerdict, Displayable):
           the failure depends on any.
         - `names` (list of strings): their descriptions, or else what they do.
         - `failures_without` (integer): the runs that still failed without them.
-        - `necessary`, `irrelevant` (boolean): `necessary` means that no run failed without these faults. For
-          a group, at least one of its faults is needed. `irrelevant` means that removing them did not reduce
-          the failures, and that the failure still occurs if all irrelevant faults are removed together.
+        - `necessary`, `irrelevant` (boolean): `necessary` means that without these faults, the failure
+          disappeared or became very rare. For a group, at least one of its faults is needed. `irrelevant`
+          means that removing them did not significantly reduce the failures, and that the failure still
+          occurs if all irrelevant faults are removed together.
         """
         import pandas as pd
 
