@@ -34,7 +34,7 @@ BUILT_IN: dict[str, dict[str, str]] = {
     },
     "job-scheduler": {
         "jobs_run_twice": "duplicate starts of a job that another leader had already started",
-        "jobs_missed": "jobs that never ran; without the job-scheduler workload, runs that shedlock skipped",
+        "jobs_missed": "jobs that never ran; with shedlock and no job-scheduler workload, skipped job runs",
         "late_starts": "jobs that started more than late_after behind schedule, not counting their work",
         "late_start.max": "the longest time by which a job started behind schedule, not counting its work",
         "early_starts": "jobs that started more than late_after ahead of schedule",
