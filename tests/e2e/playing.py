@@ -7,11 +7,8 @@ from pathlib import Path
 from threading import Thread
 from typing import Any
 
-import pytest
-
 from leadersim._play.playground import Playground
 from leadersim._play.server import PlayServer
-from sim.scenario import find
 from tests.e2e.browsing import Page
 
 TOKEN = "a-token"
@@ -24,12 +21,6 @@ def serving(path: Path) -> Iterator[PlayServer]:
     yield server
     server.shutdown()
     server.server_close()
-
-
-@pytest.fixture(scope="module")
-def server() -> Iterator[PlayServer]:
-    """Return a server of a cluster without faults, whose store is outside Raft."""
-    yield from serving(find(["five-nodes-and-a-store"])[0])
 
 
 class Play(Page):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -16,6 +17,12 @@ from tests.e2e.browsing import Page
 from tests.e2e.playing import TOKEN, Play, serving
 
 pytestmark = [pytest.mark.slow, pytest.mark.browser]
+
+
+@pytest.fixture(scope="module")
+def server() -> Iterator[PlayServer]:
+    """Return a server of a cluster without faults, whose store is outside Raft."""
+    yield from serving(find(["five-nodes-and-a-store"])[0])
 
 
 SAFE = "Nothing unsafe happened"
