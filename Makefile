@@ -7,12 +7,12 @@ PYTHON ?= python3
 
 setup: .venv/.installed-user ## create .venv with the command leadersim in .venv/bin
 
-demo: .venv/.installed-user ## compare Raft, a lease and ZooKeeper under six faults; the picture and a page go to out/
+demo: .venv/.installed-user ## compare Raft, a lease and ZooKeeper in six scenarios, and write a plot and a report to out/
 	@mkdir -p out
 	$(BIN)/leadersim compare comparison --seeds 15 --protocol raft,lease,zookeeper \
 	  -o out/comparison.svg -o out/comparison.html
-	@echo "Open out/comparison.html to see the picture, and to watch a run of each cell."
-	@echo "Now break it yourself, in the browser: $(BIN)/leadersim play"
+	@echo "Open out/comparison.html to see the plots and to watch a run of each row."
+	@echo "To inject faults yourself, in the browser: $(BIN)/leadersim play"
 
 # These need the development tools, or test what lies beyond the simulator and its commands.
 FURTHER_TESTS := $(addprefix tests/,\

@@ -20,6 +20,5 @@ notebooks: installed ## renew the outputs of the notebooks (two minutes)
 wheel: installed ## build dist/*.whl; test it and `make setup` beside a user's own sim.py
 	cd .. && $(BIN)/python -m tools.wheel
 
-pictures: installed ## draw the pictures of the README from new runs (three minutes)
+pictures: installed ## draw the README's diagram and the animation of fencing from new runs
 	cd .. && $(BIN)/python -m tools.pictures
-	cd .. && $(BIN)/leadersim compare comparison --seeds 200 --protocol raft,lease,zookeeper -o docs/pictures/comparison.svg

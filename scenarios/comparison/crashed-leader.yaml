@@ -3,7 +3,8 @@ schema: 3
 name: crashed-leader
 title: The leader crashes
 description: >-
-  This is the baseline of the comparison. The leader crashes and does not come back.
+  The leader crashes and does not come back. This is the baseline from which the other scenarios of the
+  comparison are derived.
 warm_up: auto
 duration: 15s
 protocol: {name: raft, nodes: 3, timeout: 4s, pre_vote: true, check_quorum: true}

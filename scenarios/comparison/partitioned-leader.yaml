@@ -3,8 +3,8 @@ schema: 3
 name: partitioned-leader
 title: The leader is partitioned, but not from its clients or store
 description: >-
-  The same as crashed-leader, except that the leader keeps running, and loses contact with its peers and the
-  lock service. It can still reach its clients and any external store.
+  The same as crashed-leader, except that the leader keeps running. It loses contact with the other nodes and
+  with any server that holds its lease or session, but can still reach its client and any external store.
 warm_up: auto
 duration: 15s
 protocol: {name: raft, nodes: 3, timeout: 4s, pre_vote: true, check_quorum: true}

@@ -3,8 +3,8 @@ schema: 3
 name: paused-leader
 title: The leader pauses for 12 s
 description: >-
-  The same as crashed-leader, except that the leader is only paused, as by a long garbage collection, and
-  resumes after 12 s.
+  The same as crashed-leader, except that the leader only pauses, as in a long garbage collection, and resumes
+  after 12 s.
 warm_up: auto
 duration: 15s
 protocol: {name: raft, nodes: 3, timeout: 4s, pre_vote: true, check_quorum: true}

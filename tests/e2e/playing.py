@@ -17,9 +17,9 @@ from tests.e2e.browsing import Page
 TOKEN = "a-token"
 
 
-def serving(path: Path) -> Iterator[PlayServer]:
+def serving(path: Path, *overrides: str) -> Iterator[PlayServer]:
     """Serve a scenario while a test runs."""
-    server = PlayServer(Playground(path), TOKEN)
+    server = PlayServer(Playground(path, overrides), TOKEN)
     Thread(target=server.serve_forever, daemon=True).start()
     yield server
     server.shutdown()

@@ -232,9 +232,15 @@ def test_a_report_plays_the_users_own_protocol_offline(browser: Any, tmp_path: P
     assert opened.complaints == []
 
 
-def test_a_leader_from_the_warm_up_is_crashed_at_the_cursor(browser: Any, server: PlayServer) -> None:
+@pytest.fixture
+def drifting() -> Iterator[PlayServer]:
+    """Return a server of a cluster whose clocks drift from the start of its warm-up."""
+    yield from serving(find(["partitioned-leader"])[0], "drift=10%")
+
+
+def test_a_leader_from_the_warm_up_is_crashed_at_the_cursor(browser: Any, drifting: PlayServer) -> None:
     """The followers' clocks are 10 % fast, and were so when their timers began, before 0."""
-    opened = Play(browser, server, "scenario=partitioned-with-drift&seed=1", reduced_motion="reduce")
+    opened = Play(browser, drifting, "seed=1", reduced_motion="reduce")
     page, digest, cluster = opened.page, opened.shown(), Cluster(opened)
     page.get_by_role("slider", name="Time").press("Home")
     (old,) = cluster.nodes(", leader")

@@ -11,7 +11,7 @@ import pytest
 
 from leadersim._cli import status
 from tests.support.paths import ROOT
-from tools.pictures import fencing
+from tools.pictures import fencing, partition
 from tools.pictures.svg import FOLDER
 
 
@@ -50,14 +50,16 @@ def test_the_demo_fits_a_screen_and_its_page_has_a_run_of_each_cell(
     assert status(shlex.split(replays[-1])) == 0
 
 
-@pytest.mark.soak
-def test_the_comparison_is_current(tmp_path: Path) -> None:
-    """Only the texts of the picture are compared, since its layout depends on the version of matplotlib."""
-    *command, _ = read_recipe("tools/Makefile")
+@pytest.mark.slow
+def test_the_diagram_of_a_partition_is_current_and_agrees_with_the_demo() -> None:
+    """Its election times and overlaps are those of single runs, but round to the medians of the demo."""
+    compared = partition.compare()
+    drawn = partition.draw(compared)
+    runs = compared.runs.query("scenario == 'partitioned-with-drift'")
+    elections = runs.groupby("protocol").election_time.median()
+    overlaps = runs.query("split_brain_time > 0").groupby("protocol").split_brain_time.median()
 
-    assert status([*command, str(tmp_path / "comparison.svg")]) == 0
-    now, committed = (
-        re.findall(r">([^<]+)</text>", (folder / "comparison.svg").read_text("utf-8"))
-        for folder in (tmp_path, FOLDER)
-    )
-    assert now == committed != []
+    assert (FOLDER / "partition.svg").read_text("utf-8") == drawn
+    assert f"--seeds {partition.SEEDS} " in " ".join(read_recipe("Makefile"))
+    assert set(re.findall(r"election ([\d.]+) s", drawn)) == {f"{each:.1f}" for each in elections}
+    assert set(re.findall(r"split brain ([\d.]+) s", drawn)) == {f"{each:.1f}" for each in overlaps}

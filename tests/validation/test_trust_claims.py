@@ -72,7 +72,7 @@ def test_the_difference_between_real_runs_is_that_of_the_data() -> None:
 
     assert f"medians of {high:.0f} ms and {low:.0f} ms" in prose(ACCURACY)
     for page in (ACCURACY, README):
-        assert re.findall(r"differ by (?:up to )?(\d+) %", prose(page)) == [f"{100 * (high / low - 1):.0f}"]
+        assert re.findall(r"differ by (?:up to )?(\d+) ?%", prose(page)) == [f"{100 * (high / low - 1):.0f}"]
 
 
 def test_settings_that_were_used_for_fitting_are_not_counted_as_new() -> None:
@@ -100,10 +100,11 @@ def test_measured_medians_are_those_of_the_data() -> None:
 
 def test_readme_quotes_the_largest_difference_of_the_held_out_trials() -> None:
     differences = [abs(int(row[4].strip("*% "))) for row in table(ACCURACY, "| what was done |")]
-    (tolerance,) = re.findall(r"accepts a difference of (\d+ %) for etcd", prose(ACCURACY))
+    (tolerance,) = re.findall(r"accepts a difference of (\d+) ?% for etcd", prose(ACCURACY))
+    *_, second, largest = sorted(differences)
 
     assert len(differences) == 9
-    for claim in ("nine comparisons", f"within {max(differences)} %", f"tolerance of {tolerance}"):
+    for claim in ("nine experiments", f"within {second}%", f"{largest}% too low", f"target of {tolerance}%"):
         assert claim in prose(README)
 
 
@@ -113,7 +114,7 @@ def test_readme_counts_the_bugs_that_were_found() -> None:
 
     assert [release.split()[0] for release, _, report in rows if report.startswith("[")] == ["kazoo"]
     assert len(rows) == 12
-    for claim in ("found [twelve bugs]", "One, in kazoo,"):
+    for claim in ("found [twelve bugs]", "one of them, in kazoo,"):
         assert claim in prose(README)
 
 

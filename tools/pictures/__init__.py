@@ -1,1 +1,1 @@
-"""The pictures of the README, drawn from simulations. `make -C tools pictures` renews them."""
+"""The pictures of the README and the documentation, drawn from real runs by `make -C tools pictures`."""

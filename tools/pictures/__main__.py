@@ -1,9 +1,10 @@
-"""Writes the animation of the README."""
+"""Writes the README's diagram of a partition, and the animation of fencing."""
 
 from __future__ import annotations
 
-from tools.pictures import fencing
+from tools.pictures import fencing, partition
 from tools.pictures.svg import FOLDER
 
 if __name__ == "__main__":
     (FOLDER / "fencing.svg").write_text(fencing.draw(), "utf-8")
+    (FOLDER / "partition.svg").write_text(partition.draw(partition.compare()), "utf-8")

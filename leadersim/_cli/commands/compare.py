@@ -18,7 +18,7 @@ def compare(**flags: Any) -> Exit:
 
     \b
     leadersim compare comparison --protocol raft,lease,zookeeper --seeds 15
-    leadersim compare partitioned-with-drift --protocol raft,lease,zookeeper \\
+    leadersim compare partitioned-leader --protocol raft,lease,zookeeper \\
         --vary drift=0%,10%,30% --seeds 10 -o plot.svg
     leadersim compare crashed-leader --protocol raft,mine:SPEC \\
         --protocol 'short={name: lease, timeout: 2s}' \\
