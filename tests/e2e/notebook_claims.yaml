@@ -1,25 +1,34 @@
 # For each notebook: phrases of its prose, and for each a Python expression that is true after the last cell has run.
 # The bounds are what the wording allows. If a model changes and a claim fails, correct the notebook and the claim.
 1-which-protocol:
-  each of six faults: election.shape == (6, 3)
+  Its six scenarios: downtime.shape == (6, 3)
   The lease and ZooKeeper need a little less than one timeout: >-
-    (share := timeouts.configurations.pivot_table("election_time", "timeout", "protocol").div([2, 4, 8], axis=0))
+    (share := timeouts.configurations.pivot_table("election_time", "timeout", "protocol").div([1, 2, 4], axis=0))
     [["lease", "zookeeper"]].stack().between(2 / 3, 1).all()
   Raft needs more than one: share.raft.between(1, 2).all()
-  rejected writes of both the lease and ZooKeeper: set(late.protocol) == {"lease", "zookeeper"}
-  Raft's own log needs no fencing: >-
-    result.runs.query("protocol == 'raft'")[["split_brain_time", "lost_writes"]].eq(0).all(axis=None)
-  accepts stale writes from all three: stale[three].gt(0).all()
-  CheckQuorum is often too late: overlap.split_brain_runs["CheckQuorum"] >= 4
-  in time in every run, at the price of more downtime: >-
+  adds less than a second to the election: >-
+    (election := result.runs.pivot_table("election_time", "scenario", "protocol", "median"))
+    .loc["high-latency"].sub(election.loc["crashed-leader"]).lt(1).all()
+  it has almost no downtime: downtime.lease["partitioned-leader"] < 0.3
+  a third of the timeout early: 4 / 3 < downtime.zookeeper["partitioned-leader"] < 2
+  Raft is down until it has a new leader: downtime.raft["partitioned-leader"] >= election.raft["partitioned-leader"]
+  Raft has split brain in 17 of 20 runs: overlap.split_brain_runs["CheckQuorum"] == 17
+  prevents that in every run, at the price of more downtime: >-
     overlap.split_brain_runs["leader lease"] == 0 and overlap.downtime.idxmax() == "leader lease"
+  the old leader then steps down too late: >-
+    set(result.runs.query("scenario == 'partitioned-with-drift' and split_brain_time > 0").protocol) == {"lease", "zookeeper"}
   allows for a drift of 0.1%, and has split brain at 10%: >-
     (split := drift.configurations.pivot_table("split_brain_runs", "drift", "protocol")).lease[0.1] > split.lease[0] == 0
     and leadersim.load("partitioned-leader", protocol="lease").protocol.parameters.rate_bound == 0.001
-  none at 10%, but has some at 30%: split.zookeeper[0.3] > split.zookeeper[0.1] == 0
+  no split brain at 10%, but does at 30%: split.zookeeper[0.3] > split.zookeeper[0.1] == 0
   has none at any drift: split.raft.eq(0).all()
-  nearly as long as its database is down: 16 < downtime.lease < 20
-  Raft and ZooKeeper carry on: downtime[["raft", "zookeeper"]].lt(8).all()
+  rejected such writes with both the lease and ZooKeeper: set(late.protocol) == {"lease", "zookeeper"}
+  Raft's own log needs no fencing: >-
+    result.runs.query("protocol == 'raft'")[["split_brain_time", "lost_writes"]].eq(0).all(axis=None)
+  accepts stale writes from all three: stale[three].gt(0).all()
+  the same as in the first scenario: downtime.raft["server-down"] == downtime.raft["crashed-leader"]
+  nobody can be elected until the database restarts: election.lease["server-down"] >= 12
+  the same node leads again: leadersim.run("server-down", protocol="zookeeper").leaderships.node.nunique() == 1
 
 2-first-run:
   0.22 s after the crash, and 0.31 s after the partition: >-
