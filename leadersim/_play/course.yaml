@@ -20,9 +20,9 @@
   harm: lost-write
   offers_fencing: false
   notice: >-
-    Two servers read the same version, and the second to write it back erases the update of the first. Several
-    leaders acting at once are called split brain. The hard part of an election is to replace a failed leader without
-    causing split brain.
+    Two servers read the same version, and the second to write it back erases the first one's update. When several
+    leaders act at once like this, it is called split brain. The hard part of an election is to replace a failed
+    leader without causing split brain.
   code: [leadersim/examples/lease.py]
 
 02-zookeeper:
@@ -34,11 +34,11 @@
     expiry: After several seconds, when its session expires.
   answer: expiry
   action: Crash the leader
-  watch: Watch the pings of the leader stop, and wait for ZooKeeper to send something to the others.
+  watch: Watch the leader's pings stop, and wait for ZooKeeper to notify the other nodes.
   notice: >-
     The znode stays until the session expires, which ZooKeeper checks only every 2 s. Then both watches fire, both
-    nodes try to create the znode, and one succeeds. To avoid this rush, the herd effect, larger clusters queue up with
-    numbered znodes, each watching the one before.
+    nodes try to create the znode, and one succeeds. This rush is called the herd effect. Larger clusters avoid it
+    with a queue of numbered znodes, in which each node watches only the one ahead of it.
   code: [leadersim/examples/zookeeper.py]
 
 03-raft:
@@ -52,9 +52,9 @@
   action: Crash the leader
   watch: Watch the followers' timers run down once no heartbeat restarts them.
   notice: >-
-    Nearly all of the outage is spent waiting for a timer to run out. The timers are random, so one is usually first.
-    Its node starts a new term and asks for votes, and leads milliseconds later, as soon as it has three of the five,
-    counting its own.
+    Nearly all of the outage is spent waiting for a timer to run out. The timers are random, so one node usually times
+    out before the others. It starts a new term and asks for votes. Milliseconds later it has three of the five votes,
+    including its own, and becomes the leader.
   code: [leadersim/examples/raft.py]
 
 04-lease:
@@ -66,31 +66,32 @@
     release: Only when the holder is back and releases the lease.
   answer: expiry
   action: Crash the holder
-  watch: Watch each renewal refill the lease, and then the answers that the other node gets.
+  watch: Watch each renewal extend the lease, and see how the server answers the other node.
   notice: >-
-    The server cannot tell a crashed holder from one that is still working, so it refuses the other node for the 2 to
-    3 s that are left of the lease. That node asks again up to 1 s later. Set the TTL to 6 s, and the outage grows
-    with it.
+    The server cannot tell a crashed holder from one that is still working, so it refuses the other node until the
+    lease expires, 2 to 3 s after the crash. That node's next request comes up to 1 s later. Set the TTL to 6 s, and
+    the outage grows with it.
   code: [leadersim/examples/lease.py]
 
 05-etcd-recipe:
   part: Electing a leader
   protocols:
-    library: [Recipe of the client library, {name: etcd, ttl: 5s}]
-    own: [Recipe of the tutorials, {}]
+    library: [The client library's recipe, {name: etcd, ttl: 5s}]
+    own: [The tutorials' recipe, {}]
   before: {protocol: library}
-  prompt: Nothing fails. How many nodes lead with the recipe of the tutorials?
+  prompt: Nothing fails. How many nodes lead if they follow the tutorials' recipe?
   choices:
     one: One, because etcd is consistent.
     two: Two, if they write at the same moment.
     three: All three.
   answer: three
-  action: Use the recipe of the tutorials
+  action: Use the tutorials' recipe
   watch: Watch each node put its key, and what it does with the reply.
   harm: split-brain
   notice: >-
-    The names differ, so every key is new, and every node leads. etcd was consistent both times, but only the first
-    recipe asks it a question that singles out one node. Use the election that comes with the client library.
+    Each node uses its own name as the key, so every key is new and every node leads. etcd was consistent in both
+    runs, but only the library's recipe asks a question that singles out one node. Use the election that comes with
+    the client library.
   code: [protocols/products/etcd/election.py]
 
 06-crashes:
@@ -104,14 +105,14 @@
   action: Crash the second leader
   watch: Watch the term and the votes of the last node.
   notice: >-
-    A leader needs a majority of all nodes, a quorum, and not only of those that are up. So nobody leads until a second
-    node is back, and no acknowledged write is lost: Raft gives up availability to stay safe. To survive two crashes
-    at once, a cluster needs five nodes.
+    A leader needs votes from a majority of all nodes, including those that are down. This majority is called a
+    quorum. Nobody leads until a second node is back, and no acknowledged write is lost: Raft gives up availability to
+    stay safe. To survive two crashes at once, a cluster needs five nodes.
   code: [leadersim/examples/raft.py]
 
 07-partition:
   part: What goes wrong
-  prompt: The leader is cut off from the four other nodes. What happens in plain Raft?
+  prompt: The leader is partitioned from the four other nodes. What happens in plain Raft?
   choices:
     steps-down: It steps down, and then the others elect a new leader.
     harmless: Two nodes believe that they lead, but nothing is lost.
@@ -120,9 +121,9 @@
   action: Partition the leader
   watch: Watch the heartbeats get lost, and compare the terms on the two sides.
   notice: >-
-    The majority elects a leader in a new term, and the old one hears of it only when the partition heals. This does
-    not count as split brain, because the old one cannot commit a write alone. It is only a stale leader, and does no
-    harm as long as reads also need a majority.
+    The majority elects a leader in a new term, and the old leader finds out only when the partition heals. This does
+    not count as split brain, because the old leader cannot commit a write on its own. Such a stale leader is safe as
+    long as reads also need a majority.
   code: [leadersim/examples/raft.py]
 
 08-clock-drift:
@@ -134,10 +135,11 @@
     late: The holder stops too late, so two leaders write at once.
   answer: late
   action: Slow the holder's clock by 25%
-  watch: Watch what is left of the holder's lease when the server gives it to another node.
+  watch: Watch how much time the holder thinks it has left when the server reassigns the lease.
   notice: >-
-    The holder's 3 s now last 4 s, so two leaders write for almost a second. Each red line is a stale write, one from
-    a leader that has been replaced. Healthy clocks drift far less, but every lease rests on a bound for that drift.
+    On the slow clock, 3 s take 4 s, so two leaders write for almost a second. Each red line is a stale write: a write
+    from a leader that has been replaced. Healthy clocks drift far less, but every lease assumes some limit on clock
+    drift.
   code: [leadersim/examples/lease.py]
 
 09-pause:
@@ -145,18 +147,18 @@
   protocols:
     own: [Lease, {}]
     etcd: [etcd, {name: etcd, timeout: 3s}]
-  prompt: The leader freezes for 6 s while it prepares a write. What happens when it wakes up?
+  prompt: The leader freezes for 6 s while it prepares a write. What happens when it resumes?
   choices:
     dropped: It sees that its lease has expired, and drops the write.
     rejected: It sends the write, and the store rejects it.
     accepted: It sends the write, and the store accepts it.
   answer: accepted
   action: Pause the leader for 6 s
-  watch: Watch another node take the lease, and then the old leader wake up.
+  watch: Watch another node take the lease, and then watch the old leader resume.
   notice: >-
-    The old leader steps down as it wakes, but this write has already passed its check, and the store knows nothing of
-    leases. So the write (the red line) takes effect long after its sender was replaced. An election through etcd fares
-    no better. You can raise the TTL, but a pause can always be longer still.
+    The old leader steps down when it resumes, but it checked its lease before the pause, so it still sends this
+    write. The store knows nothing about leases, and accepts it (the red line). An election through etcd has the same
+    problem. You can raise the TTL, but a pause can always be longer still.
   code: [leadersim/examples/lease.py]
 
 10-fencing:
@@ -169,10 +171,11 @@
     sooner: The new leader takes over sooner.
   answer: rejected
   action: Switch on fencing tokens
-  watch: Watch the token of each leader, and the store when the old one wakes up.
+  watch: Watch each leader's token, and what the store does when the old leader resumes.
   notice: >-
-    The old leader still sends its write with token 1, but the store has seen token 2, and rejects anything lower. This
-    depends on no clock and no timeout. The outage is as long as before: fencing buys safety, not availability.
+    The old leader still sends its write with token 1, but the store has seen token 2, and rejects anything lower.
+    This does not depend on any clock or timeout. The outage is as long as before: fencing improves safety, but not
+    availability.
   code: [leadersim/examples/lease.py, sim/workloads/fencing.py]
 
 11-database-primary:
@@ -184,11 +187,12 @@
     acknowledged: Updates that the new primary has acknowledged.
   answer: acknowledged
   action: Pause the primary
-  watch: Watch the new primary update the rows, and then the old one wake up.
+  watch: Watch the new primary update the rows, and then watch the old primary resume.
   harm: lost-write
   notice: >-
-    The old primary writes back a row that it read before the pause, and so overwrites what its successor has
-    acknowledged since. The client, in the lowest lane, gets no error. Switch on fencing tokens, and nothing is lost.
+    The old primary writes back a row that it read before the pause, and so overwrites updates that the new primary
+    has acknowledged. The client, at the bottom of the timeline, gets no error. Switch on fencing tokens, and nothing
+    is lost.
   code: [leadersim/examples/lease.py]
 
 12-job-scheduler:
@@ -203,7 +207,7 @@
   watch: Watch what the executor receives from the new leader, and then from the old one.
   harm: duplicate-job
   notice: >-
-    The new leader starts the overdue jobs late. Then the old one wakes up and starts one of them again, so a customer
+    The new leader starts the overdue jobs. Then the old leader resumes and starts one of them again, so a customer
     gets two invoices. Fencing tokens prevent that, as would a unique key for each run of a job.
   code: [leadersim/examples/lease.py]
 
@@ -212,23 +216,23 @@
   prompt: The holder freezes for 6 s in the middle of an edit. What becomes of the file?
   choices:
     untouched: Nobody edits it until the holder has finished.
-    overwritten: Another node edits it, and the first overwrites those edits.
-    discarded: Another node edits it, and the edit of the first is discarded.
+    overwritten: Another node edits it, and the old holder overwrites those edits.
+    discarded: Another node edits it, and the old holder's edit is discarded.
   answer: overwritten
   action: Pause the holder
   watch: Watch the lock expire, and who writes to the file afterwards.
   harm: critical-sections-overlap
   notice: >-
-    The lock expires while its holder is in the critical section, and a second node enters, once for each edit. The
-    first then saves its old copy over those edits. With fencing tokens both are still inside, but the first can no
-    longer write, so the overlap is not counted.
+    The lock expires while its holder is in the critical section, so a second node enters and edits the file several
+    times. The first node then saves its old copy over those edits. With fencing tokens, both nodes still enter, but
+    the first can no longer write, so leadersim does not count the overlap.
   code: [leadersim/examples/lease.py]
 
 14-configuration:
   part: What it costs
-  prompt: For 5 s, the leader reaches neither the other nodes nor c1 and c2. What do these two apply?
+  prompt: The leader is partitioned from the other nodes, c1 and c2 for 5 s. What do c1 and c2 apply?
   choices:
-    ordered: Ever newer configurations, since Raft has one leader per term.
+    ordered: Only newer configurations, since Raft has one leader per term.
     reordered: Newer configurations, and then older ones.
     nothing: Nothing until the partition heals.
   answer: reordered
@@ -236,14 +240,14 @@
   watch: Watch what reaches c1 and c2, also after the partition has healed.
   harm: configuration-out-of-order
   notice: >-
-    Both leaders publish. TCP keeps what the old one sends to c1 and c2 and retries at growing intervals, so it
-    arrives a while after the partition heals, and replaces newer configurations. Raft protects only what goes through
-    its log; anything else needs fencing tokens.
+    Both leaders publish. TCP keeps retransmitting the old leader's messages to c1 and c2, so they arrive some time
+    after the partition heals, and replace newer configurations. Raft protects only what goes through its log;
+    anything else needs fencing tokens.
   code: [leadersim/examples/raft.py]
 
 15-rate-limiter:
   part: What it costs
-  prompt: The leader and one client are cut off from the rest, but not from the backend. What reaches the backend?
+  prompt: The leader and one client are partitioned from the rest, but not from the backend. What reaches the backend?
   choices:
     none: No requests until the partition heals.
     limit: Five requests a second, as before.
@@ -253,8 +257,8 @@
   watch: Watch who sends requests to the backend once the majority has voted.
   harm: over-the-limit
   notice: >-
-    Each side has a leader with its own count, so the backend gets up to twice the limit. This harm ends with the
-    partition, and damages no data. If the backend can bear it, a rate limiter can do without fencing.
+    Each side has a leader with its own count, so the backend gets up to twice the limit. The overload ends with the
+    partition, and damages no data. If the backend can handle it, a rate limiter can do without fencing.
   code: [leadersim/examples/raft.py]
 
 16-comparison:
@@ -264,16 +268,16 @@
     raft: [Raft, {}]
     lease: [Lease, {name: lease, timeout: 4s}]
     zookeeper: [ZooKeeper, {name: zookeeper, timeout: 4s}]
-  prompt: A leader is paused, and wakes up after it has been replaced. Which approaches need fencing tokens?
+  prompt: A leader is paused, and resumes after it has been replaced. Which approaches need fencing tokens?
   choices:
     lease: Only the lease, because the others use consensus.
-    stores: The two whose leader writes to a separate store.
+    stores: The two whose leader writes to an external store.
     none: None, because the old leader notices at once.
   answer: stores
-  action: Measure them under six faults
-  watch: Watch the table fill, and compare its columns.
+  action: Measure them in six scenarios
+  watch: Watch the table fill, and compare the three protocols in each scenario.
   notice: >-
-    No election can stop a write that has passed its check. Raft does without tokens only if the data is in its own
-    log. After a crash, the timeout decides the election time. The lease is the simplest to run, but it stops with its one
-    database, and has little margin for a slow clock.
+    A leader can pause after checking that it leads, so an external store needs fencing whichever protocol elects the
+    leader. Raft's own log does not, but Raft stops serving in a partition. The lease keeps serving, but depends on
+    one database and has little margin for a slow clock. ZooKeeper steps down earlier, so it tolerates more drift.
   code: [leadersim/examples/raft.py, leadersim/examples/zookeeper.py, leadersim/examples/lease.py]

@@ -3,8 +3,8 @@ schema: 3
 name: free-play
 title: Free play
 description: >-
-  Five nodes serve a database. Raft keeps the data in its replicated log; with a lease or a lock, the leader writes to
-  a separate store.
+  Five nodes serve a database. Raft keeps the data in its replicated log; with a lease or a lock, the leader
+  writes to an external store.
 duration: 60s
 protocol: {name: raft, nodes: 5}
 network: {latency: 1ms..5ms}

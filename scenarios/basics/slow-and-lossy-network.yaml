@@ -3,8 +3,8 @@ schema: 3
 name: slow-and-lossy-network
 title: The network is slow, and then loses packets
 description: >-
-  For 5 s every message is slow, and later some are lost. Heartbeats still arrive well within the timeout, so the
-  leader stays, but the slow network makes its clients wait too long.
+  For 5 s every message is slow, and later some are lost. Heartbeats still arrive well within the timeout, so
+  the leader keeps its role, but the slow network makes its clients wait too long.
 warm_up: auto
 duration: 20s
 protocol: {name: raft, nodes: 3, timeout: 2s, heartbeat_interval: 200ms}

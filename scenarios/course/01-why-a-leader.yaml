@@ -3,8 +3,9 @@ schema: 3
 name: 01-why-a-leader
 title: Why does a cluster need a leader?
 description: >-
-  Three servers can update one record in a database: each reads it, changes it, and writes it back. Here the lock
-  server s1 has made one of them the leader, which does all the work. Its lane in the timeline is the thick one.
+  Three servers can update one record in a database: each reads it, changes it, and writes it back. Here the
+  lock server s1 has made one of them the leader, which does all the work. The timeline shows the leader as a
+  thick bar.
 warm_up: 0s
 duration: 10s
 names: {r1: database}

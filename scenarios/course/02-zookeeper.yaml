@@ -3,9 +3,9 @@ schema: 3
 name: 02-zookeeper
 title: How does ZooKeeper pick a leader?
 description: >-
-  Three nodes try to create the same entry, a znode, in ZooKeeper, and the one that succeeds leads. The others set a
-  watch, a request to be notified when the znode is deleted. The znode lasts as long as its owner's session, which
-  pings keep alive and which has a timeout of 4 s.
+  Three nodes try to create the same entry (a znode) in ZooKeeper, and the one that succeeds leads. The others
+  set a watch, which notifies them when the znode is deleted. The znode lasts as long as its owner's session,
+  which expires after 4 s without a ping.
 warm_up: 0s
 duration: 16s
 names: {s1: zookeeper}

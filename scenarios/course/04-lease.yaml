@@ -3,8 +3,8 @@ schema: 3
 name: 04-lease
 title: How does a lease work?
 description: >-
-  A lease is a lock with a time limit, its TTL, and here it is a row on a database server. One node claims it for 3 s,
-  and renews it every second. The other node asks for it every second.
+  A lease is a lock with a time limit, called its TTL. Here it is a row in a database, which one node claims
+  for 3 s and renews every second. The other node tries to claim it every second.
 warm_up: 0s
 duration: 12s
 seed: 4  # any seed will do, but the messages are easier to read if n1 leads first

@@ -1,11 +1,11 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 3
 name: 07-partition
-title: What if the leader is only cut off?
+title: What if the leader is partitioned?
 description: >-
-  In a network partition, nodes keep running but cannot reach each other. To the followers, a leader that is cut off
-  looks exactly like one that has crashed. Here the data is in Raft's replicated log, where a write is committed, or
-  final, once a majority has stored it.
+  In a network partition, nodes keep running but cannot reach each other. To the followers, a partitioned
+  leader looks exactly like one that has crashed. Here the data is in Raft's replicated log, where a write is
+  committed (made final) once a majority has stored it.
 warm_up: 0s
 duration: 16s
 protocol: {name: raft, nodes: 5, timeout: 1s}

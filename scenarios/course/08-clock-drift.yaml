@@ -3,9 +3,9 @@ schema: 3
 name: 08-clock-drift
 title: What if the clock of a lease holder is slow?
 description: >-
-  The holder of a 3 s lease is cut off from the server that granted it, but still reaches the store. It cannot renew
-  the lease, so it stops by itself just before the server gives the lease away. Each of the two measures the 3 s on
-  its own clock.
+  The holder of a 3 s lease is partitioned from the lease server, but can still reach the store. It cannot
+  renew the lease, so it stops by itself just before the server gives the lease away. The holder and the
+  server each measure the 3 s on their own clock.
 warm_up: 0s
 duration: 16s
 names: {s1: lease-db}

@@ -3,8 +3,8 @@ schema: 3
 name: 10-fencing
 title: What does a fencing token change?
 description: >-
-  A paused leader wakes up and writes (the red line), although it has been replaced. With fencing, each new leader
-  gets a higher number, its token, and sends it along with every request.
+  A paused leader resumes and writes (the red line), although it has been replaced. With fencing, each new
+  leader gets a higher number, called its token, and sends it along with every request.
 warm_up: 0s
 duration: 16s
 names: {s1: lease-db}

@@ -3,8 +3,8 @@ schema: 3
 name: 16-comparison
 title: Which approach should you choose?
 description: >-
-  Raft, a lease and ZooKeeper each get a timeout of 4 s, and clients that write to a database. Raft keeps it in its own
-  log. With the other two, the leader writes to a separate store.
+  Raft, a lease and ZooKeeper each get a timeout of 4 s, and clients that write to a database. Raft stores the
+  data in its own log. With the other two, the leader writes to an external store.
 warm_up: auto
 duration: 30s
 protocol: {name: raft, nodes: 3, timeout: 4s, pre_vote: true, check_quorum: true}

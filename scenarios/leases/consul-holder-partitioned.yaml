@@ -1,7 +1,9 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 3
 name: consul-holder-partitioned
-description: The machine of the lock's holder is cut off. Consul frees the lock before the holder finds out.
+description: >-
+  The lock holder's machine is partitioned from the Consul servers. Consul frees the lock before the holder
+  finds out.
 duration: 2min
 protocol: {name: consul-lock, nodes: 2}
 faults:

@@ -1,7 +1,9 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 3
 name: consul-leader-killed
-description: Consul's own leader is killed. The lock's holder gives up, because its three retries end before Consul has elected another one.
+description: >-
+  The leader of the Consul servers is killed. The lock holder gives up its lock, because it runs out of
+  retries (it has three) before Consul has elected a new leader.
 duration: 90s
 protocol: {name: consul-lock, nodes: 2}
 faults:

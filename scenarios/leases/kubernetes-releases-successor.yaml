@@ -1,7 +1,9 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 3
 name: kubernetes-releases-successor
-description: With ReleaseOnCancel in client-go 0.34 to 0.37, a replaced leader releases the Lease of its successor, and two healthy replicas lead.
+description: >-
+  With ReleaseOnCancel in client-go 0.34 to 0.37, a replaced leader releases its successor's Lease. Two
+  healthy replicas then lead at the same time.
 duration: 45s
 seed: 2  # the renewal must time out, and another replica must poll before the successor renews: about one run in four
 # `release_checks_holder: true` simulates the fix of client-go 0.38.

@@ -1,7 +1,9 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 3
 name: redlock-restart
-description: A Redis node in the holder's majority restarts without its data. A second client acquires the lock.
+description: >-
+  One of the Redis nodes that granted the lock restarts without its data. A second client can then acquire the
+  lock too.
 warm_up: 0s  # the first partition decides who gets the lock
 duration: 20s
 protocol: {name: redlock, ttl: 10s, node_timeout: 20ms}

@@ -1,7 +1,9 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 3
 name: row-client-time
-description: Contenders compare the row's expiry time with their own wall clocks. One that is 10 s ahead takes over a valid lease.
+description: >-
+  Nodes compare the lease's expiry time with their own wall clocks. A node whose clock is 10 s ahead takes
+  over a lease that is still valid.
 duration: 20s
 protocol:
   {name: lease, ttl: 3s, renew_interval: 1s, poll_interval: 250ms, time: client, unsafe: true}

@@ -1,7 +1,8 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 3
 name: shedlock-node-killed
-description: A node is killed while it runs the job. All runs are skipped until its lock of 10 min expires.
+description: >-
+  A node is killed while it runs the job. No other node runs the job until the lock expires after 10 min.
 warm_up: 0s  # the crash must come 10 s into a job
 duration: 20min
 protocol: {name: shedlock, lock_at_most_for: 10min, job_duration: 30s, interval: 1min}

@@ -1,7 +1,9 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 3
 name: chained-zab
-description: The link between the leader n3 and n1 fails; n2 reaches both. In Zab, n1 enters the LOOKING state, which only asks for votes and deposes no leader.
+description: >-
+  The link between the leader n3 and n1 fails, but n2 still reaches both. In ZooKeeper's protocol, Zab, n1
+  starts looking for a leader, but that does not depose n3.
 duration: 30s
 protocol: {name: zookeeper-ensemble, nodes: 3, tick_time: 100ms, sync_limit: 5}
 network: {latency: 1ms..5ms}

@@ -1,7 +1,9 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 3
 name: patroni-partition
-description: The primary and a client are partitioned from the rest. What it confirms until its demotion is lost.
+description: >-
+  The primary and a client are partitioned from the rest. The writes that the primary confirms before it is
+  demoted are lost.
 duration: 100s
 protocol: {name: patroni, use_pg_rewind: true}
 network: {latency: 200us..1ms}

@@ -1,7 +1,9 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 3
 name: cut-off-leader-unsafe-lease
-description: A partitioned leader serves stale reads until CheckQuorum makes it step down, even with perfect clocks (ReadOnlyLeaseBased of etcd's Raft library, which the etcd server does not use).
+description: >-
+  A partitioned leader serves stale reads until CheckQuorum makes it step down, even with perfect clocks. This
+  is the option ReadOnlyLeaseBased in etcd's Raft library, which the etcd server does not use.
 warm_up: 0s  # the seed below was chosen for these exact times
 duration: 12s
 seed: 2  # whether a read is stale depends on when CheckQuorum comes due; it is in about a fifth of the seeds

@@ -1,7 +1,9 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 3
 name: sentinel-no-majority
-description: With two sentinels, one of them beside the master, a quorum of 1 does not help. A failover needs a majority of all sentinels.
+description: >-
+  There are two sentinels, and one of them fails together with the master. Even with a quorum of 1 there is no
+  failover, because that needs a majority of all sentinels.
 duration: 50s
 protocol: {name: redis-sentinel, down_after_milliseconds: 5s, sentinels: 2, quorum: 1, replicas: 1}
 workload: {name: database-primary, rate: 10/s, arrival: steady, clients: 1}

@@ -1,7 +1,9 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 3
 name: sentinel-partition
-description: A client is cut off together with the master for 8 s. All that it writes for about 19 s is confirmed, and then lost.
+description: >-
+  The master and a client are partitioned from the rest for 8 s. The master keeps confirming the client's
+  writes for about 19 s, and all of them are lost.
 duration: 35s
 protocol: {name: redis-sentinel, down_after_milliseconds: 5s}
 workload: {name: database-primary, rate: 10/s, arrival: steady, clients: 1}

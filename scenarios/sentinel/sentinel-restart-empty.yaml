@@ -1,7 +1,9 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 3
 name: sentinel-restart-empty
-description: A master without persistence restarts before the sentinels notice. It is empty, and its replicas copy that.
+description: >-
+  A master without persistence restarts before the sentinels notice. It comes back without data, and its
+  replicas then discard theirs too.
 warm_up: 0s  # the writes of a warm-up would be lost too
 duration: 20s
 protocol: {name: redis-sentinel, down_after_milliseconds: 5s, persistence: none}

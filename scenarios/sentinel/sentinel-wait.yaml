@@ -1,7 +1,9 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 3
 name: sentinel-wait
-description: A client is cut off together with the master. It sends WAIT after each write and loses nothing, because the old master confirms nothing.
+description: >-
+  The master and a client are partitioned from the rest. The client sends WAIT after each write, so the old
+  master cannot confirm any, and no confirmed write is lost.
 duration: 35s
 protocol: {name: redis-sentinel, down_after_milliseconds: 5s, wait_replicas: 1}
 workload: {name: database-primary, rate: 10/s, arrival: steady, clients: 1}

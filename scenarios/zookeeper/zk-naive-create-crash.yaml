@@ -1,7 +1,9 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 3
 name: zk-naive-create-crash
-description: An election from tutorials, in which a client leads as soon as it sees the znode deleted. The leader crashes, and both watchers lead.
+description: >-
+  In this election, which some tutorials describe, a client leads as soon as it sees that the znode was
+  deleted. The leader crashes, and both of the other clients take over.
 duration: 30s
 protocol: {name: zk-naive-create, session_timeout: 4s}
 network: {latency: 200us..1ms}

@@ -25,7 +25,7 @@ LESSONS = [
     ("Crash the leader", SAFE, "downtime"),
     ("Crash the leader", SAFE, "downtime"),
     ("Crash the holder", SAFE, "downtime"),
-    ("Use the recipe of the tutorials", SAFE, "More than one node"),
+    ("Use the tutorials' recipe", SAFE, "More than one node"),
     ("Crash the second leader", SAFE, SAFE),
     ("Partition the leader", SAFE, SAFE),
     ("Slow the holder's clock", SAFE, "had been replaced"),
@@ -67,7 +67,7 @@ def test_a_student_takes_the_course_on_a_phone(browser: Any, server: PlayServer)
             page.get_by_role("button", name="Continue").click()
 
     page.locator(".comparison tr", has_text="on waking").wait_for()
-    page.locator(".comparison tr", has_text="paused").get_by_role("button").last.click()
+    page.locator(".comparison tr", has_text="pauses").get_by_role("button").last.click()
     page.locator("label.fence").click()
     verdict.locator(".anomaly").wait_for()
     opened.until(lambda: "fence=off" in page.url)
