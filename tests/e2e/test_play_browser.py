@@ -67,7 +67,7 @@ def test_a_student_takes_the_course_on_a_phone(browser: Any, server: PlayServer)
             page.get_by_role("button", name="Continue").click()
 
     page.locator(".comparison tr", has_text="on waking").wait_for()
-    page.locator(".comparison tr", has_text="pauses").get_by_role("button").last.click()
+    page.locator(".comparison tr", has_text="paused").get_by_role("button").last.click()
     page.locator("label.fence").click()
     verdict.locator(".anomaly").wait_for()
     opened.until(lambda: "fence=off" in page.url)
