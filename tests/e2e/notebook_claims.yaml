@@ -22,6 +22,8 @@
     and leadersim.load("partitioned-leader", protocol="lease").protocol.parameters.rate_bound == 0.001
   no split brain at 10%, but does at 30%: split.zookeeper[0.3] > split.zookeeper[0.1] == 0
   has none at any drift: split.raft.eq(0).all()
+  Elections also get faster: >-
+    (by_drift := drift.configurations.pivot_table("election_time", "drift", "protocol")).iloc[-1].lt(by_drift.iloc[0]).all()
   rejected such writes with both the lease and ZooKeeper: set(late.protocol) == {"lease", "zookeeper"}
   Raft's own log needs no fencing: >-
     result.runs.query("protocol == 'raft'")[["split_brain_time", "lost_writes"]].eq(0).all(axis=None)
