@@ -32,7 +32,7 @@ LESSONS = [
     ("Crash the leader", SAFE, "downtime"),
     ("Crash the leader", SAFE, "downtime"),
     ("Crash the holder", SAFE, "downtime"),
-    ("Use the recipe of the tutorials", SAFE, "More than one node"),
+    ("Use the tutorials' recipe", SAFE, "More than one node"),
     ("Crash the second leader", SAFE, SAFE),
     ("Partition the leader", SAFE, SAFE),
     ("Slow the holder's clock", SAFE, "had been replaced"),
