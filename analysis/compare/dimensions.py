@@ -96,10 +96,10 @@ def join_dimensions(parts: Sequence[tuple[Dimension, str]]) -> str:
 
 
 def describe_configurations(
-    some: Collection[Summary], among: Sequence[Summary], by: Sequence[Dimension]
+    some: Collection[Summary], among: Sequence[Summary], by: Sequence[Dimension], separator: str = "; "
 ) -> str:
     """Return some configurations in few words, such as "raft with loss from 1% to 10%", or "" for all."""
-    return "; ".join(join_dimensions(block) for block in _parts(set(some), among, by) if block)
+    return separator.join(join_dimensions(block) for block in _parts(set(some), among, by) if block)
 
 
 def _parts(

@@ -1,7 +1,8 @@
 """The table of a comparison, which the terminal, pages, notebooks and the course all show.
 
-Several scenarios go down, with their protocols across. Otherwise each configuration is a row. Both layouts
-have the three results, and whatever `_choose_further` finds worth showing.
+Each configuration is a row, and every number has a heading. The three results are always shown, and
+other columns only if they have something to report. A terminal that is too narrow continues with the
+remaining columns in a second table.
 """
 
 from __future__ import annotations
@@ -11,19 +12,20 @@ from functools import partial
 from operator import attrgetter
 from statistics import fmean
 from textwrap import fill
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
-from analysis.compare.cases import NOT_RUN, TRAITS, Case, Cases, add_settings, find_shared
-from analysis.compare.dimensions import Dimension
+from analysis.compare.cases import NOT_RUN, Cases, describe_cases
+from analysis.compare.dimensions import find_varied_dimensions
 from analysis.compare.three_results import (
     election_time,
+    find_slowest_cause,
     format_availability,
     format_election_time,
-    format_late_writes,
-    format_split_brain,
-    measure_service_in_split_brain,
+    format_rejections,
+    format_split_brain_length,
     per_run,
 )
+from analysis.confidence import FEWEST_FOR_A_MEAN
 from analysis.findings import ANOMALY_CODES
 from analysis.formatting import format_seconds, format_time_share
 from analysis.grouping import group_by
@@ -39,180 +41,245 @@ from analysis.summary.figures import (
     has_lasting_split,
     has_slow_failover,
 )
+from analysis.summary.layout import on_kinds_of_elections
 from analysis.summary.runs import anomaly_title
 from analysis.summary.summary import Summary
 from sim.trace.expectation import split_percentile
 
-_ACROSS_MAX = 3
-"""So many protocols fit side by side in 80 columns."""
-_TITLE_WIDTH = 8
+_TITLE_WIDTH = 10
+_BLOCKED = "[a]"
+_SAME_LEADER = "[b]"
+_SEVERAL_CAUSES = "[c]"
+_TWO_LEADERS = "*"
 
 
 class Quantity(NamedTuple):
-    """A line or a column of the table: its title, and its cell for a configuration."""
+    """A column of results: its heading, and a function that returns its cell for a configuration."""
 
     title: str
     cell: Callable[[Summary], str]
 
 
-def has_protocols_across(cases: Cases) -> bool:
-    """Return whether `tabulate_across` suits these cases, rather than `tabulate_in_rows`."""
-    return (
-        len({case.scenario for case in cases.each}) > 1
-        and cases.has_rivals
-        and len(cases.protocols) <= _ACROSS_MAX
-    )
+def tabulate(cases: Cases, *, with_intervals: bool = True) -> Table:
+    """Return a row for each configuration, under a heading for each scenario if there are several.
 
-
-def tabulate_across(cases: Cases) -> Table:
-    """Return a column for each protocol, and for each case a line with indented lines below it."""
-    rows = []
-    for title, column in TRAITS.items():
-        cells = [find_shared(cases.list_summaries(protocol), column) for protocol in cases.protocols]
-        if any(cells):
-            rows.append([f"  {title}", *cells])
-    for case in cases.each:
-        rows += _list_lines(case)
-    return Table([Column(names_row=True), *map(Column, cases.protocols)], rows)
-
-
-def _list_lines(case: Case) -> Iterator[list[str]]:
-    across = case.by_protocol.values()
-    yield [add_settings(case.scenario, case.settings), *map(_format_main_cell, across)]
-    # Late writes come first: a protocol that has no split brain after a pause still needs fencing.
-    quantities = [*_choose_verdict(case.summaries), *_choose_late_writes(case.summaries)]
-    if any(summary.runs_with("split_brain_time") for summary in case.summaries):
-        quantities.append(_describe_split_brain(case.summaries))
-    for title, cell in (*quantities, *_choose_one_leader(case.summaries), *_choose_further(case.summaries)):
-        yield [
-            "  " + title.replace("\n", " "),
-            *("" if summary is None else cell(summary) for summary in across),
-        ]
-
-
-def _format_main_cell(summary: Summary | None) -> str:
-    if summary is None:
-        return NOT_RUN
-    return f"{format_election_time(summary) + _count_timed_runs(summary):6}  {format_availability(summary)}"
-
-
-def tabulate_in_rows(cases: Cases, by: Sequence[Dimension]) -> Table:
-    """Return a row for each configuration. `by` has the dimensions in which they differ."""
+    The course leaves out the intervals, because they need scipy, which it does not load in a browser.
+    """
     summaries = cases.list_summaries()
-    quantities = [
-        *_choose_verdict(summaries),
-        Quantity("median election time", _format_election_with_spread),
-        Quantity(
-            "longest election", lambda summary: format_observed(summary.percentile("election_time", "max"))
-        ),
-        _describe_split_brain(summaries),
-        Quantity(f"mean {availability_title(summaries)}", _format_availability_with_spread),
-        *_choose_one_leader(summaries),
-        *_choose_late_writes(summaries),
-        *_choose_further(summaries),
-    ]
-    columns = [Column(_wrap(quantity.title), "number") for quantity in quantities]
+    quantities = [*_choose_main(summaries, with_intervals), *_choose_further(summaries)]
+    if cases.has_rivals:
+        names, labelled = _label_by_protocol(cases)
+    else:
+        names, labelled = _label_by_setting(cases)
 
-    def list_cells(summary: Summary | None) -> list[str]:
-        if summary is None:
-            return [NOT_RUN, *("" for _ in quantities[1:])]
-        return [quantity.cell(summary) for quantity in quantities]
-
-    if not cases.has_rivals:
-        names = [Column(_wrap(dimension.name), names_row=True) for dimension in by]
-        rows = [[*(dimension.text_of[each] for dimension in by), *list_cells(each)] for each in summaries]
-        return Table([*names, *columns], rows, may_transpose=True)
-    rows = [
-        [add_settings(case.scenario, case.settings), protocol, *list_cells(summary)]
-        for case in cases.each
-        for protocol, summary in case.by_protocol.items()
-    ]
-    if len(cases.each) == 1:
-        return Table([Column(), *columns], [row[1:] for row in rows], may_transpose=True)
-    return Table([Column(), Column(), *columns], rows, has_groups=True, may_transpose=True)
+    columns = [Column(_wrap(name), names_row=True) for name in names]
+    columns += [Column(quantity.title, "number") for quantity in quantities]
+    has_groups = any(row.group for row in labelled)
+    if has_groups:
+        columns.insert(0, Column())
+    rows = []
+    for group, labels, summary in labelled:
+        row = [*labels, *_list_cells(summary, quantities)]
+        if has_groups:
+            row.insert(0, group)
+        rows.append(row)
+    return Table(columns, rows, has_groups)
 
 
-def _describe_split_brain(summaries: Sequence[Summary]) -> Quantity:
-    has_length = any(map(has_lasting_split, summaries))
-    return Quantity("split brain\n(runs, median)" if has_length else "split brain", format_split_brain)
+def _list_cells(summary: Summary | None, quantities: Sequence[Quantity]) -> list[str]:
+    if summary is None:
+        return [NOT_RUN] + [""] * (len(quantities) - 1)
+    return [quantity.cell(summary) for quantity in quantities]
+
+
+def list_footnotes(summaries: Sequence[Summary]) -> list[tuple[str, str]]:
+    """Return each mark that the table of these configurations has, with its meaning."""
+    meanings = {
+        _BLOCKED: "Includes a wait during which a fault made any election impossible.",
+        _SAME_LEADER: "In at least half of these elections, the same node became leader again.",
+        _SEVERAL_CAUSES: " ".join(on_kinds_of_elections(summaries)),
+        _TWO_LEADERS: "Includes time with two leaders, so a higher value is not an improvement.",
+    }
+    used = set()
+    for summary in summaries:
+        used.update(_mark_election_time(summary))
+        if has_lasting_split(summary):
+            used.add(_TWO_LEADERS)
+    return [(mark, meaning) for mark, meaning in meanings.items() if mark in used]
 
 
 def _wrap(title: str) -> str:
-    """Break the first line of a title, so that its column can be narrow."""
-    first, *rest = title.split("\n")
-    return "\n".join([fill(first, _TITLE_WIDTH, break_long_words=False), *rest])
+    """Break a heading into short lines, so that its column can be narrow."""
+    return fill(title, _TITLE_WIDTH, break_long_words=False)
 
 
-def _format_election_with_spread(summary: Summary) -> str:
-    text = format_election_time(summary)
+# The rows ---------------------------------------------------------------------------------------------
+
+
+class _LabelledRow(NamedTuple):
+    group: str  # the heading above it, or ""
+    labels: list[str]
+    summary: Summary | None  # None if the protocol refused the settings
+
+
+def _label_by_protocol(cases: Cases) -> tuple[list[str], list[_LabelledRow]]:
+    """Return the heading of the labels, and the rows: one for each protocol, grouped by case."""
+    rows = []
+    for case in cases.each:
+        for protocol, summary in case.by_protocol.items():
+            rows.append(_LabelledRow(describe_cases([case]), [protocol], summary))
+    return ["protocol"], rows
+
+
+def _label_by_setting(cases: Cases) -> tuple[list[str], list[_LabelledRow]]:
+    """Return the headings of the labels, and the rows, if each case has only one protocol."""
+    settings = [each for each in find_varied_dimensions(cases.list_summaries()) if each.is_setting]
+    names = [setting.name for setting in settings]
+    shows_protocol = len(cases.protocols) > 1 or not settings
+    if shows_protocol:
+        names.append("protocol")
+    rows = []
+    for scenario, alike in group_by(cases.each, attrgetter("scenario")).items():
+        group = describe_cases(alike) if scenario else ""
+        for case in alike:
+            for summary in case.summaries:
+                labels = [setting.text_of[summary] for setting in settings]
+                if shows_protocol:
+                    labels.append(summary.protocol)
+                rows.append(_LabelledRow(group, labels, summary))
+    return names, rows
+
+
+# The three results ------------------------------------------------------------------------------------
+
+
+def _choose_main(summaries: Sequence[Summary], with_intervals: bool) -> Iterator[Quantity]:
+    # A column full of "PASSED" would seem to praise every row, whatever its availability.
+    if any(summary.status != "pass" for summary in summaries):
+        yield Quantity("verdict", _format_verdict)
+
+    title = "median\nelection\ntime"
+    intervals = {}
+    if with_intervals:
+        intervals = {summary: _find_election_interval(summary) for summary in summaries}
+    if any(intervals.values()):
+        title = "median\nelection time\n(95% confidence\ninterval)"
+    yield Quantity(title, lambda summary: _format_election_cell(summary, intervals.get(summary)))
+    if any(0 < summary.runs_with_election_time < summary.runs for summary in summaries):
+        yield Quantity("runs\nwith an\nelection", _format_runs_with_election)
+
+    yield Quantity("runs\nwith\nsplit\nbrain", partial(format_runs_with, "split_brain_time"))
+    if any(summary.runs_with("split_brain_time") for summary in summaries):
+        yield Quantity("median\nsplit\nbrain\nlength", format_split_brain_length)
+
+    yield _describe_availability(summaries, with_intervals)
+    if any(map(count_runs_with_rejections, summaries)):
+        yield Quantity("fencing\nrejected\na write\n(runs)", format_rejections)
+
+
+def _format_verdict(summary: Summary) -> str:
+    return "ok" if summary.status == "pass" else LABELS[summary.status]
+
+
+def _find_election_interval(summary: Summary) -> tuple[float, float] | None:
     spread = election_time(summary)
-    if spread and spread.interval:
-        text = _add_spread(text, *map(format_seconds, spread.interval))
-    return text + _count_timed_runs(summary)
+    return spread.interval if spread else None
 
 
-def _count_timed_runs(summary: Summary) -> str:
-    """Return what must follow an election time that only some of the runs had, and otherwise ""."""
-    timed = summary.runs_with_election_time
-    return f" in {timed:,}/{summary.runs:,}" if 0 < timed < summary.runs else ""
+def _format_election_cell(summary: Summary, interval: tuple[float, float] | None) -> str:
+    text = format_election_time(summary)
+    if interval:
+        text = _add_interval(text, *map(format_seconds, interval))
+    return f"{text} {''.join(_mark_election_time(summary))}".rstrip()
 
 
-def _format_availability_with_spread(summary: Summary) -> str:
-    spread = per_run(summary, "availability")
+def _mark_election_time(summary: Summary) -> list[str]:
+    """Return the marks of an election time that cannot be compared with that of a plain failover."""
+    slowest = find_slowest_cause(summary)
+    if slowest is None:
+        return []
+    elections = []
+    for change in summary.rows("leader_changes"):
+        line = change["fault"], change["blocked_time"] > 0, change["from_last_contact"]
+        if line == (slowest.fault, slowest.blocked, slowest.from_last_contact) and not change["planned"]:
+            elections.append(change)
+    reelections = sum(change["new_leader"] == change["old_leader"] for change in elections)
+
+    marks = []
+    if slowest.blocked:  # the wait decides the time, whoever wins afterwards
+        marks.append(_BLOCKED)
+    elif 2 * reelections >= len(elections):
+        marks.append(_SAME_LEADER)
+    if len(summary.times("election_time")) > 1:
+        marks.append(_SEVERAL_CAUSES)
+    return marks
+
+
+def _format_runs_with_election(summary: Summary) -> str:
+    return f"{summary.runs_with_election_time:,}/{summary.runs:,}"
+
+
+def _describe_availability(summaries: Sequence[Summary], with_intervals: bool) -> Quantity:
+    """Return the mean availability. Too few runs give no confidence interval, so it then has their range."""
+    title = fill(f"mean {availability_title(summaries)}", width=16)
+    counts = [len(summary.values("availability")) for summary in summaries]
+    if not with_intervals or max(counts) < 2:
+        return Quantity(title, partial(_format_availability_cell, None))
+    if min(counts) < FEWEST_FOR_A_MEAN:
+        return Quantity(f"{title}\n(worst and\nbest run)", partial(_format_availability_cell, "range"))
+    return Quantity(f"{title}\n(95% confidence\ninterval)", partial(_format_availability_cell, "confidence"))
+
+
+def _format_availability_cell(kind: Literal["range", "confidence"] | None, summary: Summary) -> str:
+    text = format_availability(summary)
+    if has_lasting_split(summary):  # an interval would make a misleading number look precise
+        return f"{text} {_TWO_LEADERS}"
+    spread = per_run(summary, "availability") if kind else None
     if spread is None or spread.interval is None:
-        return "-"
-    mean = spread.typical.value
-    return _add_spread(*(format_time_share(share, like=mean) for share in (mean, *spread.interval)))
+        return text
+    ends = (spread.lowest, spread.highest.value) if kind == "range" else spread.interval
+    return _add_interval(text, *(format_time_share(end, like=spread.typical.value) for end in ends))
 
 
-def _add_spread(typical: str, low: str, high: str) -> str:
-    """Return a value with two limits, which repeat its unit only if theirs differs.
+def _add_interval(typical: str, low: str, high: str) -> str:
+    """Return a value with the ends of its interval, which repeat its unit only if theirs differs.
 
-    >>> _add_spread("4.5 s", "4.1 s", "5.0 s"), _add_spread("0.11 s", "90 ms", "0.12 s")
+    >>> _add_interval("4.5 s", "4.1 s", "5.0 s"), _add_interval("0.11 s", "90 ms", "0.12 s")
     ('4.5 s (4.1-5.0)', '0.11 s (90 ms-0.12 s)')
     """
     if low == high:
         return typical
     unit = typical.lstrip("0123456789.")
     if low.endswith(unit) and high.endswith(unit):
-        low, high = low.removesuffix(unit), high.removesuffix(unit)
+        low = low.removesuffix(unit)
+        high = high.removesuffix(unit)
     return f"{typical} ({low}-{high})"
 
 
 # What is shown beside the three results ---------------------------------------------------------------
 
 
-def _choose_verdict(summaries: Sequence[Summary]) -> Iterator[Quantity]:
-    """Yield the verdicts unless all passed. "PASSED" would praise a row with any availability."""
-    if any(summary.status != "pass" for summary in summaries):
-        yield Quantity(
-            "verdict", lambda summary: "ok" if summary.status == "pass" else LABELS[summary.status]
-        )
-
-
-def _choose_late_writes(summaries: Sequence[Summary]) -> Iterator[Quantity]:
-    if any(map(count_runs_with_rejections, summaries)):
-        yield Quantity("late writes, fenced", format_late_writes)
-
-
-def _choose_one_leader(summaries: Sequence[Summary]) -> Iterator[Quantity]:
-    """Yield the availability outside split brain, since a second leader must not look like a gain."""
-    if any(map(has_lasting_split, summaries)):
-        yield Quantity("served by one leader", _format_service_by_one_leader)
-
-
 def _choose_further(summaries: Sequence[Summary]) -> Iterator[Quantity]:
-    """Yield each harm that any of them had, what the election time does not tell, and the user's limits."""
+    """Yield the problems that occurred, what the election time does not tell, and the expectations."""
+    for title, cell in (*_choose_problems(summaries), *_choose_means_and_medians(summaries)):
+        yield Quantity(_wrap(title), cell)
+    yield from _choose_expectations(summaries)
+
+
+def _choose_problems(summaries: Sequence[Summary]) -> Iterator[Quantity]:
     for metric in ANOMALY_CODES:
         if any(summary.runs_with(metric) for summary in summaries):
-            yield Quantity(anomaly_title(metric), partial(_format_anomalies, metric))
+            title = f"runs with {anomaly_title(metric)} (most in one run)"
+            yield Quantity(title, partial(_format_anomalies, metric))
     if any(summary.runs_with("not_recovered") for summary in summaries):
-        yield Quantity("no recovery", partial(format_runs_with, "not_recovered"))
+        yield Quantity("runs without recovery", partial(format_runs_with, "not_recovered"))
 
+
+def _choose_means_and_medians(summaries: Sequence[Summary]) -> Iterator[Quantity]:
     if any(map(has_slow_failover, summaries)):
-        yield Quantity("median failover time", lambda each: format_observed(each.typical("failover_time")))
+        yield Quantity("median failover time", partial(_format_median, "failover_time"))
     if any(summary.times("handover_time") for summary in summaries):
-        yield Quantity("median handover time", lambda each: format_observed(each.typical("handover_time")))
+        yield Quantity("median handover time", partial(_format_median, "handover_time"))
     # A short timeout has the best availability even while it deposes leaders that were merely slow.
     if len(set(map(_format_leader_changes, summaries)) - {"-"}) > 1:
         yield Quantity("leader changes per run", _format_leader_changes)
@@ -220,30 +287,25 @@ def _choose_further(summaries: Sequence[Summary]) -> Iterator[Quantity]:
         if any(summary.values(metric) for summary in summaries):
             yield Quantity(f"mean {METRICS[metric].label}", partial(format_mean, metric))
 
-    yield from _choose_limits(summaries)
 
-
-def _choose_limits(summaries: Sequence[Summary]) -> Iterator[Quantity]:
-    """Yield the limits that all share, and any that is not met. A folder may have dozens of others."""
+def _choose_expectations(summaries: Sequence[Summary]) -> Iterator[Quantity]:
+    """Yield the expectations that all share, and any that is not met. A folder may have dozens of others."""
     checks = (check for summary in summaries for check in summary._limits)
     for (name, limit, _), alike in group_by(checks, attrgetter("subject")).items():
         if len(alike) < len(summaries) and all(check.outcome == "ok" for check in alike):
             continue
-        title = name if split_percentile(name, METRICS)[1] else f"worst {name}"
-        yield Quantity(f"{title}\n(limit {limit})", partial(_format_limit, name, limit))
-
-
-def _format_service_by_one_leader(summary: Summary) -> str:
-    shares = summary.values("availability").values()
-    return (
-        format_time_share(max(0, fmean(shares) - measure_service_in_split_brain(summary))) if shares else "-"
-    )
+        title = name if split_percentile(name, METRICS)[1] else f"worst\n{name}"
+        yield Quantity(f"{title}\n(expected\n{limit})", partial(_format_expectation, name, limit))
 
 
 def _format_anomalies(metric: str, summary: Summary) -> str:
     runs = format_runs_with(metric, summary)
     most = max(summary.values(metric).values(), default=0)
-    return f"{runs}, up to {most:,}" if most else runs
+    return f"{runs} ({most:,})" if most else runs
+
+
+def _format_median(metric: str, summary: Summary) -> str:
+    return format_observed(summary.typical(metric))
 
 
 def _format_leader_changes(summary: Summary) -> str:
@@ -254,12 +316,14 @@ def _format_leader_changes(summary: Summary) -> str:
     return f"{mean:.2g}" if mean < 10 else f"{mean:,.0f}"
 
 
-def _format_limit(name: str, limit: str, summary: Summary) -> str:
+def _format_expectation(name: str, limit: str, summary: Summary) -> str:
     for check in summary._limits:
         if (check.name, check.limit) != (name, limit):
             continue
         if check.outcome == "ok":
             return format_worst(check)
-        outcome = f"{check.outcome} {format_breaches(check, summary)}".rstrip()
+        outcome: str = check.outcome
+        if runs := format_breaches(check, summary):
+            outcome += f" in {runs} runs"
         return outcome if check.observed is None else f"{format_worst(check)}, {outcome}"
     return "-"

@@ -9,9 +9,9 @@ from typing import NamedTuple
 from analysis.confidence import FEWEST_FOR_A_MEAN, Estimate
 from analysis.formatting import format_time_share
 from analysis.measures.columns import AT_LEAST, Row
-from analysis.measures.distribution import Observed, format_observed
+from analysis.measures.distribution import Distribution, Observed, format_observed
 from analysis.render.finding import MODEL_LIMIT
-from analysis.summary.figures import count_runs_with_rejections, format_runs_with, is_split_only_on_waking
+from analysis.summary.figures import count_runs_with_rejections, format_runs_with
 from analysis.summary.runs import Runs
 from analysis.summary.summary import Summary
 
@@ -29,11 +29,17 @@ def election_time(runs: Runs) -> Spread | None:
     """Return the median election time with its confidence interval, or None if no leader was replaced."""
     median = runs.typical("election_time")
     longest = runs.percentile("election_time", "max")
-    if median is None or longest is None:
+    slowest = find_slowest_cause(runs)
+    if median is None or longest is None or slowest is None:
         return None
     shortest = min(row.observations[0].value for row in runs.times("election_time"))
-    slowest = max(runs.frequent("election_time"), key=lambda row: row.percentile("p50") or Observed(0))
     return Spread(median, shortest, longest, None if median.censored else _get_interval(slowest.median))
+
+
+def find_slowest_cause(runs: Runs) -> Distribution | None:
+    """Return the election times whose median is shown, or None if no leader was replaced."""
+    causes = runs.frequent("election_time")
+    return max(causes, key=lambda row: row.percentile("p50") or Observed(0), default=None)
 
 
 def split_brain_time(runs: Runs) -> Spread | None:
@@ -79,8 +85,8 @@ def describe_spreads(summaries: Sequence[Runs]) -> str:
         return "95% confidence intervals"
     medians = [measure(runs) for runs in summaries for measure in (election_time, split_brain_time)]
     if not any(median and median.typical.value and median.interval for median in medians):
-        return "the range of the runs behind a mean"
-    return "the 95% confidence interval of a median, and the range of the runs behind a mean"
+        return "the range from the worst run to the best"
+    return "95% confidence intervals of medians, and for means the range of the runs"
 
 
 def format_election_time(runs: Runs) -> str:
@@ -97,11 +103,20 @@ def format_election_time(runs: Runs) -> str:
 def format_split_brain(runs: Runs) -> str:
     """Return in how many runs there was split brain, and its median length in those."""
     count = format_runs_with("split_brain_time", runs)
+    return f"{count}, {format_split_brain_length(runs)}" if runs.runs_with("split_brain_time") else count
+
+
+def format_split_brain_length(runs: Runs) -> str:
+    """Return the median split brain of the runs that had any, or "-"."""
+    median = _find_median_split_brain(runs)
+    if median is not None and median.value < 0.001 and not median.censored:
+        return "<1 ms"
+    return format_observed(median)
+
+
+def _find_median_split_brain(runs: Runs) -> Observed | None:
     # A `Spread` would need scipy, which the course does not have in a browser.
-    median = runs.distribution("split_brain_time", affected=True).percentile("p50")
-    if is_split_only_on_waking(runs):
-        return f"{count}, on waking"
-    return count if median is None else f"{count}, {format_observed(median)}"
+    return runs.distribution("split_brain_time", affected=True).percentile("p50")
 
 
 def format_availability(runs: Runs) -> str:
@@ -110,7 +125,7 @@ def format_availability(runs: Runs) -> str:
     return format_time_share(fmean(shares)) if shares else "-"
 
 
-def format_late_writes(runs: Runs) -> str:
+def format_rejections(runs: Runs) -> str:
     """Return in how many runs fencing rejected a write, or "-" if no store checks tokens."""
     if count_runs_with_rejections(runs) is None:
         return "-"
@@ -131,6 +146,8 @@ def results_of(summary: Summary) -> Row:
         "split_brain_runs": summary.runs_with("split_brain_time"),
         "rejected_write_runs": count_runs_with_rejections(summary),
     }
+    if median := _find_median_split_brain(summary):
+        row["split_brain_median" + AT_LEAST if median.censored else "split_brain_median"] = median.value
     spreads = {
         "election_time": election_time(summary),
         "split_brain_time": per_run(summary, "split_brain_time"),

@@ -16,7 +16,7 @@ from analysis.compare.three_results import (
     election_time,
     format_availability,
     format_election_time,
-    format_late_writes,
+    format_rejections,
     format_split_brain,
     measure_service_in_split_brain,
     per_run,
@@ -70,10 +70,10 @@ def choose_panels(summaries: Sequence[Summary]) -> list[Panel]:
     if any(map(count_runs_with_rejections, summaries)):
         panels.append(
             Panel(
-                "Late writes, fenced",
+                "Fencing rejected a write",
                 "fraction of runs",
                 _measure_rejections,
-                format_late_writes,
+                format_rejections,
                 is_fraction=True,
             )
         )
@@ -134,8 +134,8 @@ def _name_cases(ax: Axes, cases: Sequence[Case], middles: Sequence[float]) -> No
     indent = em(1.5) + widest_px * 72 / ax.figure.dpi
     for middle, case in zip(middles, cases, strict=True):
         is_ambiguous = any(other.title == case.title and other.scenario != case.scenario for other in cases)
-        name = truncate(case.scenario if is_ambiguous else case.title, 60)
-        text = literal(fill(escape(add_settings(name, case.settings)), 24, max_lines=count_rows(case)))
+        name = truncate(case.scenario if is_ambiguous else case.title, 100)
+        text = literal(fill(escape(add_settings(name, case.settings)), 27, max_lines=count_rows(case)))
         ax.annotate(
             text, (0, middle), (-indent, 0), textcoords="offset points",
             ha="right", va="center", weight="bold",

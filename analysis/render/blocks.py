@@ -50,14 +50,11 @@ class Table:
 
     If it `has_groups`, the first column names groups of rows instead, and the second names the row. A
     terminal and a page show each group under its name.
-
-    If it `may_transpose`, a terminal exchanges rows and columns where that keeps the table in one piece.
     """
 
     columns: Sequence[Column]
     rows: Sequence[Sequence[str]]
     has_groups: bool = False
-    may_transpose: bool = False
 
     @property
     def has_header(self) -> bool:

@@ -47,10 +47,10 @@ class Conclusion:
         return " ".join(str(part) for part in (self.finding, self.text) if part)
 
     def qualify(self, findings: Iterable[Finding]) -> Conclusion:
-        """Return the conclusion with a last sentence if the runs met a known limit of the model."""
+        """Return the conclusion with a last sentence if the runs met a known limitation of the model."""
         if all(finding.code != MODEL_LIMIT for finding in findings):
             return self
-        remark = "Mind the warning on a known limit of the model."
+        remark = "See the warning about a known limitation of the model."
         return replace(self, text=f"{self.text} {remark}".strip())
 
 

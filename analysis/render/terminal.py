@@ -164,17 +164,12 @@ class _Writer:
 
     def _tables(self, table: Table) -> Iterator[str]:
         headings = {}
-        whole = table
         if table.has_groups:
             groups = pairwise(["", *(row[0] for row in table.rows)])
             headings = {index: group for index, (previous, group) in enumerate(groups) if group != previous}
             table = _with_columns(table, range(1, len(table.columns)))
         room = self._room(table)
-        parts = list(_split(_stack_prose(table, room), room))
-        if whole.may_transpose and len(turned := list(_split(_transpose(whole), room))) < len(parts):
-            parts = turned
-            headings = {}
-        for part in parts:
+        for part in _split(_stack_prose(table, room), room):
             yield self._table(part, headings)
 
     def _table(self, table: Table, headings: Mapping[int, str]) -> str:
@@ -341,12 +336,6 @@ def _stack_prose(table: Table, width: int) -> Table:
         if third:
             rows.append(["", " " * _INDENT + third])
     return Table(table.columns[:2], rows)
-
-
-def _transpose(table: Table) -> Table:
-    titles = [" ".join(column.title.split()) for column in table.columns]
-    (corner, *names), *rows = zip(titles, *table.rows, strict=True)
-    return Table([Column(corner, names_row=True), *(Column(name, "number") for name in names)], rows)
 
 
 def _with_columns(table: Table, indexes: Sequence[int]) -> Table:

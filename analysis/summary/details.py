@@ -54,7 +54,7 @@ def _violations(metrics: Metrics) -> Table:
 
 
 def _tabulate_checks(checks: Sequence[CheckResult]) -> Table:
-    columns = [Column(), Column(), Column("limit"), Column("observed", "number"), Column("kind")]
+    columns = [Column(), Column(), Column("expected"), Column("observed", "number"), Column("kind")]
     rows = [[check.outcome, check.name, check.limit, format_worst(check), check.kind] for check in checks]
     return Table(columns, rows)
 

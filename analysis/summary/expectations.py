@@ -14,13 +14,13 @@ from analysis.summary.rows import checks_in
 from analysis.summary.runs import Runs
 from sim.trace.expectation import split_percentile
 
-_TITLES = ("observed", "median run", "worst run", "in runs")
+_TITLES = ("observed", "median run", "worst run", "affected runs")
 _OUTCOMES = {"ok": "ok", "failed": "FAILED", "unknown": "UNKNOWN"}
 
 
 def tabulate_expectations(checks: Sequence[CheckResult], runs: Runs) -> Table:
     """Return a row for each of these checks, which are merged over all runs."""
-    columns = [Column(), Column(names_row=True), Column("limit")]
+    columns = [Column(), Column(names_row=True), Column("expected")]
     rows = [[_OUTCOMES[check.outcome], check.name, check.limit] for check in checks]
     figures = [_list_figures(check, runs) for check in checks]
     for title in _TITLES:
@@ -38,7 +38,7 @@ def _list_figures(check: CheckResult, runs: Runs) -> dict[str, str]:
     return {
         "median run": _format_median(check, runs),
         "worst run": format_worst(check),
-        "in runs": format_breaches(check, runs),
+        "affected runs": format_breaches(check, runs),
     }
 
 

@@ -7,7 +7,6 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, fields, replace
 from typing import Any
 
-from analysis.checks import is_known_safe
 from analysis.formatting import format_count, format_duration, format_instant, format_seconds
 from analysis.render import (
     Answer,
@@ -470,7 +469,7 @@ def _conclusion(incident: Result, explained: Explained) -> Conclusion:
         place = fault.setting or f"fault {number}"
         names.append(f"{fault.name} ({place})")
     sentences = [explained.finding.text, *_causes(explained, names)]
-    if explained.is_outage and is_known_safe(incident.verdict.checks):
+    if explained.is_outage and summary._is_nothing_unsafe:
         sentences.insert(0, "Nothing unsafe happened.")
     label = "CONCLUSION"
     if diagnosis.is_tentative:

@@ -20,8 +20,8 @@ from urllib.parse import parse_qs, urldefrag
 
 import yaml
 
-from analysis.compare.cases import Cases
-from analysis.compare.table import tabulate_across
+from analysis.compare.cases import Cases, describe_protocols
+from analysis.compare.table import list_footnotes, tabulate
 from analysis.formatting import format_duration, format_value
 from analysis.measures.columns import Rows
 from analysis.render import Answer, Table
@@ -271,11 +271,11 @@ class Playground:
         """Run a setup, and return only the `outcome` of `draw`."""
         return _outcome(self._run(setup).summary)
 
-    def compare(self, count: int) -> list[dict[str, object]]:
-        """Make the first `count` runs of the lesson's table, and return its lines once a seed is complete.
+    def compare(self, count: int) -> dict[str, object] | None:
+        """Make the first `count` runs of the lesson's table, and return the table once a seed is complete.
 
-        The page asks for one more run at a time, so that its other calls need not wait. A line has the
-        `cells` that `leadersim compare` prints. That of a scenario also has the `setups` of a run to watch.
+        The page asks for one more run at a time, so that its other calls need not wait. Each row has the
+        `cells` that `leadersim compare` prints, without their intervals, and the `setup` of a run to watch.
         """
         summaries = {cell: Summary(*cell) for cell in product(self.rows, self.protocols)}
         if not 0 < count <= COMPARED_SEEDS * len(summaries):
@@ -283,13 +283,19 @@ class Playground:
         for seed, cell in list(product(range(COMPARED_SEEDS), summaries))[:count]:
             summaries[cell].add(_measure(self, *cell, seed))
         if count % len(summaries):
-            return []
-        lines: list[dict[str, object]] = []
-        for name, *cells in tabulate_across(Cases(list(summaries.values()), {}, ())).rows:
-            own = [summary for summary in summaries.values() if summary.scenario == name]
-            setups = [self._set_up_cell(name, each.protocol, _choose_seed(each)) for each in own]
-            lines.append({"title": name.strip(), "cells": cells, "setups": setups})
-        return lines
+            return None
+        cases = Cases(list(summaries.values()), {}, ())
+        table = tabulate(cases, with_intervals=False)
+        rows = []
+        for summary, (_, _, *cells) in zip(cases.list_summaries(), table.rows, strict=True):
+            setup = self._set_up_cell(summary.scenario, summary.protocol, _choose_seed(summary))
+            rows.append({"cells": cells, "setup": setup})
+        footnotes = [f"{mark} {meaning}" for mark, meaning in list_footnotes(cases.list_summaries())]
+        return {
+            "columns": [column.title for column in table.columns[2:]],
+            "rows": rows,
+            "notes": [*footnotes, *describe_protocols(cases)],
+        }
 
     def _set_up_cell(self, row: str, protocol: str, seed: int) -> Setup:
         return self.rows[row]._untouched() | {"row": row, "protocol": protocol, "seed": seed}

@@ -30,7 +30,7 @@ LESSONS = [
     ("Partition the leader", SAFE, SAFE),
     ("Slow the holder's clock", SAFE, "had been replaced"),
     ("Pause the leader", SAFE, "had been replaced"),
-    ("Switch on fencing tokens", "had been replaced", SAFE),
+    ("Switch on fencing tokens", "had been replaced", "Fencing rejected"),
     ("Pause the primary", SAFE, "The cluster lost"),
     ("Pause the scheduler", SAFE, "already started"),
     ("Pause the holder", SAFE, "critical section"),
@@ -66,8 +66,8 @@ def test_a_student_takes_the_course_on_a_phone(browser: Any, server: PlayServer)
         if number < len(LESSONS):
             page.get_by_role("button", name="Continue").click()
 
-    page.locator(".comparison tr", has_text="on waking").wait_for()
-    page.locator(".comparison tr", has_text="paused").get_by_role("button").last.click()
+    page.locator(".comparison tr", has_text="<1 ms").wait_for()
+    page.locator(".comparison tbody", has_text="pauses").get_by_role("button").last.click()
     page.locator("label.fence").click()
     verdict.locator(".anomaly").wait_for()
     opened.until(lambda: "fence=off" in page.url)

@@ -97,7 +97,7 @@ def test_failure_shows_evidence_lanes_and_replay_once(folder: Path) -> None:
 
     assert done.returncode == 1
     assert "3 failed" in lines[-1]
-    assert "broke the limit on" in done.stdout
+    assert "did not meet the expectation" in done.stdout
     assert len([line for line in lines if line.startswith("n1 ")]) == 1
     assert "replay: leadersim run slow.yaml --seed 7" in lines
     for seed in (8, 9):
@@ -284,7 +284,7 @@ def test_simulate_fails_the_test_unless_the_run_passes(folder: Path) -> None:
 
     assert "3 failed, 1 passed" in done.stdout
     assert "test_expected PASSED" in done.stdout
-    assert "broke the limit on" in done.stdout
+    assert "did not meet the expectation" in done.stdout
 
 
 def test_junit_has_the_metrics(folder: Path) -> None:
@@ -368,7 +368,7 @@ def test_percentiles_are_checked_over_all_seeds(folder: Path) -> None:
     output = pytest_in(folder, "-q", "--seeds", "10").stdout
 
     assert "FAILED slow.yaml::seeds0..9" in output
-    assert "broke the limit on" in output
+    assert "did not meet the expectation" in output
     assert "1 failed, 1 passed" in output
 
 

@@ -1,4 +1,4 @@
-/* built by `make -C page bundles` from sources with a hash of e310249d452b64ffa56592b063f30eef61981fd58c94cda7244773394e99fd1b
+/* built by `make -C page bundles` from sources with a hash of bc70440150617cb319343949c3220afa9e1721f726b3a40d22f263cfae02aae2
   With Preact:
   The MIT License (MIT)
   

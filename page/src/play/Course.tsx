@@ -2,7 +2,7 @@
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { counted } from '../drawing';
 import { ask } from './engine';
-import { type Lesson, type Line, type Start, isSame } from './setup';
+import { type ComparisonTable, type Lesson, type Start, isSame } from './setup';
 import { type State, act, change, restart, set, visit } from './state';
 
 export function Menu({ start: { menu, name, free_play } }: { start: Start }) {
@@ -100,31 +100,39 @@ function Source({ path, text }: Lesson['code'][number]) {
 
 /** The table of `leadersim compare`. It is measured while the student watches, so its figures cannot be out of date. */
 export function Comparison({ state: { start, setup } }: { state: State }) {
-  const [{ lines, seeds }, show] = useState({ lines: [] as Line[], seeds: 0 }), protocols = Object.values(start.protocols);
+  const [{ table, seeds }, show] = useState({ table: { columns: [], rows: [], notes: [] } as ComparisonTable, seeds: 0 });
   useEffect(() => {
     let isShown = true;
     const measure = async () => {
-      const cells = start.rows.length * protocols.length;
+      const cells = start.rows.length * Object.keys(start.protocols).length;
       for (let count = 1; isShown && count <= start.compared_seeds * cells; count++) {
         const measured = await ask('compare', start.name, count);
-        if (measured.length) show({ lines: measured, seeds: count / cells });
+        if (measured) show({ table: measured, seeds: count / cells });
       }
     };
     measure().catch((error: Error) => set({ error: error.message }));
     return () => { isShown = false; };
   }, [start]);
-  const rowNamed = (name: string | undefined) => start.rows.find((row) => row.setup.row === name);
-  const isBusy = seeds < start.compared_seeds, opened = rowNamed(setup.row);
+  const isBusy = seeds < start.compared_seeds;
+  const opened = start.rows.find((example) => example.setup.row === setup.row);
   return <>
     <table class="comparison" aria-busy={isBusy}>
-      <caption>{isBusy && 'Measuring… '}Median election time and mean availability of {counted(seeds, 'run')}. Click a cell to watch one of its runs. The table ignores your changes below.</caption>
-      <thead><tr><td />{protocols.map((title) => <th scope="col">{title}</th>)}</tr></thead>
-      <tbody>{lines.map(({ title, cells, setups }) => (
-        <tr key={setups[0]?.row} class={setups.length ? 'fault' : 'further'}>
-          <th scope="row">{rowNamed(title)?.title ?? title}</th>
-          {cells.map((text, i) => <td>{setups[i] ? <button aria-pressed={isSame(setups[i], setup)} onClick={() => change(setups[i])}>{text}</button> : text}</td>)}
-        </tr>
-      ))}</tbody>
+      <caption>
+        {table.notes.map((note) => <div>{note}</div>)}
+        <div>{isBusy && 'Measuring… '}Each row sums up {counted(seeds, 'run')}. Click a protocol to watch one of its runs. The table ignores your changes below.</div>
+      </caption>
+      <thead><tr><td />{table.columns.map((title) => <th scope="col">{title}</th>)}</tr></thead>
+      {seeds > 0 && start.rows.map((example) => (
+        <tbody key={example.setup.row}>
+          <tr><th scope="rowgroup" colSpan={table.columns.length + 1}>{example.title}</th></tr>
+          {table.rows.filter((row) => row.setup.row === example.setup.row).map((row) => (
+            <tr key={row.setup.protocol}>
+              <th scope="row"><button aria-pressed={isSame(row.setup, setup)} onClick={() => change(row.setup)}>{start.protocols[row.setup.protocol]}</button></th>
+              {row.cells.map((text) => <td>{text}</td>)}
+            </tr>
+          ))}
+        </tbody>
+      ))}
     </table>
     {opened && <p class="subject">This run starts from the example <b>{setup.row}:</b>{opened.description}</p>}
   </>;

@@ -31,13 +31,13 @@ export interface Answer {
 export interface RunView extends Drawing { answer: Answer; outcome: Outcome }
 /** The serious findings of a run, the most severe first, and its stale writes, split brain and downtime (in seconds) as numbers and as text. */
 export interface Outcome { findings: { code: string; severity: Severity; title: string }[]; values: number[]; texts: string[] }
-/** A line of the table that compares protocols. That of a scenario has a run to watch for each cell. */
-export interface Line { title: string; cells: string[]; setups: Setup[] }
+/** The table that compares protocols. Each row has a run to watch, whose `setup` names its example and its protocol. */
+export interface ComparisonTable { columns: string[]; rows: { cells: string[]; setup: Setup }[]; notes: string[] }
 export interface Calls {
   start: () => Start;
   draw: (setup: Setup) => RunView;
   glance: (setup: Setup) => Outcome;
-  compare: (count: number) => Line[];
+  compare: (count: number) => ComparisonTable | null;
   look: (setup: Setup, from: number, to: number) => CloseUp;
   watch: (setup: Setup, at: number) => Animation;
   copy: (setup: Setup) => string;

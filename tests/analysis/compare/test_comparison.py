@@ -161,7 +161,10 @@ def test_the_conclusion_names_the_split_brain_of_a_row_that_passes(
     comparison = Comparison([split, slow])
 
     assert (split.status, comparison.status) == ("pass", status)
-    assert "rivals relied on fencing against split brain" in comparison._conclusion().text
+    assert (
+        "(split brain) in 3 runs. These runs pass because the store checks" in comparison._conclusion().text
+    )
+    assert "Nothing unsafe" not in comparison._conclusion().text
 
 
 def test_the_availability_that_was_spent_in_split_brain_is_hatched() -> None:
@@ -234,12 +237,12 @@ def test_the_table_and_the_conclusion_say_that_a_leader_was_not_replaced() -> No
     screen = words(Comparison(summaries))
 
     assert "A no failover" in screen
-    assert "A kept the leader" in screen
+    assert "The leader never changed in the runs for A," in screen
 
 
 def test_the_conclusion_says_how_little_few_runs_exclude() -> None:
     """Six runs all miss what happens in 39 % of the runs with a probability of 0.61 ** 6, which is 5 %."""
-    assert "chance of 39" in words(Comparison([at(label, 10, *[failover(S)] * 6) for label in "AB"]))
+    assert "as often as 39" in words(Comparison([at(label, 10, *[failover(S)] * 6) for label in "AB"]))
 
 
 @pytest.mark.parametrize("latencies", [(1, 100, 1000), (1, 125, 500, 1250)])
@@ -250,8 +253,8 @@ def test_tick_labels_do_not_overlap(latencies: tuple[int, ...]) -> None:
     assert not any(left.overlaps(right) for left, right in pairwise(boxes))
 
 
-def test_the_legend_names_no_interval_that_three_runs_cannot_give() -> None:
+def test_the_headings_name_no_interval_that_three_runs_cannot_give() -> None:
     """Three values enclose their median with a confidence of only 75 %."""
     sweep = leadersim.sweep("leader-crash", seeds=3, vary={"protocol.nodes": [3, 5]}, jobs=1)
 
-    assert "In brackets: the range of the runs behind a mean." in " ".join(str(sweep.summary).split())
+    assert "confidence" not in str(sweep.summary)

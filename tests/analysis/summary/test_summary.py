@@ -111,6 +111,32 @@ def test_fenced_split_brain_is_reported_but_passes() -> None:
     assert ten_seconds(*SPLIT, needs_quorum_to_serve=False).summary.status == "fail"
 
 
+@pytest.mark.parametrize("runs", [1, 3])
+@pytest.mark.parametrize(
+    ("happened", "reason"),
+    [
+        (SPLIT, "because the store checks fencing tokens"),
+        ([AnomalyTotal(10 * S, "jobs_run_twice", 2)], "which the scenario does not forbid"),
+    ],
+)
+def test_a_pass_in_spite_of_a_problem_says_why_and_is_not_called_safe(
+    happened: list[Record], reason: str, runs: int
+) -> None:
+    summary = summary_of(lambda seed: happened, runs, resources=("r1",), fenced=True)
+
+    assert summary.status == "pass"
+    assert reason in conclusion(summary)
+    assert "Nothing unsafe" not in conclusion(summary)
+
+
+def test_a_mean_is_not_among_the_percentiles() -> None:
+    """Each run is without a leader for one of nine seconds."""
+    summary = summary_of(lambda seed: failover(S), 3)
+
+    assert "availability" not in str(main_table(summary).rows)
+    assert f"The mean availability was {8 / 9:.0%}." in str(summary)
+
+
 def test_a_stale_raft_leader_is_not_split_brain() -> None:
     """It cannot commit."""
     summary = ten_seconds(*SPLIT, BoundMeasured(10 * S, "pause", 4 * S, None, 3 * S, "n1")).summary

@@ -67,18 +67,18 @@ def test_a_comparison_has_a_column_for_a_limit_that_all_share_or_that_is_not_met
     ]
     table = leadersim.sweep(scenarios, seeds=2, jobs=1).summary.as_dict()["text"]["figures"][0]
 
-    assert [title.split()[1] for title in table["columns"] if "limit" in title] == [
+    assert [title.split()[1] for title in table["columns"] if "expected" in title] == [
         "leader_changes",
         "outages",
     ]
-    assert table["rows"][1][-2:] == ["1", "1, failed 2/2"]
+    assert table["rows"][1][-2:] == ["1", "1, failed in 2/2 runs"]
 
 
 def test_the_last_line_names_a_broken_limit_beside_the_harm() -> None:
     cut_off = {"workload": "external-store", "faults": [{"at": "1s", "partition": ["leader", "others"]}]}
     conclusion = leadersim.run(CRASH | cut_off | {"expect": {"leader_changes": 0}}).summary._conclusion()
 
-    assert conclusion.text == "The run also had unfenced split brain, and broke the limit on leader_changes."
+    assert conclusion.text.endswith("split brain, and did not meet the expectation for leader_changes.")
 
 
 def test_the_finding_that_fails_a_sweep_is_not_crowded_out() -> None:
@@ -93,7 +93,9 @@ def test_the_finding_that_fails_a_sweep_is_not_crowded_out() -> None:
     conclusion = leadersim.sweep(scenarios, seeds=1, jobs=1).summary._answer().conclusion
 
     assert conclusion is not None
-    assert conclusion.text.startswith("s1600 had unfenced split brain. s1000, s1200 and s1400 had")
+    assert conclusion.text.startswith(
+        "The runs for s1600 had unfenced split brain. The runs for s1000, s1200 and"
+    )
 
 
 def test_the_events_say_when_an_isolated_leader_gave_up() -> None:

@@ -94,7 +94,7 @@ def test_one_row_that_fails_decides_the_exit_code(command: str, tmp_path: Path) 
     done = leadersim(command, "toy.yaml", "--protocol=lease,raft", "--seeds=2", "--jobs=1", folder=tmp_path)
 
     assert done.returncode == 1
-    assert "FAILED  lease broke the limit on downtime." in done.stdout
+    assert "FAILED  The runs for lease did not meet the expectation for downtime." in done.stdout
 
 
 @pytest.mark.parametrize(
@@ -114,6 +114,17 @@ def test_what_was_not_tested_is_inconclusive_in_every_command(fault: dict[str, o
     assert run(scenario | {"expect": "safety"}).ok == (code != "ended-too-early")
     assert sweep(scenario, seeds=2, jobs=1).status == "inconclusive"
     assert compare(scenario, ["raft", "lease"], seeds=1, jobs=1).status == "inconclusive"
+
+
+def test_the_screen_says_how_each_protocol_is_set_up() -> None:
+    """Raft draws its election timeout from one to two times `timeout`."""
+    scenario = WARM | {"duration": "1s", "workload": "database-primary"}
+    screen = " ".join(str(compare(scenario, ["raft", "lease"], seeds=1, jobs=1)).split())
+
+    assert (
+        "raft writes to its own log, needs 2 of 3 nodes and picks a random timeout from 4s to 8s." in screen
+    )
+    assert "fenced store and needs its one server." in screen
 
 
 def test_unequal_numbers_of_nodes_are_named() -> None:

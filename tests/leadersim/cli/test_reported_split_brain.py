@@ -71,8 +71,8 @@ def test_only_the_fenced_setting_passes() -> None:
     options = ("--vary", "workload.fenced=false,true", "--set", "workload.rate=1/s")
     screen = command("compare", case("d1-varied-no-difference"), *options)
 
-    assert re.search(r"failed fenced=false had .*stale writes", screen.text)
-    assert "verdict failed ok" in screen.text
+    assert re.search(r"failed the runs for fenced=false had .*stale writes", screen.text)
+    assert re.search(r"false failed .* true ok ", screen.text)
     assert not re.search(screens.REASSURANCE, screen.text)
 
 

@@ -262,7 +262,7 @@ def test_an_accepted_limit_of_the_model_qualifies_a_comparison() -> None:
     assert comparison.status == "pass"
     documents = [comparison.as_dict(), *(summary.as_dict() for summary in comparison.summaries)]
     conclusions = [document["text"]["conclusion"]["text"] for document in documents]
-    assert ["limit of the model" in text for text in conclusions] == [True, False, True]
+    assert ["limitation of the model" in text for text in conclusions] == [True, False, True]
 
 
 class Stall(Fault):

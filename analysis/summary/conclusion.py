@@ -1,0 +1,77 @@
+"""The sentences after a verdict that one run, many runs and comparisons have in common."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from operator import itemgetter
+
+from analysis.findings import ANOMALY_CODES
+from analysis.formatting import format_count
+from analysis.grouping import group_by
+from analysis.render import Finding, Severity
+from analysis.render.finding import MODEL_LIMIT
+from analysis.summary.figures import TABULATED, count_runs_with_rejections
+from analysis.summary.runs import Runs
+from sim.trace.wording import join_words
+
+NOTHING_UNSAFE = "Nothing unsafe happened."
+Reason = tuple[str, str]
+"""What a conclusion says of runs, as a verb and its object, such as ("had", "stale writes")."""
+
+
+def join_reasons(reasons: Sequence[Reason]) -> str:
+    """Return reasons as one predicate.
+
+    >>> join_reasons([("had", "lost writes"), ("had", "stale writes"), ("did not meet", "an expectation")])
+    'had lost writes and stale writes, and did not meet an expectation'
+    """
+    clauses = []
+    for verb, own in group_by(reasons, itemgetter(0)).items():
+        objects = [what for _, what in own]
+        clauses.append(f"{verb} {join_words(objects)}")
+    return ", and ".join(clauses)
+
+
+def describe_fencing(passed: Sequence[Runs]) -> Iterator[str]:
+    """Yield why these configurations pass in spite of split brain, and whether fencing was needed."""
+    is_one_run = sum(each.runs for each in passed) == 1
+    with_split_brain = 0
+    with_rejections = 0
+    for runs in passed:
+        with_split_brain += runs.runs_with("split_brain_time") or 0
+        with_rejections += count_runs_with_rejections(runs) or 0
+
+    # Split brain without fencing is unsafe, so no configuration that has it is among these.
+    if with_split_brain:
+        where = "" if is_one_run else f" in {format_count(with_split_brain, 'run')}"
+        outcome = "The run passes" if with_split_brain == 1 else "These runs pass"
+        yield f"Two nodes acted as leader at the same time (split brain){where}."
+        yield f"{outcome} because the store checks fencing tokens."
+
+    if with_rejections and is_one_run:
+        writes = sum(passed[0].values("rejected_writes").values())
+        yield f"Fencing rejected {format_count(writes, 'write')}."
+    elif with_rejections:
+        yield f"Fencing rejected a write in {format_count(with_rejections, 'run')}."
+
+
+def list_allowed_problems(findings: Sequence[Finding]) -> list[Reason]:
+    """Return the anomalies and errors among the findings of runs that pass."""
+    return [("had", finding.title) for finding in findings if _is_problem(finding)]
+
+
+def _is_problem(finding: Finding) -> bool:
+    return finding.metric in ANOMALY_CODES or finding.severity is Severity.ERROR
+
+
+def mention_warnings(configurations: Sequence[Sequence[Finding]]) -> Iterator[str]:
+    """Yield a reference to the first warning among the findings of each configuration that passed."""
+    titles = []
+    for findings in configurations:
+        for finding in findings:
+            is_told_elsewhere = _is_problem(finding) or finding.code in (*TABULATED, MODEL_LIMIT)
+            if finding.is_serious and not is_told_elsewhere:
+                titles.append(finding.title)
+                break
+    for title in dict.fromkeys(titles):
+        yield f"See the warning about {title}."
